@@ -58,5 +58,6 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
         }
     }
 
-    private static bool Lacks(TopicDescription topic, AclOperation right) => topic.AuthorizedOperations is { Count: > 0 } allowed && !allowed.Contains(right);
+    private static bool Lacks(TopicDescription topic, AclOperation operation) =>
+        topic.AuthorizedOperations is { Count: > 0 } allowed && !allowed.Contains(operation);
 }

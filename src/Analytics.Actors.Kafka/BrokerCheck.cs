@@ -52,10 +52,10 @@ internal static class BrokerCheck
             ?? throw new BrokerUnavailableException($"Invalid broker list \"{bootstrapServers}\". Use HOST:PORT, and separate several brokers with commas.");
         var found = await Task.WhenAll(addresses.Select(address => ProbeAsync(address.Host, address.Port, stepLimit ?? StepLimit, cancellation)))
             .ConfigureAwait(false);
-        if (found.Any(one => one.Answer == BrokerProbeResult.Open)) return;
+        if (found.Any(one => one.Result == BrokerProbeResult.Open)) return;
         // A broker that responds explains more than an unreachable one. The enum is sorted accordingly.
-        var told = found.Zip(addresses).OrderBy(one => one.First.Answer).First();
-        throw new BrokerUnavailableException(Describe($"{told.Second.Host}:{told.Second.Port}", told.First.Answer, told.First.Detail, remedy));
+        var best = found.Zip(addresses).OrderBy(one => one.First.Result).First();
+        throw new BrokerUnavailableException(Describe($"{best.Second.Host}:{best.Second.Port}", best.First.Result, best.First.Detail, remedy));
     }
 
     /// <summary>Parses a broker list. Returns null if the list is empty or contains an invalid address.</summary>
@@ -75,7 +75,7 @@ internal static class BrokerCheck
     }
 
     /// <summary>Formats a probe result as a message for users.</summary>
-    public static string Describe(string address, BrokerProbeResult answer, string detail = "", string? remedy = null) => answer switch
+    public static string Describe(string address, BrokerProbeResult result, string detail = "", string? remedy = null) => result switch
     {
         BrokerProbeResult.RequiresTls when remedy is not null => $"The broker at {address} requires TLS: {remedy}",
         BrokerProbeResult.RequiresSasl when remedy is not null => $"The broker at {address} requires SASL authentication: {remedy}",
@@ -88,16 +88,17 @@ internal static class BrokerCheck
         _ => $"Cannot reach a broker at {address}: {detail}",
     };
 
-    private static async Task<(BrokerProbeResult Answer, string Detail)> ProbeAsync(string host, int port, TimeSpan stepLimit, CancellationToken cancellation)
+    private static async Task<(BrokerProbeResult Result, string Detail)> ProbeAsync(string host, int port, TimeSpan stepLimit, CancellationToken cancellation)
     {
         var first = await TryAsync(host, port, stepLimit, ProbeKafkaAsync, cancellation).ConfigureAwait(false);
-        if (first.Answer != BrokerProbeResult.Silent) return first;
+        if (first.Result != BrokerProbeResult.Silent) return first;
         var second = await TryAsync(host, port, stepLimit, ProbeTlsAsync, cancellation).ConfigureAwait(false);
-        return second.Answer is BrokerProbeResult.RequiresTls or BrokerProbeResult.Other ? second : first;
+        return second.Result is BrokerProbeResult.RequiresTls or BrokerProbeResult.Other ? second : first;
     }
 
-    private static async Task<(BrokerProbeResult Answer, string Detail)> TryAsync(
-        string host, int port, TimeSpan stepLimit, Func<string, NetworkStream, CancellationToken, Task<BrokerProbeResult>> talk, CancellationToken cancellation)
+    private static async Task<(BrokerProbeResult Result, string Detail)> TryAsync(
+        string host, int port, TimeSpan stepLimit, Func<string, NetworkStream, CancellationToken, Task<BrokerProbeResult>> probe,
+        CancellationToken cancellation)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         limit.CancelAfter(stepLimit);
@@ -122,7 +123,7 @@ internal static class BrokerCheck
 
         try
         {
-            return (await talk(host, client.GetStream(), limit.Token).ConfigureAwait(false), "");
+            return (await probe(host, client.GetStream(), limit.Token).ConfigureAwait(false), "");
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -139,7 +140,7 @@ internal static class BrokerCheck
     private static async Task<BrokerProbeResult> ProbeKafkaAsync(string host, NetworkStream stream, CancellationToken limit)
     {
         await stream.WriteAsync(BuildRequest(ApiVersions, 0, 1, []), limit).ConfigureAwait(false);
-        if (await ReadResponseAsync(stream, 1, limit).ConfigureAwait(false) is not BrokerProbeResult.Open and var answer) return answer;
+        if (await ReadResponseAsync(stream, 1, limit).ConfigureAwait(false) is not BrokerProbeResult.Open and var result) return result;
         try
         {
             // Request the metadata for an empty topic list.
@@ -175,29 +176,29 @@ internal static class BrokerCheck
     }
 
     /// <summary>Builds a length-prefixed Kafka request.</summary>
-    internal static byte[] BuildRequest(short api, short version, int number, ReadOnlySpan<byte> body)
+    internal static byte[] BuildRequest(short api, short version, int correlationId, ReadOnlySpan<byte> body)
     {
         var client = "analytics-check"u8;
-        var question = new byte[4 + 2 + 2 + 4 + 2 + client.Length + body.Length];
-        BinaryPrimitives.WriteInt32BigEndian(question, question.Length - 4);
-        BinaryPrimitives.WriteInt16BigEndian(question.AsSpan(4), api);
-        BinaryPrimitives.WriteInt16BigEndian(question.AsSpan(6), version);
-        BinaryPrimitives.WriteInt32BigEndian(question.AsSpan(8), number);
-        BinaryPrimitives.WriteInt16BigEndian(question.AsSpan(12), (short)client.Length);
-        client.CopyTo(question.AsSpan(14));
-        body.CopyTo(question.AsSpan(14 + client.Length));
-        return question;
+        var request = new byte[4 + 2 + 2 + 4 + 2 + client.Length + body.Length];
+        BinaryPrimitives.WriteInt32BigEndian(request, request.Length - 4);
+        BinaryPrimitives.WriteInt16BigEndian(request.AsSpan(4), api);
+        BinaryPrimitives.WriteInt16BigEndian(request.AsSpan(6), version);
+        BinaryPrimitives.WriteInt32BigEndian(request.AsSpan(8), correlationId);
+        BinaryPrimitives.WriteInt16BigEndian(request.AsSpan(12), (short)client.Length);
+        client.CopyTo(request.AsSpan(14));
+        body.CopyTo(request.AsSpan(14 + client.Length));
+        return request;
     }
 
     // A response starts with its length and the correlation id. A TLS listener responds with a TLS alert instead.
-    private static async Task<BrokerProbeResult> ReadResponseAsync(Stream stream, int number, CancellationToken limit)
+    private static async Task<BrokerProbeResult> ReadResponseAsync(Stream stream, int correlationId, CancellationToken limit)
     {
         var head = new byte[8];
         var read = await stream.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, limit).ConfigureAwait(false);
         if (read == 0) return BrokerProbeResult.Silent;
         if (head is [TlsAlert, TlsVersion, ..]) return BrokerProbeResult.RequiresTls;
         var length = BinaryPrimitives.ReadInt32BigEndian(head);
-        if (read < head.Length || length is < 4 or > ResponseBytesMax || BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(4)) != number)
+        if (read < head.Length || length is < 4 or > ResponseBytesMax || BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(4)) != correlationId)
             return BrokerProbeResult.Other;
         var rest = new byte[length - 4];
         return await stream.ReadAtLeastAsync(rest, rest.Length, throwOnEndOfStream: false, limit).ConfigureAwait(false) == rest.Length

@@ -52,12 +52,12 @@ internal sealed class ClientLogger(string client, ClientLog? log, TimeProvider? 
         if (level >= ClientLogLevel.Warning)
         {
             var now = time.GetTimestamp();
-            var told = DedupKeyOf(message);
+            var key = DedupKeyOf(message);
             lock (lastWritten)
             {
-                if (lastWritten.TryGetValue(told, out var last) && time.GetElapsedTime(last, now).TotalMilliseconds < RepeatAfterMs) return;
+                if (lastWritten.TryGetValue(key, out var last) && time.GetElapsedTime(last, now).TotalMilliseconds < RepeatAfterMs) return;
                 if (lastWritten.Count >= RememberedMessagesMax) lastWritten.Clear();
-                lastWritten[told] = now;
+                lastWritten[key] = now;
             }
         }
 

@@ -84,7 +84,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     private readonly ConsumerLoop loop;
     private readonly ClientLogger logger;
     private readonly IRecordSink sink;
-    private readonly AclErrors? rights;
+    private readonly AclErrors? aclErrors;
     private readonly RecreationWatch recreation;
     private readonly Action<long>? received;
     private readonly long bytesMax;
@@ -103,13 +103,13 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     /// <param name="group">Identifies the reader to the brokers. The consumer never joins the group and commits nothing.</param>
     /// <param name="sink">Receives the records of partitions that were assigned without their own sink.</param>
     /// <param name="role">Names the consumer in logs and at the brokers.</param>
-    /// <param name="rights">Collects ACL denials. A partition that may not be read is reported to its sink as out of range.</param>
+    /// <param name="aclErrors">Collects ACL denials. A partition that may not be read is reported to its sink as out of range.</param>
     /// <param name="received">Is called with the size of the received keys and values, including those that are never delivered.</param>
     public DataConsumer(
-        KafkaClientOptions options, string group, IRecordSink sink, ClientLog? log = null, string role = "data", AclErrors? rights = null,
+        KafkaClientOptions options, string group, IRecordSink sink, ClientLog? log = null, string role = "data", AclErrors? aclErrors = null,
         FetchMode mode = FetchMode.Eager, Action<long>? received = null)
     {
-        (this.sink, this.rights, this.received) = (sink, rights, received);
+        (this.sink, this.aclErrors, this.received) = (sink, aclErrors, received);
         bytesMax = options.ConsumerQueueKilobytesMax * 1024L;
         logger = new ClientLogger(role, log);
         var configuration = mode == FetchMode.Paced ? options.ForPacedReader(role, group) : options.ForReader(role, group);
@@ -134,16 +134,16 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     private static long NowMs => Environment.TickCount64;
 
     /// <summary>Reads a partition from an offset. A partition that is already assigned is moved there.</summary>
-    /// <param name="taker">Receives the partition's records. Null selects the consumer's own sink.</param>
+    /// <param name="partitionSink">Receives the partition's records. Null selects the consumer's own sink.</param>
     /// <param name="hasMore">Whether the log is known to continue after the offset, which saves fetching the batch before it.</param>
-    public Task Assign(TopicPartition partition, long offset, IRecordSink? taker = null, bool hasMore = false)
+    public Task Assign(TopicPartition partition, long offset, IRecordSink? partitionSink = null, bool hasMore = false)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
         return loop.Post($"assign {partition} at offset {offset}", () =>
         {
             Remove(partition);
             if (known.Add(partition.Topic)) known.UnionWith(MetadataPrefetch.Refresh(consumer.Handle, MetadataTimeout, logger));
-            Begin(assigned[partition] = new AssignedPartition(partition, taker ?? sink) { Next = offset, BusyMs = NowMs }, skipsRecordBefore: hasMore);
+            Begin(assigned[partition] = new AssignedPartition(partition, partitionSink ?? sink) { Next = offset, BusyMs = NowMs }, skipsRecordBefore: hasMore);
         });
     }
 
@@ -337,7 +337,7 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 
     private void ClearAclError(TopicPartition partition)
     {
-        if (rights is { HasAny: true }) rights.Remove(partition.ToString());
+        if (aclErrors is { HasAny: true }) aclErrors.Remove(partition.ToString());
     }
 
     AssignedPartition? IConsumerLoopOwner.Find(TopicPartition partition)
@@ -393,9 +393,9 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         }
 
         logger.Warning($"{partition}: {error.Reason}");
-        if (rights is null || !AclErrors.IsDenial(error.Code) || !assigned.TryGetValue(partition, out var refused)) return;
+        if (aclErrors is null || !AclErrors.IsDenial(error.Code) || !assigned.TryGetValue(partition, out var refused)) return;
         // The client reports a denial once and never reports its end. Reopening the partition asks the broker again.
-        rights.Add(partition.ToString(), error);
+        aclErrors.Add(partition.ToString(), error);
         Remove(partition);
         refused.Sink.OnOutOfRange(partition, refused.Next);
     }

@@ -71,13 +71,13 @@ internal sealed unsafe class FetchGate : IDisposable
     public void Fetched(AssignedPartition partition, long nowMs)
     {
         if (turns.Remove(partition, out var sinceMs) && nowMs - sinceMs > TurnMs) overdueServedMs = nowMs;
-        if (partition.Lag is not 0 || !HasRoom(partition)) Hold(partition);
+        if (partition.Lag is not 0 || !HasCapacity(partition)) Hold(partition);
     }
 
     /// <summary>Puts a held partition in line if it can take more records.</summary>
     public void Consider(AssignedPartition partition)
     {
-        if (!partition.IsHeld || partition.IsInLine || !HasRoom(partition)) return;
+        if (!partition.IsHeld || partition.IsInLine || !HasCapacity(partition)) return;
         partition.IsInLine = true;
         line.Enqueue(partition);
     }
@@ -88,7 +88,7 @@ internal sealed unsafe class FetchGate : IDisposable
         if (AwaitsOverdue(nowMs)) return;
         while (turns.Count < TurnsMax && line.TryPeek(out var next))
         {
-            if (HasRoom(next))
+            if (HasCapacity(next))
             {
                 if (buffer.Bytes + (turns.Count * TurnBytes) >= bytesMax)
                 {
@@ -135,7 +135,7 @@ internal sealed unsafe class FetchGate : IDisposable
         foreach (var queue in (ReadOnlySpan<IntPtr>)[held, plugged, retired, open]) rd_kafka_queue_destroy(queue);
     }
 
-    private static bool HasRoom(AssignedPartition partition) => partition is { IsFetching: true, IsPaused: false, BufferedBytes: < PartitionBytesMax };
+    private static bool HasCapacity(AssignedPartition partition) => partition is { IsFetching: true, IsPaused: false, BufferedBytes: < PartitionBytesMax };
 
     // A broker returns a batch above max.partition.fetch.bytes only if no earlier partition of the request has records. Overdue partitions are
     // therefore fetched alone. If that does not help either, their broker is not responding, and they stay open without a turn.

@@ -89,16 +89,16 @@ internal sealed record KafkaClientOptions
     }
 
     private static void Refuse(
-        List<string> problems, string section, IReadOnlyDictionary<string, string> given, IEnumerable<ReservedOption> owned)
+        List<string> problems, string section, IReadOnlyDictionary<string, string> given, IEnumerable<ReservedOption> reserved)
     {
-        foreach (var option in owned)
+        foreach (var option in reserved)
         {
             foreach (var name in option.Names)
             {
                 if (!given.TryGetValue(name, out var value)) continue;
                 if (option.Value is not null && string.Equals(value, option.Value, StringComparison.OrdinalIgnoreCase)) continue;
-                var right = option.Value is null ? "remove the option" : $"remove the option (it is always {option.Value})";
-                problems.Add($"kafka.{section}.{name} is {value}: {option.Why}; {right}");
+                var fix = option.Value is null ? "remove the option" : $"remove the option (it is always {option.Value})";
+                problems.Add($"kafka.{section}.{name} is {value}: {option.Why}; {fix}");
             }
         }
     }

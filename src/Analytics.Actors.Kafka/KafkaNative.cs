@@ -124,7 +124,7 @@ internal static unsafe partial class KafkaNative
     internal static partial void rd_kafka_mem_free(IntPtr client, IntPtr pointer);
 
     [LibraryImport(LibraryName)]
-    internal static partial int rd_kafka_metadata(IntPtr client, int isOfAll, IntPtr topic, out ClusterMetadata* metadata, int timeoutMs);
+    internal static partial int rd_kafka_metadata(IntPtr client, int allTopics, IntPtr topic, out ClusterMetadata* metadata, int timeoutMs);
 
     [LibraryImport(LibraryName)]
     internal static partial void rd_kafka_metadata_destroy(ClusterMetadata* metadata);
@@ -161,19 +161,19 @@ internal static unsafe partial class KafkaNative
     internal static partial IntPtr rd_kafka_queue_poll(IntPtr queue, int timeoutMs);
 
     [LibraryImport(LibraryName)]
-    internal static partial int rd_kafka_event_type(IntPtr happened);
+    internal static partial int rd_kafka_event_type(IntPtr nativeEvent);
 
     [LibraryImport(LibraryName)]
-    internal static partial int rd_kafka_event_error(IntPtr happened);
+    internal static partial int rd_kafka_event_error(IntPtr nativeEvent);
 
     [LibraryImport(LibraryName)]
-    internal static partial IntPtr rd_kafka_event_error_string(IntPtr happened);
+    internal static partial IntPtr rd_kafka_event_error_string(IntPtr nativeEvent);
 
     [LibraryImport(LibraryName)]
-    internal static partial nuint rd_kafka_event_message_array(IntPtr happened, Message** messages, nuint size);
+    internal static partial nuint rd_kafka_event_message_array(IntPtr nativeEvent, Message** messages, nuint size);
 
     [LibraryImport(LibraryName)]
-    internal static partial void rd_kafka_event_destroy(IntPtr happened);
+    internal static partial void rd_kafka_event_destroy(IntPtr nativeEvent);
 
     // Consuming.
     [LibraryImport(LibraryName)]

@@ -9,7 +9,7 @@ namespace Analytics.Actors.Kafka;
 /// <summary>Reads an offset range of one partition once, without joining a consumer group.</summary>
 internal static class LogReader
 {
-    private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Lazily reads the records from an offset up to an end offset that the log has already reached.</summary>
     /// <param name="group">Identifies the reader to the brokers. The group is never joined.</param>
@@ -35,8 +35,8 @@ internal static class LogReader
     {
         try
         {
-            return consumer.Consume(SilenceMax)
-                ?? throw new BrokerUnavailableException($"Cannot read {partition}: no records were received for {SilenceMax.TotalSeconds:0} s.");
+            return consumer.Consume(IdleTimeout)
+                ?? throw new BrokerUnavailableException($"Cannot read {partition}: no records were received for {IdleTimeout.TotalSeconds:0} s.");
         }
         catch (ConsumeException failed)
         {

@@ -64,7 +64,7 @@ internal sealed unsafe class NativeProducer : IDisposable
         byte nothing = 0;
         // Count the message before the disposal check, because Dispose waits for all counted messages.
         Interlocked.Increment(ref inFlight);
-        var isTaken = false;
+        var isAccepted = false;
         try
         {
             using var used = Use();
@@ -100,8 +100,8 @@ internal sealed unsafe class NativeProducer : IDisposable
                 var receiver = GCHandle.Alloc(sender);
                 arguments[6] = new Argument { Kind = ArgumentKind.Opaque, First = GCHandle.ToIntPtr(receiver) };
                 var refusal = rd_kafka_produceva(client.Pointer, first, (nuint)(7 + headers.Length));
-                isTaken = refusal == IntPtr.Zero;
-                if (isTaken) return ErrorCode.NoError;
+                isAccepted = refusal == IntPtr.Zero;
+                if (isAccepted) return ErrorCode.NoError;
                 receiver.Free();
                 var code = (ErrorCode)rd_kafka_error_code(refusal);
                 rd_kafka_error_destroy(refusal);
@@ -110,7 +110,7 @@ internal sealed unsafe class NativeProducer : IDisposable
         }
         finally
         {
-            if (!isTaken) Interlocked.Decrement(ref inFlight);
+            if (!isAccepted) Interlocked.Decrement(ref inFlight);
         }
     }
 
@@ -187,23 +187,23 @@ internal sealed unsafe class NativeProducer : IDisposable
 
     private void Serve(int waitMs)
     {
-        var happened = rd_kafka_queue_poll(queue, waitMs);
-        if (happened == IntPtr.Zero) return;
+        var nativeEvent = rd_kafka_queue_poll(queue, waitMs);
+        if (nativeEvent == IntPtr.Zero) return;
         try
         {
-            if (rd_kafka_event_type(happened) == DeliveryEvent) Report(happened);
-            else if (rd_kafka_event_type(happened) == ErrorEvent) OnError(happened);
+            if (rd_kafka_event_type(nativeEvent) == DeliveryEvent) Report(nativeEvent);
+            else if (rd_kafka_event_type(nativeEvent) == ErrorEvent) OnError(nativeEvent);
         }
         finally
         {
-            rd_kafka_event_destroy(happened);
+            rd_kafka_event_destroy(nativeEvent);
         }
     }
 
-    private void Report(IntPtr happened)
+    private void Report(IntPtr nativeEvent)
     {
         var messages = stackalloc Message*[ReportsAtOnce];
-        while (rd_kafka_event_message_array(happened, messages, ReportsAtOnce) is var count and > 0)
+        while (rd_kafka_event_message_array(nativeEvent, messages, ReportsAtOnce) is var count and > 0)
         {
             for (nuint index = 0; index < count; index++)
             {
@@ -224,10 +224,10 @@ internal sealed unsafe class NativeProducer : IDisposable
         }
     }
 
-    private void OnError(IntPtr happened)
+    private void OnError(IntPtr nativeEvent)
     {
-        var code = (ErrorCode)rd_kafka_event_error(happened);
-        var text = NativeClient.Text(rd_kafka_event_error_string(happened));
+        var code = (ErrorCode)rd_kafka_event_error(nativeEvent);
+        var text = NativeClient.Text(rd_kafka_event_error_string(nativeEvent));
         if (code != ErrorCode.Local_Fatal)
         {
             logger.Warning(text);

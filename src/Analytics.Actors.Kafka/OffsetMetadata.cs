@@ -30,10 +30,10 @@ internal static unsafe class OffsetMetadata
             }
 
             Require((ErrorCode)rd_kafka_commit_queue(client, offsets, queue, IntPtr.Zero, IntPtr.Zero));
-            var answer = rd_kafka_queue_poll(queue, (int)limit.TotalMilliseconds);
-            if (answer == IntPtr.Zero) throw new KafkaException(ErrorCode.Local_TimedOut);
-            var outcome = (ErrorCode)rd_kafka_event_error(answer);
-            rd_kafka_event_destroy(answer);
+            var response = rd_kafka_queue_poll(queue, (int)limit.TotalMilliseconds);
+            if (response == IntPtr.Zero) throw new KafkaException(ErrorCode.Local_TimedOut);
+            var outcome = (ErrorCode)rd_kafka_event_error(response);
+            rd_kafka_event_destroy(response);
             Require(outcome);
         }
         finally

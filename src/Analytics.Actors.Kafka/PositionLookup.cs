@@ -31,10 +31,10 @@ internal sealed class PositionLookup : IDisposable
     private readonly SemaphoreSlim queryLock = new(1, 1);
 
     // The range requests that have not been sent yet.
-    private readonly List<RangeRequest> readings = [];
+    private readonly List<RangeRequest> pendingRanges = [];
 
     // The shared request for all topics, until it is sent.
-    private Task<IReadOnlyDictionary<string, int>>? counting;
+    private Task<IReadOnlyDictionary<string, int>>? pendingCounts;
     private readonly ClientLogger logger;
     private readonly OffsetLookup lookup;
     private readonly string group;
@@ -78,15 +78,15 @@ internal sealed class PositionLookup : IDisposable
     public async Task<IReadOnlyDictionary<TopicPartition, PartitionLogInfo>> ReadAsync(IReadOnlyDictionary<TopicPartition, long?> records)
     {
         if (records.Count == 0) return new Dictionary<TopicPartition, PartitionLogInfo>();
-        var mine = new RangeRequest(records);
-        lock (readings) readings.Add(mine);
+        var own = new RangeRequest(records);
+        lock (pendingRanges) pendingRanges.Add(own);
         await QueryAsync("fetch the start and end offsets", () =>
         {
             // An earlier caller may already have included this request in its query.
-            mine.Facts ??= ReadTogether(mine);
+            own.Result ??= ReadTogether(own);
             return true;
         }).ConfigureAwait(false);
-        return mine.Facts!;
+        return own.Result!;
     }
 
     /// <summary>Returns the end offsets of the partitions. Partitions whose broker reports no offset are omitted.</summary>
@@ -119,12 +119,12 @@ internal sealed class PositionLookup : IDisposable
     /// <summary>Returns the partition count of every visible topic. Waiting callers share one request.</summary>
     public Task<IReadOnlyDictionary<string, int>> PartitionCountsAsync()
     {
-        lock (readings)
+        lock (pendingRanges)
         {
-            return counting ??= QueryAsync<IReadOnlyDictionary<string, int>>("list the topics", () =>
+            return pendingCounts ??= QueryAsync<IReadOnlyDictionary<string, int>>("list the topics", () =>
             {
                 // Later callers need a new request, because the topics may change while this one runs.
-                lock (readings) counting = null;
+                lock (pendingRanges) pendingCounts = null;
                 return Describe().Where(topic => topic.Partitions.Count > 0).ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count);
             });
         }
@@ -162,7 +162,7 @@ internal sealed class PositionLookup : IDisposable
     {
         if (await IsEmbeddedAsync().ConfigureAwait(false)) return topics.ToDictionary(topic => topic, _ => "", StringComparer.Ordinal);
         return (await DescribeAsync(topics).ConfigureAwait(false)).Where(topic => !topic.Error.IsError)
-            .ToDictionary(topic => topic.Name, topic => topic.TopicId?.ToString() is { } id && id.Any(letter => letter is not ('A' or '=')) ? id : "",
+            .ToDictionary(topic => topic.Name, topic => topic.TopicId?.ToString() is { } id && id.Any(character => character is not ('A' or '=')) ? id : "",
                 StringComparer.Ordinal);
     }
 
@@ -202,25 +202,25 @@ internal sealed class PositionLookup : IDisposable
         queryLock.Release();
     }
 
-    private Dictionary<TopicPartition, PartitionLogInfo> ReadTogether(RangeRequest mine)
+    private Dictionary<TopicPartition, PartitionLogInfo> ReadTogether(RangeRequest own)
     {
-        var all = new Dictionary<TopicPartition, long?>(mine.Records);
+        var all = new Dictionary<TopicPartition, long?>(own.Records);
         List<RangeRequest> others = [];
-        lock (readings)
+        lock (pendingRanges)
         {
-            readings.Remove(mine);
-            foreach (var other in readings.Where(other => !other.Records.Keys.Any(all.ContainsKey)))
+            pendingRanges.Remove(own);
+            foreach (var other in pendingRanges.Where(other => !other.Records.Keys.Any(all.ContainsKey)))
             {
                 others.Add(other);
                 foreach (var (partition, offset) in other.Records) all.Add(partition, offset);
             }
 
-            readings.RemoveAll(others.Contains);
+            pendingRanges.RemoveAll(others.Contains);
         }
 
         var facts = Read(all);
-        foreach (var other in others) other.Facts = Of(other);
-        return Of(mine);
+        foreach (var other in others) other.Result = Of(other);
+        return Of(own);
 
         Dictionary<TopicPartition, PartitionLogInfo> Of(RangeRequest reading) =>
             reading.Records.Keys.Where(facts.ContainsKey).ToDictionary(partition => partition, partition => facts[partition]);
@@ -269,19 +269,19 @@ internal sealed class PositionLookup : IDisposable
 
     private Dictionary<TopicPartition, long> Offsets(IReadOnlyList<TopicPartition> partitions, long place)
     {
-        var asked = partitions.Select(partition => new TopicPartitionTimestamp(partition.ToClient(), new Timestamp(place, TimestampType.CreateTime)));
-        List<TopicPartitionOffsetError> answers;
+        var requested = partitions.Select(partition => new TopicPartitionTimestamp(partition.ToClient(), new Timestamp(place, TimestampType.CreateTime)));
+        List<TopicPartitionOffsetError> responses;
         try
         {
-            answers = reader.OffsetsForTimes(asked, timeout).ConvertAll(answer => new TopicPartitionOffsetError(answer, ErrorCode.NoError));
+            responses = reader.OffsetsForTimes(requested, timeout).ConvertAll(response => new TopicPartitionOffsetError(response, ErrorCode.NoError));
         }
-        catch (TopicPartitionOffsetException some)
+        catch (TopicPartitionOffsetException partialFailure)
         {
-            answers = some.Results;
+            responses = partialFailure.Results;
         }
 
-        return answers.Where(answer => !answer.Error.IsError && !answer.Offset.IsSpecial)
-            .ToDictionary(answer => answer.TopicPartition.ToCore(), answer => answer.Offset.Value);
+        return responses.Where(response => !response.Error.IsError && !response.Offset.IsSpecial)
+            .ToDictionary(response => response.TopicPartition.ToCore(), response => response.Offset.Value);
     }
 
     /// <summary>Returns the digest of the record at each offset, or null if that offset has no record. Partitions that time out are omitted.</summary>
@@ -334,9 +334,9 @@ internal sealed class PositionLookup : IDisposable
             described = (await admin.DescribeTopicsAsync(TopicCollection.OfTopicNames(topics), new DescribeTopicsOptions { RequestTimeout = timeout })
                 .ConfigureAwait(false)).TopicDescriptions;
         }
-        catch (DescribeTopicsException some)
+        catch (DescribeTopicsException partialFailure)
         {
-            described = some.Results.TopicDescriptions;
+            described = partialFailure.Results.TopicDescriptions;
         }
         catch (KafkaException failed)
         {
@@ -373,13 +373,13 @@ internal sealed class PositionLookup : IDisposable
         }
     });
 
-    private async Task<T> QueryAsync<T>(string what, Func<T> question)
+    private async Task<T> QueryAsync<T>(string what, Func<T> query)
     {
         await queryLock.WaitAsync().ConfigureAwait(false);
         try
         {
             ObjectDisposedException.ThrowIf(isDisposed, this);
-            return await Task.Run(question).ConfigureAwait(false);
+            return await Task.Run(query).ConfigureAwait(false);
         }
         catch (KafkaException failed)
         {
@@ -396,6 +396,6 @@ internal sealed class PositionLookup : IDisposable
         public IReadOnlyDictionary<TopicPartition, long?> Records => records;
 
         /// <summary>The result, or null until the request has been executed. Access requires the query lock.</summary>
-        public Dictionary<TopicPartition, PartitionLogInfo>? Facts { get; set; }
+        public Dictionary<TopicPartition, PartitionLogInfo>? Result { get; set; }
     }
 }

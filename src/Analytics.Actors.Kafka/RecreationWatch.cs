@@ -17,7 +17,7 @@ internal sealed class RecreationWatch
     private const string To = " to ";
 
     private readonly Action<LogMessage> log;
-    private readonly bool isDebugTaken;
+    private readonly bool forwardsDebug;
 
     // librdkafka forgets the id of a topic that is temporarily unknown, so the ids are kept here.
     private readonly ConcurrentDictionary<string, string> ids = new(StringComparer.Ordinal);
@@ -28,8 +28,8 @@ internal sealed class RecreationWatch
     public RecreationWatch(Dictionary<string, string> configuration, Action<LogMessage> log)
     {
         this.log = log;
-        isDebugTaken = configuration.TryGetValue("debug", out var given) && given.Length > 0;
-        configuration["debug"] = isDebugTaken ? $"{given},metadata" : "metadata";
+        forwardsDebug = configuration.TryGetValue("debug", out var given) && given.Length > 0;
+        configuration["debug"] = forwardsDebug ? $"{given},metadata" : "metadata";
     }
 
     /// <summary>Returns the next topic that was re-created since it was first read. Each re-creation is reported once.</summary>
@@ -39,7 +39,7 @@ internal sealed class RecreationWatch
     {
         var isDebug = message.Level == SyslogLevel.Debug;
         if (isDebug) Inspect(message.Message);
-        if (!isDebug || isDebugTaken) log(message);
+        if (!isDebug || forwardsDebug) log(message);
     }
 
     private void Inspect(string message)

@@ -6,8 +6,8 @@ namespace Analytics.Actors.Kafka;
 /// Manages the topics and consumer groups that one demo or benchmark needs on the user's brokers. It creates missing topics and deletes everything
 /// that it created at the end. Existing topics are left unchanged. All clients must be closed before the cleanup.
 /// </summary>
-/// <param name="left">Receives a message about anything that could not be deleted.</param>
-internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string> left) : IAsyncDisposable
+/// <param name="reportLeftover">Receives a message about anything that could not be deleted.</param>
+internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string> reportLeftover) : IAsyncDisposable
 {
     private readonly TopicAdmin admin = new(options);
     private readonly HashSet<string> created = new(StringComparer.Ordinal);
@@ -26,9 +26,9 @@ internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string>
     public async Task<TopicState> EnsureAsync(string topic, int partitions, CancellationToken cancellation)
     {
         // Register the topic first, because it may be created even if the response is lost or the call is cancelled.
-        var isNoted = await admin.GetPartitionCountAsync(topic).ConfigureAwait(false) is null && created.Add(topic);
+        var isRegistered = await admin.GetPartitionCountAsync(topic).ConfigureAwait(false) is null && created.Add(topic);
         var state = await admin.EnsureInternalTopicAsync(topic, partitions, cancellation).ConfigureAwait(false);
-        if (isNoted && !state.Created) created.Remove(topic);
+        if (isRegistered && !state.Created) created.Remove(topic);
         return state;
     }
 
@@ -71,7 +71,7 @@ internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string>
         }
         catch (Exception failed) when (failed is TopicException or BrokerUnavailableException)
         {
-            left($"These temporary topics may not have been deleted: {string.Join(", ", created)}. Cause: {failed.Message}");
+            reportLeftover($"These temporary topics may not have been deleted: {string.Join(", ", created)}. Cause: {failed.Message}");
         }
         finally
         {

@@ -34,7 +34,7 @@ internal sealed class TopicAdmin : IDisposable
     private readonly IConsumer<byte[]?, byte[]?> reader;
     private readonly OffsetLookup lookup;
     private readonly TopicChanges changes;
-    private readonly AclCheck rights;
+    private readonly AclCheck acls;
 
     /// <param name="timeout">The timeout of one request. The default is 10 s.</param>
     public TopicAdmin(KafkaClientOptions options, ClientLog? log = null, TimeSpan? timeout = null)
@@ -50,7 +50,7 @@ internal sealed class TopicAdmin : IDisposable
             .Build();
         options.Tokens?.Attach(admin.Handle, logger);
         changes = new TopicChanges(admin, this.timeout);
-        rights = new AclCheck(admin, this.timeout);
+        acls = new AclCheck(admin, this.timeout);
         reader = lookup.NewReader("none");
     }
 
@@ -94,9 +94,9 @@ internal sealed class TopicAdmin : IDisposable
                 (created ? ". Another client created it first." : ", or use another name."));
         }
 
-        var led = Stopwatch.StartNew();
+        var leaderWait = Stopwatch.StartNew();
         // Wait for the leaders. Clients would recover without this wait, but only after a delay.
-        while (created && !await changes.HasLeadersAsync(topic, partitions).ConfigureAwait(false) && led.Elapsed < LeaderTimeout)
+        while (created && !await changes.HasLeadersAsync(topic, partitions).ConfigureAwait(false) && leaderWait.Elapsed < LeaderTimeout)
             await Task.Delay(VisibleRetry, cancellation).ConfigureAwait(false);
         return new TopicState(topic, partitions, created);
     }
@@ -159,7 +159,7 @@ internal sealed class TopicAdmin : IDisposable
     /// </summary>
     /// <param name="isRead">True if the user also reads the topics.</param>
     public async Task<IReadOnlyList<string>> ForbiddenAsync(IReadOnlyCollection<string> topics, bool isRead = true) =>
-        await IsEmbeddedAsync().ConfigureAwait(false) ? [] : await rights.OfTopicsAsync(topics, isRead).ConfigureAwait(false);
+        await IsEmbeddedAsync().ConfigureAwait(false) ? [] : await acls.OfTopicsAsync(topics, isRead).ConfigureAwait(false);
 
     /// <summary>
     /// Verifies that this user may join a group and commit its offsets. The method commits one offset, because only a commit proves the permission.
@@ -168,7 +168,7 @@ internal sealed class TopicAdmin : IDisposable
     /// <exception cref="BrokerUnavailableException">The brokers deny the operation or do not respond.</exception>
     public async Task RequireGroupAsync(string group, TopicPartition unread)
     {
-        if (await rights.IsGroupDeniedAsync(group).ConfigureAwait(false)) throw new BrokerUnavailableException(ForbidsGroup("Describe"));
+        if (await acls.IsGroupDeniedAsync(group).ConfigureAwait(false)) throw new BrokerUnavailableException(ForbidsGroup("Describe"));
         try
         {
             await SetCommittedAsync(group, [new PartitionOffset(unread, 0)]).ConfigureAwait(false);
@@ -178,8 +178,8 @@ internal sealed class TopicAdmin : IDisposable
             throw new BrokerUnavailableException(ForbidsGroup("Read"), failed);
         }
 
-        string ForbidsGroup(string right) =>
-            $"The brokers at {options.BootstrapServers} do not authorize this user to use consumer group {group} ({right}). Add the missing ACL.";
+        string ForbidsGroup(string operation) =>
+            $"The brokers at {options.BootstrapServers} do not authorize this user to use consumer group {group} ({operation}). Add the missing ACL.";
     }
 
     /// <summary>Returns the current start and end offsets of a partition.</summary>
@@ -215,7 +215,7 @@ internal sealed class TopicAdmin : IDisposable
     // The brokers report that the topic exists, but omit it from the metadata of all topics.
     private async Task RequireVisibleAsync(string topic)
     {
-        if ((await rights.OfTopicsAsync([topic], isRead: false).ConfigureAwait(false)).FirstOrDefault() is { } forbidden)
+        if ((await acls.OfTopicsAsync([topic], isRead: false).ConfigureAwait(false)).FirstOrDefault() is { } forbidden)
             throw new TopicException($"Topic {topic} exists, but the brokers do not authorize this user {forbidden}. Add the missing ACL.");
     }
 
@@ -241,11 +241,11 @@ internal sealed class TopicAdmin : IDisposable
     public Task<bool> IsEmbeddedAsync() =>
         QueryAsync("fetch the cluster metadata", () => MockCluster.IsMock(admin.Handle, timeout) ?? false);
 
-    private async Task<T> QueryAsync<T>(string what, Func<T> question)
+    private async Task<T> QueryAsync<T>(string what, Func<T> query)
     {
         try
         {
-            return await Task.Run(question).ConfigureAwait(false);
+            return await Task.Run(query).ConfigureAwait(false);
         }
         catch (TopicPartitionOffsetException failed)
         {

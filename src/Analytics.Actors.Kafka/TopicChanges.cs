@@ -92,12 +92,12 @@ internal sealed class TopicChanges(IAdminClient admin, TimeSpan timeout)
     {
         try
         {
-            var asked = topics.Select(topic => new ConfigResource { Type = ResourceType.Topic, Name = topic });
-            var answers = await admin.DescribeConfigsAsync(asked,
+            var resources = topics.Select(topic => new ConfigResource { Type = ResourceType.Topic, Name = topic });
+            var responses = await admin.DescribeConfigsAsync(resources,
                 new DescribeConfigsOptions { RequestTimeout = timeout < DescribeTimeout ? timeout : DescribeTimeout })
                 .ConfigureAwait(false);
-            return answers.Where(answer => answer.Entries.ContainsKey(SizeOption))
-                .ToDictionary(answer => answer.ConfigResource.Name, answer => int.Parse(answer.Entries[SizeOption].Value, CultureInfo.InvariantCulture),
+            return responses.Where(response => response.Entries.ContainsKey(SizeOption))
+                .ToDictionary(response => response.ConfigResource.Name, response => int.Parse(response.Entries[SizeOption].Value, CultureInfo.InvariantCulture),
                     StringComparer.Ordinal);
         }
         catch (KafkaException)

@@ -111,7 +111,7 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
         var found = new Equipment();
         foreach (var host in TolerantInput.Items(hosts))
         {
-            var (states, powers) = (TolerantInput.Member(host, "dcWorkStatus"), TolerantInput.Member(host, "dcPower"));
+            var (states, powers) = (TolerantInput.Field(host, "dcWorkStatus"), TolerantInput.Field(host, "dcPower"));
             for (var module = 0; module < Math.Max(TolerantInput.Count(states), TolerantInput.Count(powers)); module++)
             {
                 var power = TolerantInput.Number(TolerantInput.Item(powers, module));
@@ -128,7 +128,7 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
         var found = new Equipment();
         foreach (var host in TolerantInput.Items(hosts))
         {
-            var power = TolerantInput.Number(TolerantInput.Member(host, "acPower"));
+            var power = TolerantInput.Number(TolerantInput.Field(host, "acPower"));
             found = found.With(power > 0, power is not null, power);
         }
 

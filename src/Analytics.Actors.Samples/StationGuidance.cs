@@ -83,8 +83,8 @@ public sealed class StationGuidance : SynchronousModule
         var guns = new HashSet<string>(StringComparer.Ordinal);
         foreach (var order in TolerantInput.Items(orders))
         {
-            if (TolerantInput.Text(TolerantInput.Member(order, "gunNo")) is { Length: > 0 } gun
-                && !PayloadTime.IsNone(TolerantInput.Member(order, "endChargeTime"))) guns.Add(gun);
+            if (TolerantInput.Text(TolerantInput.Field(order, "gunNo")) is { Length: > 0 } gun
+                && !PayloadTime.IsNone(TolerantInput.Field(order, "endChargeTime"))) guns.Add(gun);
         }
 
         return Reason.Of(code, OrderPoints, Math.Min(1, guns.Count * PointsPerFreedGun / OrderPoints),

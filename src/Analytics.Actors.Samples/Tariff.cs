@@ -43,7 +43,7 @@ internal sealed class Tariff
     {
         var price = TolerantInput.Element(input, "car_price");
         if (price.ValueKind != JsonValueKind.Object) return null;
-        var codes = TolerantInput.Member(price, "feeNo");
+        var codes = TolerantInput.Field(price, "feeNo");
         var count = TolerantInput.Count(codes);
         // A list of any other length is treated as a truncated or overlong list of half hours.
         var tariff = new Tariff(count is 24 or 96 or 144 or 288 or 1440 ? count : HalfHours);
@@ -61,7 +61,7 @@ internal sealed class Tariff
 
         return tariff;
 
-        double? Fee(string name) => TolerantInput.Number(TolerantInput.Member(price, name));
+        double? Fee(string name) => TolerantInput.Number(TolerantInput.Field(price, name));
 
         // Compare the raw bytes, because an unpaired surrogate cannot be decoded.
         static bool IsSame(JsonElement left, JsonElement right) => JsonMarshal.GetRawUtf8Value(left).SequenceEqual(JsonMarshal.GetRawUtf8Value(right));

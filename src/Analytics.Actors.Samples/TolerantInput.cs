@@ -25,7 +25,7 @@ internal static class TolerantInput
     }
 
     /// <summary>Returns a field of an object, or an undefined element if the element is not an object or lacks the field.</summary>
-    public static JsonElement Member(JsonElement element, string name) =>
+    public static JsonElement Field(JsonElement element, string name) =>
         element.ValueKind == JsonValueKind.Object && element.TryGetProperty(name, out var value) ? value : default;
 
     /// <summary>Returns the items of an array, or no items if the element is not an array.</summary>

@@ -47,11 +47,11 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     public async ValueTask<RecoveredShard> TakeOverAsync(ShardId shard, string owner, CancellationToken cancellation)
     {
         RequireShard(shard);
-        var (epoch, releasedInOrder) = await IdempotentAsync(
+        var (epoch, releasedGracefully) = await IdempotentAsync(
             WriteKind.Takeover, session => RaiseEpochAsync(session, shard, owner), cancellation).ConfigureAwait(false);
         CrashPoint.Reached(CrashPoint.TakeoverAfterEpoch);
         // The new epoch is committed, so a previous owner can no longer change the state that is read here.
-        return await ReadAsync(session => RecoverAsync(session, shard, epoch, releasedInOrder), cancellation, isSnapshot: true).ConfigureAwait(false);
+        return await ReadAsync(session => RecoverAsync(session, shard, epoch, releasedGracefully), cancellation, isSnapshot: true).ConfigureAwait(false);
     }
 
     public async ValueTask<IReadOnlyList<CheckpointOutcome>> CommitAsync(IReadOnlyList<ShardCheckpoint> checkpoints, CancellationToken cancellation)
@@ -148,11 +148,11 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         return outcomes;
     }
 
-    private async ValueTask<RecoveredShard> RecoverAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedInOrder)
+    private async ValueTask<RecoveredShard> RecoverAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedGracefully)
     {
-        if (ChangeLogs is null) return await ShardReader.ReadAsync(session, shard, epoch, releasedInOrder).ConfigureAwait(false);
+        if (ChangeLogs is null) return await ShardReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
         var (decode, earlierNodes) = (ChangeLogRows.Query(session, shard), MembershipQueries.QueryNodesWithoutChangeLog(session));
-        var stored = await ShardReader.ReadAsync(session, shard, epoch, releasedInOrder).ConfigureAwait(false);
+        var stored = await ShardReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
         var changes = decode();
         var recovered = changes.ApplyTo(stored);
         ChangeLogs.HasEarlierNodes = earlierNodes.Count > 0;
@@ -160,7 +160,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         return recovered;
     }
 
-    private async ValueTask<(Epoch Epoch, bool ReleasedInOrder)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner)
+    private async ValueTask<(Epoch Epoch, bool ReleasedGracefully)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner)
     {
         session.Lock("SELECT 1 FROM shard WHERE shard = $1 FOR NO KEY UPDATE", shard.Value);
         var released = session.Query("SELECT released FROM shard WHERE shard = $1", row => row.Boolean(0), shard.Value);
@@ -180,7 +180,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     /// <summary>Waits for a connection of the given category, then runs the work in one transaction.</summary>
     /// <param name="commits">Returns false for a result whose transaction should be rolled back.</param>
-    protected abstract Task<T> WriteAsync<T>(WriteKind turn, Func<StoreSession, ValueTask<T>> work,
+    protected abstract Task<T> WriteAsync<T>(WriteKind kind, Func<StoreSession, ValueTask<T>> work,
         CancellationToken cancellation, Func<T, bool>? commits = null);
 
     /// <summary>Runs an operator command in one transaction. The store need not be open.</summary>
@@ -189,11 +189,11 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         WriteAsync(WriteKind.Other, work, cancellation);
 
     /// <summary>Runs an idempotent write. An unknown commit outcome is reported as an ordinary failure, because the caller can safely retry.</summary>
-    private async Task<T> IdempotentAsync<T>(WriteKind turn, Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation)
+    private async Task<T> IdempotentAsync<T>(WriteKind kind, Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation)
     {
         try
         {
-            return await WriteAsync(turn, work, cancellation).ConfigureAwait(false);
+            return await WriteAsync(kind, work, cancellation).ConfigureAwait(false);
         }
         catch (CommitOutcomeUnknownException failure)
         {
@@ -213,10 +213,10 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         return await ReadAsync(work, cancellation).ConfigureAwait(false);
     }
 
-    private async ValueTask<T> ChangeAsync<T>(Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation, WriteKind turn = WriteKind.Other)
+    private async ValueTask<T> ChangeAsync<T>(Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation, WriteKind kind = WriteKind.Other)
     {
         RequireOpen();
-        return await IdempotentAsync(turn, work, cancellation).ConfigureAwait(false);
+        return await IdempotentAsync(kind, work, cancellation).ConfigureAwait(false);
     }
 
     private void RequireOpen()

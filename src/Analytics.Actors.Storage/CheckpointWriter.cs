@@ -46,7 +46,8 @@ internal static class CheckpointWriter
     public static void WriteState(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)
     {
         WriteEntities(session, checkpoints);
-        WriteDedupOffsets(session, checkpoints.SelectMany(checkpoint => checkpoint.DedupOffsets, (checkpoint, mark) => new ShardDedup(checkpoint.Shard, mark)));
+        WriteDedupOffsets(
+            session, checkpoints.SelectMany(checkpoint => checkpoint.DedupOffsets, (checkpoint, dedup) => new ShardDedup(checkpoint.Shard, dedup)));
         OutboxRows.Write(session, checkpoints);
     }
 
@@ -66,7 +67,7 @@ internal static class CheckpointWriter
         }
     }
 
-    public static void WriteDedupOffsets(StoreSession session, IEnumerable<ShardDedup> marks)
+    public static void WriteDedupOffsets(StoreSession session, IEnumerable<ShardDedup> dedupOffsets)
     {
         var upsert = session.Each("""
             INSERT INTO mark (shard, log_topic, log_partition, source, highest_offset, highest_index, highest_ordinal, applied_count, applied_hash)
@@ -75,11 +76,11 @@ internal static class CheckpointWriter
                 highest_index = excluded.highest_index, highest_ordinal = excluded.highest_ordinal,
                 applied_count = excluded.applied_count, applied_hash = excluded.applied_hash
             """);
-        foreach (var (shard, mark) in session.LastPerKey(marks, row => (row.Shard, row.Mark.Log, row.Mark.Source)))
+        foreach (var (shard, dedup) in session.LastPerKey(dedupOffsets, row => (row.Shard, row.State.Log, row.State.Source)))
         {
             upsert.Add(
-                shard.Value, mark.Log.Topic, mark.Log.Partition, mark.Source, mark.Highest.Offset, mark.Highest.Index, mark.Highest.Ordinal,
-                mark.AppliedCount, unchecked((long)mark.AppliedHash));
+                shard.Value, dedup.Log.Topic, dedup.Log.Partition, dedup.Source, dedup.Highest.Offset, dedup.Highest.Index, dedup.Highest.Ordinal,
+                dedup.AppliedCount, unchecked((long)dedup.AppliedHash));
         }
     }
 
@@ -116,8 +117,8 @@ internal static class CheckpointWriter
         if (passed.Count < checkpoints.Length)
         {
             // Distinguishes an owner whose configuration version is too old from one that has lost the shard.
-            var stand = session.QueryEach("SELECT shard FROM shard WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 - 1", row => row.Shard(0), owned);
-            foreach (var checkpoint in checkpoints) stand.Add(checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number);
+            var ownerQuery = session.QueryEach("SELECT shard FROM shard WHERE shard = $1 AND epoch = $2 AND checkpoint = $3 - 1", row => row.Shard(0), owned);
+            foreach (var checkpoint in checkpoints) ownerQuery.Add(checkpoint.Shard.Value, checkpoint.Epoch.Value, checkpoint.Number);
             await session.SendAsync().ConfigureAwait(false);
         }
 
@@ -165,8 +166,8 @@ internal static class CheckpointWriter
                     return $"Shard {checkpoint.Shard}: sequence number {entry.Sequence} of {entry.Destination}";
             }
 
-            foreach (var letter in checkpoint.DeadLettersAdded)
-                if (key == $"({checkpoint.Shard}, {letter.Id!.Value.Number})") return $"The dead letter id {letter.Id}";
+            foreach (var deadLetter in checkpoint.DeadLettersAdded)
+                if (key == $"({checkpoint.Shard}, {deadLetter.Id!.Value.Number})") return $"The dead letter id {deadLetter.Id}";
         }
 
         return $"The key {key}";

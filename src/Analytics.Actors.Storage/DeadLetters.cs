@@ -13,19 +13,21 @@ internal static class DeadLetters
         """;
 
     /// <summary>Inserts the new dead letters of a group of checkpoints.</summary>
-    public static void Add(StoreSession session, IEnumerable<DeadLetter> letters)
+    public static void Add(StoreSession session, IEnumerable<DeadLetter> deadLetters)
     {
         var insert = session.Each($"""
             INSERT INTO dead_letter ({Columns}, bytes)
             VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, {(int)DeadLetterState.Open}, '', 0, $18)
             """);
-        foreach (var letter in letters)
+        foreach (var deadLetter in deadLetters)
         {
             insert.Add(
-                letter.Id!.Value.Shard.Value, letter.Id.Value.Number, letter.Source.Topic, letter.Source.Partition, letter.Source.Incarnation,
-                letter.Offset, letter.Index, SqlValue.Key(letter.Station), letter.Reason.Code, SqlValue.Key(letter.Reason.Detail), (int)letter.Form,
-                letter.RecordTimestampMs, letter.TimeMs, letter.Length, letter.Checksum,
-                (long?)letter.ReplayOf?.Shard.Value, letter.ReplayOf?.Number, letter.Bytes.ToArray());
+                deadLetter.Id!.Value.Shard.Value, deadLetter.Id.Value.Number, deadLetter.Source.Topic, deadLetter.Source.Partition,
+                deadLetter.Source.Incarnation,
+                deadLetter.Offset, deadLetter.Index, SqlValue.Key(deadLetter.Station), deadLetter.Reason.Code, SqlValue.Key(deadLetter.Reason.Detail),
+                (int)deadLetter.Form,
+                deadLetter.RecordTimestampMs, deadLetter.TimeMs, deadLetter.Length, deadLetter.Checksum,
+                (long?)deadLetter.ReplayOf?.Shard.Value, deadLetter.ReplayOf?.Number, deadLetter.Bytes.ToArray());
         }
     }
 
@@ -74,7 +76,7 @@ internal static class DeadLetters
 
         return await session.ReadAsync(
             $"SELECT {Columns} FROM dead_letter WHERE {conditions} ORDER BY time_ms DESC, shard DESC, number DESC LIMIT $1",
-            row => Letter(row, default), [.. values]).ConfigureAwait(false);
+            row => FromRow(row, default), [.. values]).ConfigureAwait(false);
     }
 
     public static async ValueTask<IReadOnlyList<DeadLetterStation>> ListStationsAsync(StoreSession session, string from, int limit) => await session.ReadAsync(
@@ -92,7 +94,7 @@ internal static class DeadLetters
         var conditions = Conditions(filter, values);
         return await session.ReadAsync(
             $"SELECT {Columns}, bytes FROM dead_letter WHERE shard = $2 AND number > $3 AND {conditions} ORDER BY number LIMIT $1",
-            row => Letter(row, row.Blob(20)), [.. values]).ConfigureAwait(false);
+            row => FromRow(row, row.Blob(20)), [.. values]).ConfigureAwait(false);
     }
 
     private static string Conditions(DeadLetterFilter filter, List<SqlValue> values)
@@ -113,7 +115,7 @@ internal static class DeadLetters
         return conditions;
     }
 
-    private static StoredDeadLetter Letter(ISqlRow row, ReadOnlyMemory<byte> bytes) => new(
+    private static StoredDeadLetter FromRow(ISqlRow row, ReadOnlyMemory<byte> bytes) => new(
         new DeadLetter(
             new SourcePartition(row.Text(2), (int)row.Integer(4), (int)row.Integer(3)), row.Integer(5), (int)row.Integer(6), row.Key(7),
             new Rejection(row.Text(8), row.Key(9)), bytes, row.Integer(13), (uint)row.Integer(14), row.Integer(12))

@@ -47,7 +47,7 @@ internal sealed record StoreDescription(string Kind, string Place, string StoreI
 /// <summary>
 /// The stored row of one shard. The epoch is 0 until the shard gets its first owner. The owner is the most recent one, even if that node is dead.
 /// </summary>
-internal sealed record ShardDescription(ShardId Shard, Epoch Epoch, long CheckpointNumber, string Owner, bool ReleasedInOrder);
+internal sealed record ShardDescription(ShardId Shard, Epoch Epoch, long CheckpointNumber, string Owner, bool ReleasedGracefully);
 
 /// <summary>The result of a store renewal: the old store id, the new store id and the shard count.</summary>
 internal sealed record StoreRenewal(string Before, string After, int Shards);

@@ -71,14 +71,15 @@ internal static class NodeQueries
     {
         // Numbers are assigned before the commit. Without the lock, a reader could see event 11 before event 10 and would never read 10.
         session.Lock("LOCK TABLE cluster_event IN SHARE ROW EXCLUSIVE MODE");
-        foreach (var happened in events)
+        foreach (var clusterEvent in events)
         {
             session.Add(
                 $"INSERT INTO cluster_event (at_ms, kind, node, shard, duration_ms, ordered_by, detail) VALUES ({session.NowMs}, $1, $2, $3, $4, $5, $6)",
-                happened.Kind, happened.Node, (long?)happened.Shard?.Value, happened.DurationMs, SqlValue.Key(happened.By), SqlValue.Key(happened.Detail));
+                clusterEvent.Kind, clusterEvent.Node, (long?)clusterEvent.Shard?.Value, clusterEvent.DurationMs, SqlValue.Key(clusterEvent.By),
+                    SqlValue.Key(clusterEvent.Detail));
         }
 
-        foreach (var isCommand in events.Select(happened => happened.IsCommand).Distinct())
+        foreach (var isCommand in events.Select(clusterEvent => clusterEvent.IsCommand).Distinct())
         {
             var kind = isCommand ? "length(ordered_by) > 0" : "length(ordered_by) = 0";
             session.Add($"""

@@ -13,7 +13,7 @@ internal static class ShardReader
     /// Reads a shard, including its checkpoint number, from one snapshot that the caller holds. If another owner has taken over and committed since
     /// <paramref name="epoch"/> was raised, the snapshot is still consistent, and the first checkpoint under this epoch is fenced.
     /// </summary>
-    public static async ValueTask<RecoveredShard> ReadAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedInOrder)
+    public static async ValueTask<RecoveredShard> ReadAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedGracefully)
     {
         var rows = session.Query(
             "SELECT checkpoint, state, rules FROM shard WHERE shard = $1",
@@ -22,7 +22,8 @@ internal static class ShardReader
             "SELECT kind, key, state FROM entity WHERE shard = $1 AND kind IN ($2, $3, $4) ORDER BY kind, key", Entity,
             shard.Value, (int)EntityKind.Batch, (int)EntityKind.Global, (int)EntityKind.HandlerCall);
         var positions = session.Query($"SELECT {PositionColumns} FROM position WHERE shard = $1 ORDER BY topic, partition", Position, shard.Value);
-        var marks = session.Query($"SELECT {DedupColumns} FROM mark WHERE shard = $1 ORDER BY log_topic, log_partition, source", ToDedupState, shard.Value);
+        var dedupOffsets = session.Query(
+            $"SELECT {DedupColumns} FROM mark WHERE shard = $1 ORDER BY log_topic, log_partition, source", ToDedupState, shard.Value);
         var outbox = OutboxRows.Query(session, shard);
         await session.SendAsync().ConfigureAwait(false);
         var (number, state, rules) = rows.Single();
@@ -31,12 +32,12 @@ internal static class ShardReader
             Shard = shard,
             Epoch = epoch,
             CheckpointNumber = number,
-            ReleasedGracefully = releasedInOrder,
+            ReleasedGracefully = releasedGracefully,
             MinVersion = rules,
             ShardState = state,
             Entities = entities,
             Positions = positions,
-            DedupOffsets = marks,
+            DedupOffsets = dedupOffsets,
             Outbox = [.. outbox.SelectMany(row => row)],
         };
     }

@@ -14,11 +14,11 @@ internal sealed class ShardRows(StoreSession session) : IShardRows
         var shards = session.Query("SELECT shard, epoch, checkpoint, released, rules, state FROM shard ORDER BY shard", row =>
             new StoredShard(row.Shard(0), new Epoch(row.Integer(1)), row.Integer(2), row.Boolean(3), row.Integer(4), row.Blob(5)));
         var store = session.Query("SELECT consumer_group, shard_count FROM store", row => (Group: row.Text(0), Count: (int)row.Integer(1)));
-        var (positions, marks) = (ShardReader.QueryPositions(session), ShardReader.QueryDedupOffsets(session));
+        var (positions, dedupOffsets) = (ShardReader.QueryPositions(session), ShardReader.QueryDedupOffsets(session));
         var waiting = session.Query("SELECT count(*) + coalesce(sum(earlier_count), 0) FROM outbox", row => row.Integer(0));
         var rules = session.Query("SELECT name, rule FROM routing_rule ORDER BY name", row => new RoutingRule(row.Text(0), row.Text(1)));
         Send();
-        return new StoredShards(store.Single().Group, store.Single().Count, shards, positions, marks, waiting.Single(), rules);
+        return new StoredShards(store.Single().Group, store.Single().Count, shards, positions, dedupOffsets, waiting.Single(), rules);
     }
 
     public IReadOnlyList<EntityState> ReadPage(ShardId shard, EntityKind kind, string? after, int limit) =>

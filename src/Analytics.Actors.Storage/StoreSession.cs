@@ -37,7 +37,7 @@ internal abstract class StoreSession
     /// <summary>
     /// Queues a statement that runs once per row of parameters and returns rows. A SELECT returns its rows in the order of the parameter rows.
     /// </summary>
-    public abstract ISqlRows QueryEach<T>(string sql, Func<ISqlRow, T> row, List<T> answers);
+    public abstract ISqlRows QueryEach<T>(string sql, Func<ISqlRow, T> row, List<T> results);
 
     /// <summary>Keeps only the last row per key if the database allows a statement to affect each row only once.</summary>
     public abstract IEnumerable<T> LastPerKey<T, TKey>(IEnumerable<T> rows, Func<T, TKey> key) where TKey : notnull;
@@ -63,10 +63,10 @@ internal abstract class StoreSession
     /// <summary>Runs a query and waits for its rows.</summary>
     public ValueTask<List<T>> ReadAsync<T>(string sql, Func<ISqlRow, T> row, params ReadOnlySpan<SqlValue> values) => SentAsync(Query(sql, row, values));
 
-    private async ValueTask<List<T>> SentAsync<T>(List<T> answer)
+    private async ValueTask<List<T>> SentAsync<T>(List<T> rows)
     {
         await SendAsync().ConfigureAwait(false);
-        return answer;
+        return rows;
     }
 }
 

@@ -32,7 +32,7 @@ public class BenchTests
         + "keyed-1, CPU of all nodes; keyed-1, node / busiest thread; keyed-1, bytes fetched / in topics; "
         + "catch-up-1, CPU of all nodes; catch-up-1, node / busiest thread; catch-up-1, bytes fetched / in topics",
         "--cases", "unkeyed-1,unkeyed-2,keyed-1,catch-up-1", "--records", "2000", "--stations", "50")]
-    public async Task A_scenario_counts_every_record_once_and_leaves_nothing_behind(string scenario, string variants, params string[] options)
+    public async Task A_scenario_counts_every_record_once_and_removes_its_temporary_files(string scenario, string variants, params string[] options)
     {
         using var folder = new TestFolder();
         using var bench = Start(folder, [scenario, "--runs", "1", "--no-warm-up", "--json", .. options]);
@@ -46,7 +46,7 @@ public class BenchTests
     }
 
     [Fact]
-    public async Task Ctrl_C_ends_it_with_all_that_it_started()
+    public async Task Ctrl_C_stops_the_benchmark_and_all_its_child_processes()
     {
         using var folder = new TestFolder();
         // The benchmark has so many runs that it cannot finish before the signal arrives.

@@ -19,7 +19,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
     private const string Timed = "TIMED";
     private const string MeasuredModule = "patient_module";
     private const string TimedModule = "hasty_module";
-    private const int Places = 4;
+    private const int Threads = 4;
     private const int StationCount = 50;
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan FreeFlow = TimeSpan.FromSeconds(6);
@@ -36,7 +36,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
 
     [Theory]
     [InlineData(1)]
-    [InlineData(Places)]
+    [InlineData(Threads)]
     public async Task Other_stations_get_their_results_while_calls_are_blocked(int blocked)
     {
         await using var run = await BlockedRun.StartAsync();
@@ -63,17 +63,17 @@ public class BlockedModuleTests(ITestOutputHelper log)
         await run.FlowAsync(TimeSpan.FromSeconds(1), 0);
         var free = await run.FlowAsync(FreeFlow, 0);
         log.WriteLine($"nothing blocked: p99 {free.TotalMilliseconds:0} ms");
-        foreach (var blocked in new[] { 1, Places })
+        foreach (var blocked in new[] { 1, Threads })
         {
-            var limit = Longest(2 * free, Noise) + (blocked == Places ? Stall : TimeSpan.Zero);
+            var limit = Longest(2 * free, Noise) + (blocked == Threads ? Stall : TimeSpan.Zero);
             var p99 = await run.FlowAsync(BlockedFlow, blocked);
-            log.WriteLine($"{blocked} of {Places} threads blocked: p99 {p99.TotalMilliseconds:0} ms");
+            log.WriteLine($"{blocked} of {Threads} threads blocked: p99 {p99.TotalMilliseconds:0} ms");
             p99.ShouldBeLessThanOrEqualTo(limit, $"with {blocked} blocked calls; {free.TotalMilliseconds:0} ms with none");
         }
     }
 
     [Fact]
-    public async Task A_call_past_its_time_is_answered_with_an_error_shows_as_stuck_and_keeps_its_slot()
+    public async Task A_timed_out_call_ends_with_an_error_is_reported_as_stuck_and_keeps_its_slot()
     {
         await using var run = await BlockedRun.StartAsync();
         var module = run.Modules[TimedModule];
@@ -109,7 +109,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
 
     private static TimeSpan Longest(TimeSpan left, TimeSpan right) => left > right ? left : right;
 
-    private static List<string> Texts(JsonElement upload, string member) => [.. upload.GetProperty(member).EnumerateArray().Select(text => text.GetString()!)];
+    private static List<string> Texts(JsonElement upload, string field) => [.. upload.GetProperty(field).EnumerateArray().Select(text => text.GetString()!)];
 
     private static List<string> Stations(JsonElement upload) =>
         [.. upload.GetProperty("stations").EnumerateArray().Select(station => station.GetProperty("station_id").GetString()!)];
@@ -203,7 +203,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
                 run.Reader = await TopicReader.StartAsync(
                     run.broker.BootstrapServers, TestNode.OutputTopics(run.pipeline).Select(topic => KeyValuePair.Create(topic, TestNode.Partitions)));
                 var options = TestNode.Options(run.broker.BootstrapServers,
-                    run.folder.File("node.db")) with { Pools = new Dictionary<string, int> { ["default"] = Places } };
+                    run.folder.File("node.db")) with { Pools = new Dictionary<string, int> { ["default"] = Threads } };
                 run.Node = await TestNode.StartAsync(options, run.pipeline, run.Modules.ToDictionary(pair => pair.Key, pair => (IModule)pair.Value));
                 return run;
             }

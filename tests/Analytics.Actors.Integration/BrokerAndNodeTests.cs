@@ -55,7 +55,7 @@ public class BrokerAndNodeTests
         sent.AddRange(await ResentAsync(processes, sent));
         await CheckUploadsAsync(processes, sent);
         (await processes.StopNodeAsync()).ShouldBe(0, processes.Node.State());
-        await CheckMarksAsync(processes.Database, sent);
+        await CheckDedupOffsetsAsync(processes.Database, sent);
 
         // Only prices are sent from here on, so the modules' grid data must come from the state that was stored before the stop.
         await processes.StartNodeAsync();
@@ -69,7 +69,7 @@ public class BrokerAndNodeTests
         }
 
         (await processes.StopNodeAsync()).ShouldBe(0, processes.Node.State());
-        await CheckMarksAsync(processes.Database, sent);
+        await CheckDedupOffsetsAsync(processes.Database, sent);
     }
 
     // Gives every station its grid and both results that the guidance module requires.
@@ -149,7 +149,7 @@ public class BrokerAndNodeTests
         processes.Reader.Records.Where(record => record.Topic == topic).Select(Upload.Read);
 
     /// <summary>Compares the count and digest of the applied station events in the database with the acknowledged records.</summary>
-    private static async Task CheckMarksAsync(string database, IReadOnlyList<SentRecord> sent)
+    private static async Task CheckDedupOffsetsAsync(string database, IReadOnlyList<SentRecord> sent)
     {
         await using var store = new SqliteCheckpointStore(database);
         await store.OpenAsync(NodeProcesses.Group, NodeProcesses.Shards, CancellationToken.None);
@@ -172,9 +172,10 @@ public class BrokerAndNodeTests
             recovered.Outbox.ShouldAllBe(entry => MessageChannel.Is(entry.Destination));
             var applied = new SortedDictionary<string, (long Count, ulong Hash)>(
                 recovered.DedupOffsets
-                    .Where(mark => mark.Log.Topic == $"{NodeProcesses.Group}.station-events" && mark.Source.StartsWith("p|SCHEDULE-", StringComparison.Ordinal)
-                        && mark.AppliedCount > 0)
-                    .ToDictionary(mark => mark.Source, mark => (mark.AppliedCount, mark.AppliedHash)), StringComparer.Ordinal);
+                    .Where(dedup =>
+                        dedup.Log.Topic == $"{NodeProcesses.Group}.station-events" && dedup.Source.StartsWith("p|SCHEDULE-", StringComparison.Ordinal)
+                        && dedup.AppliedCount > 0)
+                    .ToDictionary(dedup => dedup.Source, dedup => (dedup.AppliedCount, dedup.AppliedHash)), StringComparer.Ordinal);
             applied.ShouldBe(expected, $"shard {shard}");
         }
     }

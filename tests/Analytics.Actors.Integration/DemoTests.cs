@@ -17,7 +17,7 @@ public class DemoTests
 
     [Fact]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task A_dropped_and_a_doubled_record_are_reported_and_fail_the_run()
+    public async Task A_dropped_and_a_duplicated_record_are_reported_and_fail_the_run()
     {
         using var folder = new TestFolder();
         var report = await DemoReports.RunAsync(folder, 1, "--duration", "10s", "--stations", "50", "--fault", "drop=1,dup=1", "--pipeline", Pipeline(folder));
@@ -28,7 +28,7 @@ public class DemoTests
 
     [Fact]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task It_holds_whatever_further_modules_a_pipeline_has()
+    public async Task The_demo_passes_with_additional_modules_that_fail_are_slow_or_have_no_code()
     {
         using var folder = new TestFolder();
         Directory.CreateDirectory(folder.File("modules"));
@@ -55,7 +55,7 @@ public class DemoTests
 
     [Fact]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task Of_three_nodes_one_is_killed_and_the_others_go_on_without_losing_or_doubling_anything()
+    public async Task Killing_one_of_three_nodes_loses_and_duplicates_nothing()
     {
         using var folder = new TestFolder();
         var (file, kept) = (folder.File("report.json"), folder.File("kept"));
@@ -64,8 +64,8 @@ public class DemoTests
         await demo.LineAsync(line => line.Contains(" running: ", StringComparison.Ordinal) && !line.Contains(" 0 uploads", StringComparison.Ordinal),
             StartLimit);
         Signals.Send(NodesOf(kept, "demo-2.json").Single(), Signal.Kill, demo.State);
-        var noticed = await demo.LineAsync(line => line.EndsWith("; demo-2 exited unexpectedly with code 137", StringComparison.Ordinal), StartLimit);
-        await demo.LineAsync(line => Progress(line, "records") >= Progress(noticed, "records") + 500, StartLimit);
+        var exitLine = await demo.LineAsync(line => line.EndsWith("; demo-2 exited unexpectedly with code 137", StringComparison.Ordinal), StartLimit);
+        await demo.LineAsync(line => Progress(line, "records") >= Progress(exitLine, "records") + 500, StartLimit);
         demo.Send(Signal.Terminate);
         (await demo.ExitAsync(EndLimit)).ShouldBe(0, demo.State());
         DemoReports.CheckPassed(DemoReports.Read(file));
@@ -177,7 +177,7 @@ public class DemoTests
     [InlineData("demo --pipeline FOLDER/no-such-file.json", "no-such-file.json")]
     [InlineData("demo --pipeline FOLDER/wrong.json", "wrong.json: modules.load_prediction.topics")]
     [InlineData("demo --data FOLDER", "charged_mel")]
-    public async Task Bad_arguments_end_with_2_and_say_what_is_wrong(string arguments, string message)
+    public async Task Bad_arguments_exit_with_2_and_report_the_problem(string arguments, string message)
     {
         using var folder = new TestFolder();
         await File.WriteAllTextAsync(folder.File("wrong.json"), """{"topics": {}, "modules": {"load_prediction": {"topics": ["SCHEDULE-UNKNOWN"]}}}""");

@@ -25,7 +25,7 @@ public class FairnessTests(ITestOutputHelper log)
     private const int BacklogPartitions = 40;
     private const int BacklogStations = 500;
     private const int StationsPerRecord = 5;
-    private const long BacklogParts = (long)BacklogRecords * StationsPerRecord;
+    private const long BacklogEvents = (long)BacklogRecords * StationsPerRecord;
     private const int FreshStations = 50;
     private static readonly TimeSpan FreshLimit = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan SlowFreshLimit = TimeSpan.FromSeconds(10);
@@ -58,8 +58,8 @@ public class FairnessTests(ITestOutputHelper log)
         await using var node = await TestNode.StartAsync(TestNode.Options(broker.BootstrapServers, folder.File("node.db"), 16), pipeline, modules);
         var before = await Wait.ForAsync(overtaken.Task, Limit, () => $"the call of the fresh record\n{string.Join('\n', node.Log.Lines)}");
 
-        log.WriteLine($"{before} of {BacklogParts} backlog calls ran before the call of the fresh record");
-        before.ShouldBeLessThan(BacklogParts / 2);
+        log.WriteLine($"{before} of {BacklogEvents} backlog calls ran before the call of the fresh record");
+        before.ShouldBeLessThan(BacklogEvents / 2);
         await Wait.UntilAsync(() => Interlocked.Read(ref backlogCalls) > before, Limit, () => "the backlog continues to drain");
     }
 
@@ -68,7 +68,7 @@ public class FairnessTests(ITestOutputHelper log)
     [Trait(Tier.Trait, Tier.Performance)]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Fresh_records_are_applied_in_time_beside_a_backlog_of_a_million(bool calls)
+    public async Task Fresh_records_are_applied_in_time_despite_a_backlog_of_a_million_records(bool calls)
     {
         var (worst, together, alone) = await MeasureAsync(Pipeline(calls), calls);
 
@@ -92,8 +92,8 @@ public class FairnessTests(ITestOutputHelper log)
 
     // The limit scales with the machine's speed, because a starved record would wait for most of the backlog. The limit is capped because with calls the
     // backlog takes minutes on any machine, and a record that waits only for the data in flight to the shards must also fail.
-    private static TimeSpan LimitAt(double partsPerSecond) =>
-        TimeSpan.FromSeconds(Math.Clamp(BacklogParts / 4 / Math.Max(1, partsPerSecond), FreshLimit.TotalSeconds, SlowFreshLimit.TotalSeconds));
+    private static TimeSpan LimitAt(double eventsPerSecond) =>
+        TimeSpan.FromSeconds(Math.Clamp(BacklogEvents / 4 / Math.Max(1, eventsPerSecond), FreshLimit.TotalSeconds, SlowFreshLimit.TotalSeconds));
 
     /// <summary>
     /// Returns the latency of the slowest fresh record, and the backlog's throughput in station events per second with and without fresh records.
@@ -121,7 +121,7 @@ public class FairnessTests(ITestOutputHelper log)
         {
             using var timer = new PeriodicTimer(FreshEvery);
             // A fast node could drain the backlog early, so fresh records are sent only while a tenth of the backlog remains.
-            for (var flow = Stopwatch.StartNew(); flow.Elapsed < Together && await AppliedAsync(node, Backlog) < BacklogParts * 9 / 10
+            for (var flow = Stopwatch.StartNew(); flow.Elapsed < Together && await AppliedAsync(node, Backlog) < BacklogEvents * 9 / 10
                 && await timer.WaitForNextTickAsync();)
                 sent.Add(producer.SendAsync(Fresh, null, $$"""{"stationId":"fresh-{{sent.Count % FreshStations}}"}"""));
         });

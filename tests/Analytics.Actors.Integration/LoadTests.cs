@@ -44,7 +44,7 @@ public class LoadTests(ITestOutputHelper output)
     private static readonly TimeSpan DrainLimit = TimeSpan.FromSeconds(180);
 
     [Fact]
-    public async Task A_thousand_stations_at_five_thousand_records_a_second_in_bounded_memory()
+    public async Task A_thousand_stations_at_five_thousand_records_per_second_run_in_bounded_memory()
     {
         using var folder = new TestFolder();
         var pipelineFile = WritePipeline(folder);
@@ -83,9 +83,9 @@ public class LoadTests(ITestOutputHelper output)
         List<double> atRest = [];
         var acknowledged = 0L;
         var flowed = 0L;
-        List<(double Seconds, long Acknowledged)> course = [];
+        List<(double Seconds, long Acknowledged)> timeSeries = [];
         var flow = new Stopwatch();
-        var rested = 0L;
+        var idleMs = 0L;
         var next = 0;
         foreach (var duration in Flows)
         {
@@ -105,7 +105,7 @@ public class LoadTests(ITestOutputHelper output)
             while (!flow.IsRunning || flow.Elapsed < goal)
             {
                 // The fleet's clock stops while the flow is paused.
-                var nowMs = DemoFeed.NowMs - rested;
+                var nowMs = DemoFeed.NowMs - idleMs;
                 if (!flow.IsRunning && nowMs >= fleet.FlowFromMs)
                 {
                     flow.Start();
@@ -124,8 +124,8 @@ public class LoadTests(ITestOutputHelper output)
                     });
                 }
 
-                if (flow.IsRunning && flow.Elapsed.TotalSeconds >= course.Count)
-                    course.Add((flow.Elapsed.TotalSeconds, flowed + Interlocked.Read(ref acknowledged) - began));
+                if (flow.IsRunning && flow.Elapsed.TotalSeconds >= timeSeries.Count)
+                    timeSeries.Add((flow.Elapsed.TotalSeconds, flowed + Interlocked.Read(ref acknowledged) - began));
                 // The embedded broker retains only 5 MB per partition.
                 await Wait.UntilAsync(
                     () => Interlocked.Read(ref lag) < LagMax && Stopwatch.GetElapsedTime(Interlocked.Read(ref lagSeen)) < LagAgeMax
@@ -141,22 +141,22 @@ public class LoadTests(ITestOutputHelper output)
             var returned = Returned(node);
             await Wait.UntilAsync(() => Returned(node) > returned, RestLimit, node.State);
             atRest.Add(ResidentMegabytes(node.Id));
-            rested += DemoFeed.NowMs - pausedMs;
+            idleMs += DemoFeed.NowMs - pausedMs;
         }
 
         var rate = flowed / flow.Elapsed.TotalSeconds;
-        var best = course.Max(from => course.Where(to => to.Seconds - from.Seconds >= LeastSeconds)
+        var best = timeSeries.Max(from => timeSeries.Where(to => to.Seconds - from.Seconds >= LeastSeconds)
             .Select(to => (to.Acknowledged - from.Acknowledged) / (to.Seconds - from.Seconds)).DefaultIfEmpty().Max());
-        List<AppliedChecksum> marks = [];
+        List<AppliedChecksum> checksums = [];
         await Wait.UntilAsync(
             async () =>
             {
-                marks = await MarksAsync(http);
-                return ledger.ExpectedChecksums().All(expected => marks.Any(mark => mark == expected));
+                checksums = await ChecksumsAsync(http);
+                return ledger.ExpectedChecksums().All(expected => checksums.Any(checksum => checksum == expected));
             },
             DrainLimit,
-            () => $"the shards' own marks: {string.Join("; ", ledger.Report(marks).Differences.Take(5).Select(difference => $"shard {difference.Shard} of {difference.Topic}[{difference.Partition}] {difference.Applied} instead of {difference.Expected}"))}; {node.State()}");
-        var verdict = ledger.Report(marks);
+            () => $"the shards' own marks: {string.Join("; ", ledger.Report(checksums).Differences.Take(5).Select(difference => $"shard {difference.Shard} of {difference.Topic}[{difference.Partition}] {difference.Applied} instead of {difference.Expected}"))}; {node.State()}");
+        var verdict = ledger.Report(checksums);
         output.WriteLine(string.Create(CultureInfo.InvariantCulture,
             $"{rate:0} records/s, in the best seconds {best:0}, {verdict.RecordsIn} in, {verdict.RecordsLost} lost, {verdict.RecordsDuplicated} duplicated; "
                 + $"memory MB: at most {megabytes.Max():0}, at "
@@ -226,13 +226,13 @@ public class LoadTests(ITestOutputHelper output)
         return long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture) / 1024.0;
     }
 
-    private static async Task<List<AppliedChecksum>> MarksAsync(HttpClient http)
+    private static async Task<List<AppliedChecksum>> ChecksumsAsync(HttpClient http)
     {
-        using var marks = JsonDocument.Parse(await http.GetStringAsync(new Uri("/api/v1/marks?limit=10000", UriKind.Relative)));
-        return marks.RootElement.EnumerateArray().Select(mark => new AppliedChecksum(
-            mark.GetProperty("shard").GetInt32(), mark.GetProperty("topic").GetString()!, mark.GetProperty("partition").GetInt32(),
-            mark.GetProperty("applied_count").GetInt64(),
-            ulong.Parse(mark.GetProperty("applied_hash").GetString()!, NumberStyles.HexNumber, CultureInfo.InvariantCulture))).ToList();
+        using var document = JsonDocument.Parse(await http.GetStringAsync(new Uri("/api/v1/marks?limit=10000", UriKind.Relative)));
+        return document.RootElement.EnumerateArray().Select(checksum => new AppliedChecksum(
+            checksum.GetProperty("shard").GetInt32(), checksum.GetProperty("topic").GetString()!, checksum.GetProperty("partition").GetInt32(),
+            checksum.GetProperty("applied_count").GetInt64(),
+            ulong.Parse(checksum.GetProperty("applied_hash").GetString()!, NumberStyles.HexNumber, CultureInfo.InvariantCulture))).ToList();
     }
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);

@@ -28,7 +28,7 @@ public class MelbourneTests
     private static readonly TimeSpan StepLimit = Waiting.Timeout;
 
     [SharedDataFact]
-    public async Task Sixty_days_give_the_windows_and_uploads_that_the_files_give()
+    public async Task Sixty_days_of_data_produce_the_windows_and_uploads_computed_from_the_files()
     {
         var oracle = new MelbourneOracle(SharedData.Path("data"));
         await using var run = await MelbourneRun.StartAsync();
@@ -67,7 +67,7 @@ public class MelbourneTests
         }
     }
 
-    private static T[] Read<T>(TopicWindow window, string member) => JsonSerializer.Deserialize<T[]>(window.Shape()!.GetJson(member).Span)!;
+    private static T[] Read<T>(TopicWindow window, string field) => JsonSerializer.Deserialize<T[]>(window.Shape()!.GetJson(field).Span)!;
 
     private static void CheckUploads(MelbourneRun run, MelbourneOracle oracle)
     {
@@ -134,9 +134,9 @@ public class MelbourneTests
                  "isWeekend": {{JsonSerializer.Serialize(calendar.Select(date => date.IsWeekend ? 1 : 0))}}}
                 """);
             var expected = new LoadPrediction().Call(input, CancellationToken.None).Element()!.Value;
-            var given = result.EnumerateObject().Where(member => member.Name != "station_id")
-                .ToDictionary(member => member.Name, member => member.Value.GetRawText());
-            given.ShouldBe(expected.EnumerateObject().ToDictionary(member => member.Name, member => member.Value.GetRawText()),
+            var given = result.EnumerateObject().Where(field => field.Name != "station_id")
+                .ToDictionary(field => field.Name, field => field.Value.GetRawText());
+            given.ShouldBe(expected.EnumerateObject().ToDictionary(field => field.Name, field => field.Value.GetRawText()),
                 $"{upload.BatchId}, {station}, day {day}");
         }
     }
@@ -179,7 +179,7 @@ public class MelbourneTests
         private readonly TestFolder folder = new();
         private readonly SourceProducer producer;
         private readonly EventClock clock = new(new DateTimeOffset(2023, 4, 1, 0, 0, 0, TimeSpan.FromHours(8)));
-        private readonly Dictionary<string, long> parts = new(StringComparer.Ordinal);
+        private readonly Dictionary<string, long> events = new(StringComparer.Ordinal);
         private readonly Dictionary<string, int> uploads = new(StringComparer.Ordinal) { [LoadTopic] = 0, [EvaluationTopic] = 0, [GuidanceTopic] = 0 };
 
         private MelbourneRun()
@@ -244,30 +244,30 @@ public class MelbourneTests
             uploads[GuidanceTopic]++;
         }
 
-        private void Expect(string topic, int count) => parts[topic] = parts.GetValueOrDefault(topic) + count;
+        private void Expect(string topic, int count) => events[topic] = events.GetValueOrDefault(topic) + count;
 
         private async Task SettleAsync(string what)
         {
             Dictionary<string, long> applied = [];
             await Wait.UntilAsync(
-                async () => parts.All((applied = await Node.AppliedAsync()).Contains),
-                StepLimit, () => $"{what} is applied: {Show(parts)} expected, {Show(applied)} applied\n{string.Join('\n', Node.Log.Lines)}");
+                async () => events.All((applied = await Node.AppliedAsync()).Contains),
+                StepLimit, () => $"{what} is applied: {Show(events)} expected, {Show(applied)} applied\n{string.Join('\n', Node.Log.Lines)}");
 
             // Inputs that are incomplete by design wait two seconds: guidance without a charging order, and parameters before the first push.
-            var owed = 0;
+            var pending = 0;
             await Wait.UntilAsync(
                 async () =>
                 {
-                    (var running, owed, var due) = await Node.AskAsync(core => (
+                    (var running, pending, var due) = await Node.AskAsync(core => (
                         core.Running.Sum(shard => shard.Calls.RunningCount + shard.Outputs.Outbox.Count),
                         core.Running.Sum(shard => shard.Stations.Values.Sum(station => station.Calls.Count)
                             + shard.Batches.Batches.Values.Count(batch => batch.IsOpen)),
                         core.Running.SelectMany(shard => shard.Stations.Values).Where(station => station.Calls.Count > 0).Max(station => station.NextDueMs)));
                     if (running == 0 && due is { } time) clock.MoveTo(DateTimeOffset.FromUnixTimeMilliseconds(time));
-                    return running == 0 && owed == 0 && Reader.Count >= uploads.Values.Sum();
+                    return running == 0 && pending == 0 && Reader.Count >= uploads.Values.Sum();
                 },
                 StepLimit,
-                () => $"the uploads of {what}: {uploads.Values.Sum()} expected, {Reader.Count} read, {owed} calls and batches "
+                () => $"the uploads of {what}: {uploads.Values.Sum()} expected, {Reader.Count} read, {pending} calls and batches "
                     + $"owed\n{string.Join('\n', Node.Log.Lines)}");
             Reader.Count.ShouldBe(uploads.Values.Sum(), what);
         }

@@ -9,7 +9,7 @@ public class NodeShutdownTests
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(120);
 
     [Fact]
-    public async Task A_node_that_is_told_to_leave_ends_with_0_and_one_that_is_declared_down_with_1_and_who_did_it()
+    public async Task A_node_exits_with_0_on_leave_and_with_1_when_declared_down_and_names_the_operator()
     {
         await using var processes = await NodeProcesses.StartAsync();
         using var folder = new TestFolder();

@@ -13,22 +13,22 @@ public class NodeStartTests
 
     [Fact]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task Brokers_that_nobody_answers_at_are_named()
+    public async Task Unreachable_brokers_are_named_in_the_error()
     {
         using var folder = new TestFolder();
-        using var held = Nobody(out var nobody);
-        using var node = Start(folder, $"kafka.bootstrapServers={nobody}", $"store.path={folder.File("node.db")}");
+        using var held = BindRefusingPort(out var address);
+        using var node = Start(folder, $"kafka.bootstrapServers={address}", $"store.path={folder.File("node.db")}");
         (await node.ExitAsync(EndLimit)).ShouldBe(1, node.State());
         node.Errors.ShouldContain("could not start");
-        node.Errors.ShouldContain(nobody);
+        node.Errors.ShouldContain(address);
     }
 
     [Fact]
     public async Task A_signal_ends_a_start_that_waits_for_brokers()
     {
         using var folder = new TestFolder();
-        using var held = Nobody(out var nobody);
-        using var node = Start(folder, $"kafka.bootstrapServers={nobody}", $"store.path={folder.File("node.db")}");
+        using var held = BindRefusingPort(out var address);
+        using var node = Start(folder, $"kafka.bootstrapServers={address}", $"store.path={folder.File("node.db")}");
         await node.LineAsync(line => line.Contains("Effective configuration", StringComparison.Ordinal), EndLimit);
         node.Send(Signal.Terminate);
         (await node.ExitAsync(EndLimit)).ShouldBe(1, node.State());
@@ -51,7 +51,7 @@ public class NodeStartTests
     [InlineData("below a file", "file/node.db")]
     [InlineData("no database", "file")]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task A_store_that_cannot_be_written_is_named(string what, string path)
+    public async Task An_unwritable_store_is_named_in_the_error(string what, string path)
     {
         using var folder = new TestFolder();
         await File.WriteAllTextAsync(folder.File("file"), "this is text, and no database, long enough to be told from an empty one");
@@ -62,7 +62,7 @@ public class NodeStartTests
     }
 
     [Fact]
-    public async Task A_port_that_is_taken_is_named()
+    public async Task A_port_that_is_in_use_is_named_in_the_error()
     {
         using var folder = new TestFolder();
         using var taken = new TcpListener(IPAddress.Loopback, 0);
@@ -79,7 +79,7 @@ public class NodeStartTests
     [InlineData("shardz=8", "shardz")]
     [InlineData("kafka.consumer.enable.auto.commit=true", "enable.auto.commit")]
     [InlineData("pipeline=no-such-file.json", "no-such-file.json")]
-    public async Task A_wrong_configuration_ends_with_2(string setting, string message)
+    public async Task An_invalid_configuration_exits_with_2(string setting, string message)
     {
         using var folder = new TestFolder();
         using var node = Start(folder, "kafka.bootstrapServers=127.0.0.1:9", $"store.path={folder.File("node.db")}", setting);
@@ -93,7 +93,7 @@ public class NodeStartTests
         ["node", .. settings.Prepend("metrics.port=0").Prepend("http.port=0").Prepend($"group={Group}").SelectMany(setting => new[] { "--set", setting })]);
 
     // Binds a port without listening on it, so that connections are refused.
-    private static Socket Nobody(out string address)
+    private static Socket BindRefusingPort(out string address)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));

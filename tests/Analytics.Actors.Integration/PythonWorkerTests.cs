@@ -17,7 +17,7 @@ public class PythonWorkerTests(ITestOutputHelper log)
 
     [Fact]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task Results_of_killed_workers_are_neither_lost_nor_doubled()
+    public async Task Results_of_killed_workers_are_neither_lost_nor_duplicated()
     {
         await using var run = await PythonRun.StartAsync(
             "import os\ndef f(station_id, module_input):\n    return {'n': module_input['n'], 'process': os.getpid()}\n",
@@ -65,7 +65,7 @@ public class PythonWorkerTests(ITestOutputHelper log)
 
     [Fact]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task Changed_code_is_taken_up_while_the_node_runs_and_only_where_it_loads()
+    public async Task Changed_code_is_reloaded_while_the_node_runs_but_only_if_it_loads()
     {
         await using var run =
             await PythonRun.StartAsync("def f(station_id, module_input):\n    return {'n': 1}\n", "def f(station_id, module_input):\n    return None\n");

@@ -17,7 +17,7 @@ public class SampleTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     [Fact]
-    public async Task An_application_with_a_node_in_it_runs_its_own_module_and_ends_in_order()
+    public async Task An_application_with_an_embedded_node_runs_its_own_module_and_stops_gracefully()
     {
         using var folder = new TestFolder();
         using var broker = StartBroker();
@@ -42,7 +42,7 @@ public class SampleTests
 
     [Fact]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task An_application_whose_node_cannot_go_on_ends_as_failed()
+    public async Task An_application_exits_with_a_failure_when_its_node_cannot_continue()
     {
         using var folder = new TestFolder();
         using var broker = StartBroker();

@@ -12,28 +12,28 @@ public class SystemdServiceTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     [Fact]
-    public async Task It_says_that_it_runs_feeds_the_watchdog_takes_its_pipeline_up_anew_and_says_that_it_stops()
+    public async Task A_node_notifies_systemd_of_readiness_feeds_the_watchdog_reloads_its_pipeline_and_reports_stopping()
     {
         using var folder = new TestFolder();
         using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         socket.Bind(new UnixDomainSocketEndPoint(folder.File("notify")));
-        var told = Channel.CreateUnbounded<string>();
-        _ = ListenAsync(socket, told.Writer);
+        var notifications = Channel.CreateUnbounded<string>();
+        _ = ListenAsync(socket, notifications.Writer);
 
         await using var processes = await NodeProcesses.StartAsync(("NOTIFY_SOCKET", folder.File("notify")), ("WATCHDOG_USEC", "600000"));
-        await HearsAsync("READY=1");
-        await HearsAsync("WATCHDOG=1");
-        await HearsAsync("STATUS=All shards of this node are running.");
-        await HearsAsync("WATCHDOG=1");
+        await ReceiveAsync("READY=1");
+        await ReceiveAsync("WATCHDOG=1");
+        await ReceiveAsync("STATUS=All shards of this node are running.");
+        await ReceiveAsync("WATCHDOG=1");
 
         await ReloadAsync(processes);
         (await processes.StopNodeAsync()).ShouldBe(0);
-        await HearsAsync("STOPPING=1");
+        await ReceiveAsync("STOPPING=1");
 
-        async Task HearsAsync(string state)
+        async Task ReceiveAsync(string state)
         {
-            using var patience = new CancellationTokenSource(Limit);
-            while (await told.Reader.ReadAsync(patience.Token) != state)
+            using var timeout = new CancellationTokenSource(Limit);
+            while (await notifications.Reader.ReadAsync(timeout.Token) != state)
             {
             }
         }
@@ -52,16 +52,16 @@ public class SystemdServiceTests
         await reloaded;
     }
 
-    private static async Task ListenAsync(Socket socket, ChannelWriter<string> told)
+    private static async Task ListenAsync(Socket socket, ChannelWriter<string> notifications)
     {
         var buffer = new byte[4096];
         try
         {
-            while (true) await told.WriteAsync(Encoding.UTF8.GetString(buffer, 0, await socket.ReceiveAsync(buffer)));
+            while (true) await notifications.WriteAsync(Encoding.UTF8.GetString(buffer, 0, await socket.ReceiveAsync(buffer)));
         }
         catch (Exception closed) when (closed is SocketException or ObjectDisposedException)
         {
-            told.Complete(closed);
+            notifications.Complete(closed);
         }
     }
 }

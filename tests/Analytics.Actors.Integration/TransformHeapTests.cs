@@ -53,7 +53,7 @@ public class TransformHeapTests
         await Wait.UntilAsync(() => reader.Count >= expected.Count || node.HasExited, Limit, () => $"all dead letters; the node {node.State()}");
 
         node.HasExited.ShouldBeFalse(node.State());
-        reader.Records.Select(record => JsonNode.Parse(record.Value)!).Select(letter => $"{letter["topic"]} {letter["reason"]}")
+        reader.Records.Select(record => JsonNode.Parse(record.Value)!).Select(deadLetter => $"{deadLetter["topic"]} {deadLetter["reason"]}")
             .ShouldBe(expected, ignoreOrder: true);
     }
 

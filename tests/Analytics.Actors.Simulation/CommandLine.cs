@@ -68,13 +68,13 @@ internal static class CommandLine
             }
         });
 
-        if (worst is not null) return Tell(worst, options);
+        if (worst is not null) return ReportFailure(worst, options);
         Console.WriteLine(total.Describe(options.First, begun.Elapsed));
         if (options is { HasSeeds: true, Seeds: 1 }) Console.WriteLine(Drawn(total.Last!));
         return 0;
     }
 
-    private static int Tell(SimulationResult failed, Options options)
+    private static int ReportFailure(SimulationResult failed, Options options)
     {
         Console.WriteLine($"seed {failed.Seed}: {failed.Verdict}");
         Console.WriteLine(Drawn(failed));
@@ -152,7 +152,7 @@ internal static class CommandLine
         private readonly List<double> seconds = [];
         private readonly HashSet<int> seeds = [];
         private int telemetryRuns;
-        private long parts, sentOn, uploads, revisions, timedOut, passivated, steered, virtualMs;
+        private long events, forwarded, uploads, revisions, timedOut, passivated, commands, virtualMs;
 
         // The combined trace hash of all seeds. It stays the same if a code change does not affect behavior.
         private ulong trace;
@@ -165,21 +165,21 @@ internal static class CommandLine
             seeds.Add(result.Seed);
             if (result.Workload == WorkloadKind.Telemetry) telemetryRuns++;
             seconds.Add(took.TotalSeconds);
-            parts += result.Checkers.EventsApplied;
-            sentOn += result.Checkers.EventsForwarded;
+            events += result.Checkers.EventsApplied;
+            forwarded += result.Checkers.EventsForwarded;
             uploads += result.Checkers.Uploads;
             revisions += result.Checkers.Revisions;
             timedOut += result.Checkers.BatchesTimedOut;
             passivated += result.Checkers.Passivated;
-            steered += result.Checkers.StationCommands;
+            commands += result.Checkers.StationCommands;
             virtualMs += result.VirtualMs;
             trace ^= result.TraceHash;
         }
 
         public string Describe(int first, TimeSpan elapsed) => string.Create(CultureInfo.InvariantCulture,
-            $"{seeds.Count} seeds from {first}: right, {virtualMs / 3_600_000.0:0.0} virtual hours in {elapsed.TotalSeconds:0} s ({parts} parts "
-                + $"applied, {sentOn} sent on by the shard that read them, {uploads} uploads, {revisions} of them revisions, {timedOut} batches by "
-                + $"deadline, {passivated} stations passivated, {steered} orders for stations, "
+            $"{seeds.Count} seeds from {first}: right, {virtualMs / 3_600_000.0:0.0} virtual hours in {elapsed.TotalSeconds:0} s ({events} parts "
+                + $"applied, {forwarded} sent on by the shard that read them, {uploads} uploads, {revisions} of them revisions, {timedOut} batches by "
+                + $"deadline, {passivated} stations passivated, {commands} orders for stations, "
                 + $"{telemetryRuns} telemetry runs; a seed "
                 + $"takes {seconds.Order().ElementAt(seconds.Count / 2):0.00} s in the median); trace {trace:x16}");
     }

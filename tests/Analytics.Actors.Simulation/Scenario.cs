@@ -18,7 +18,7 @@ internal sealed record Scenario
     public required long OutboxBytesMax { get; init; }
 
     /// <summary>The number of checkpoints with write-ahead attempts after a crash. It is small, so that this phase often ends within a run.</summary>
-    public int CarefulCheckpoints => 1 + (Records / 4);
+    public int WriteAheadCheckpoints => 1 + (Records / 4);
 
     /// <summary>The number of stations that a shard keeps in memory. It is often so small that stations are constantly passivated and reloaded.</summary>
     public required int StationsMax { get; init; }

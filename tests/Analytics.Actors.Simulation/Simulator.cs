@@ -54,9 +54,9 @@ internal static class Simulator
             workload.Plan(scenario.Records, scenario.Poisons, FaultPhaseMs - 2_000);
             world.Run(World.StartMs + FaultPhaseMs);
             cluster.Heal();
-            var isAtRest = RunUntilIdle(world, cluster);
-            cluster.Checkers.Verify(workload, isAtRest);
-            return isAtRest;
+            var isIdle = RunUntilIdle(world, cluster);
+            cluster.Checkers.Verify(workload, isIdle);
+            return isIdle;
         });
     }
 
@@ -69,7 +69,7 @@ internal static class Simulator
         DetailedEvents = true,
         EnvelopeBytesMax = scenario.EnvelopeBytesMax,
         CallsMax = scenario.CallsMax,
-        WriteAheadCheckpoints = scenario.CarefulCheckpoints,
+        WriteAheadCheckpoints = scenario.WriteAheadCheckpoints,
         OutboxBytesMax = scenario.OutboxBytesMax,
         StationsMax = scenario.StationsMax,
         PassivateAfterMs = scenario.PassivateAfterMs,
@@ -110,7 +110,7 @@ internal static class Simulator
     internal static bool RunUntilIdle(World world, Cluster cluster)
     {
         var limit = world.NowMs + HealingLimitMs;
-        for (var restedMs = 0; restedMs < 8_000; restedMs = cluster.PendingWork.Any() ? 0 : restedMs + 500)
+        for (var idleMs = 0; idleMs < 8_000; idleMs = cluster.PendingWork.Any() ? 0 : idleMs + 500)
         {
             if (world.NowMs >= limit) return Fail(cluster);
             world.Run(world.NowMs + 500);
@@ -132,12 +132,12 @@ internal static class Simulator
 
     internal static bool Fail(Cluster cluster)
     {
-        var restless = cluster.PendingWork.ToList();
+        var pending = cluster.PendingWork.ToList();
         cluster.Checkers.Report(
             new Finding(NotIdle,
-                restless.Select(line => line.Split(' ')).Where(words => words.Length > 2 && words[1] == "shard").Select(words => "shard " + words[2]).Distinct()
+                pending.Select(line => line.Split(' ')).Where(words => words.Length > 2 && words[1] == "shard").Select(words => "shard " + words[2]).Distinct()
                     .ToArray()));
-        foreach (var line in restless) cluster.World.Note("restless: " + line);
+        foreach (var line in pending) cluster.World.Note("restless: " + line);
         return false;
     }
 }

@@ -49,7 +49,7 @@ internal sealed class World(int seed, bool keepsHistory)
 
     public void Note(string what)
     {
-        foreach (var letter in what) Mix(letter);
+        foreach (var character in what) Mix(character);
         if (keepsHistory) history.Add((NowMs - StartMs).ToString("D6", CultureInfo.InvariantCulture) + " " + what);
     }
 

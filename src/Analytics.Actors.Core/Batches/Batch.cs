@@ -164,27 +164,27 @@ internal sealed class Batch(PendingBatch opening, string module)
     }
 
     /// <summary>Accepts an outcome. Returns false if it is unexpected or a duplicate.</summary>
-    public bool Accept(Answer answer, long nowMs)
+    public bool Accept(BatchOutcome outcome, long nowMs)
     {
-        if (WindowStartMs is null && (members.Find(answer.Station) is { } known ? known.Reported > 0 : HasManifest)) return false;
-        var member = members.Of(answer.Station);
+        if (WindowStartMs is null && (members.Find(outcome.Station) is { } known ? known.Reported > 0 : HasManifest)) return false;
+        var member = members.Of(outcome.Station);
         Count(member, 0, 1);
         // A result replaces any earlier outcome, and only another result replaces a result.
-        if (answer.Outcome == Outcome.Result || BatchMember.Rank(answer.Outcome) > BatchMember.Rank(member.Outcome))
+        if (outcome.Outcome == Outcome.Result || BatchMember.Rank(outcome.Outcome) > BatchMember.Rank(member.Outcome))
         {
-            member.Outcome = answer.Outcome;
-            member.Result = answer.Result;
-            member.Reason = answer.Reason;
+            member.Outcome = outcome.Outcome;
+            member.Result = outcome.Result;
+            member.Reason = outcome.Reason;
             member.IsUploaded = false;
-            member.IsKept = answer.Kept;
-            member.Version = answer.Version;
-            member.ForecastStartMs = answer.HasForecastStartMs ? answer.ForecastStartMs : null;
-            if (answer.HasPipelineVersion) PipelineVersion = Math.Max(PipelineVersion ?? 0, answer.PipelineVersion);
+            member.IsKept = outcome.Kept;
+            member.Version = outcome.Version;
+            member.ForecastStartMs = outcome.HasForecastStartMs ? outcome.ForecastStartMs : null;
+            if (outcome.HasPipelineVersion) PipelineVersion = Math.Max(PipelineVersion ?? 0, outcome.PipelineVersion);
         }
 
-        RecordMs = Math.Max(RecordMs, answer.RecordMs);
-        traces.Add(answer.TraceParent);
-        IsReprocessed |= answer.Reprocessed;
+        RecordMs = Math.Max(RecordMs, outcome.RecordMs);
+        traces.Add(outcome.TraceParent);
+        IsReprocessed |= outcome.Reprocessed;
         PlanRevision(member, nowMs);
         return true;
     }
@@ -287,12 +287,12 @@ internal sealed class Batch(PendingBatch opening, string module)
     {
         if (isTail) (tailRows, tailBytes) = (tailRows + 1, tailBytes + bytes + TailRowBytes);
         else headBytes = bytes;
-        foreach (var saved in state.Answers)
+        foreach (var saved in state.Outcomes)
         {
             var member = members.Of(saved.Station);
-            Count(member, 0, (saved.Answered == 0 ? 1 : saved.Answered) - member.Reported);
+            Count(member, 0, (saved.OutcomeCount == 0 ? 1 : saved.OutcomeCount) - member.Reported);
             (member.Outcome, member.Result, member.Reason, member.IsUploaded, member.IsKept) =
-                ((Outcome)saved.Outcome, saved.Result, saved.Reason, saved.Told, saved.Kept);
+                ((Outcome)saved.Outcome, saved.Result, saved.Reason, saved.Uploaded, saved.Kept);
             member.Version = saved.HasVersion ? saved.Version : state.Version;
             member.ForecastStartMs = saved.HasForecastStartMs ? saved.ForecastStartMs : null;
         }
@@ -359,12 +359,12 @@ internal sealed class Batch(PendingBatch opening, string module)
         return member;
     }
 
-    private void Count(BatchMember member, int announced, int answered)
+    private void Count(BatchMember member, int announced, int reported)
     {
         var (wasUnsettled, wasWaiting) = (member.Announced != member.Reported, member.Announced > member.Reported);
         if (headBytes > 0) (changed ??= []).Add(member);
         member.Announced += announced;
-        member.Reported += answered;
+        member.Reported += reported;
         unsettled += (member.Announced != member.Reported ? 1 : 0) - (wasUnsettled ? 1 : 0);
         waiting += (member.Announced > member.Reported ? 1 : 0) - (wasWaiting ? 1 : 0);
     }
@@ -373,9 +373,9 @@ internal sealed class Batch(PendingBatch opening, string module)
     {
         isReshaped = true;
         if (members.Count == expected.Count) return;
-        foreach (var stranger in members.All.Where(member => member.Announced == 0).ToList())
+        foreach (var unannounced in members.All.Where(member => member.Announced == 0).ToList())
         {
-            members.Remove(stranger);
+            members.Remove(unannounced);
             unsettled--;
         }
     }

@@ -19,7 +19,7 @@ namespace Analytics.Actors.Core.Batches;
 /// <param name="progress">The positions of the other shards. A batch waits past its deadline for a shard that is still catching up.</param>
 /// <param name="isAhead">Returns true if this shard has not yet read the given offset of a source partition.</param>
 internal sealed class BatchRegister(
-    ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets marks, TopicPartition log, ShardProgress progress,
+    ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets dedupOffsets, TopicPartition log, ShardProgress progress,
     Func<SourcePartition, long, bool> isAhead)
 {
     // A manifest arrives shortly after its record's station events, unless this shard is lagging.
@@ -41,7 +41,7 @@ internal sealed class BatchRegister(
     private readonly SortedSet<(long EndedMs, BatchKey Key)> retained = new(BatchesByTime.Instance);
     private int retainedStations;
     private readonly SortedDictionary<string, WindowClock> clocks = new(StringComparer.Ordinal);
-    private readonly List<EntityState> gone = [];
+    private readonly List<EntityState> deletedRows = [];
     private readonly HashSet<Batch> dirty = [];
 
     private readonly HashSet<BatchKey> overdue = [];
@@ -58,9 +58,9 @@ internal sealed class BatchRegister(
     public bool HasCapacity => !IsHolding(HeldCountMax / 2);
 
     /// <summary>Returns true if the outcome belongs to a record that this shard has not read, and no batch buffers outcomes for it yet.</summary>
-    public bool IsEarly(Answer answer) =>
-        Find(new BatchKey(answer.Module, answer.BatchId)) is null
-        && isAhead(new SourcePartition(answer.Topic, answer.Incarnation, answer.Partition), answer.Offset);
+    public bool IsEarly(BatchOutcome outcome) =>
+        Find(new BatchKey(outcome.Module, outcome.BatchId)) is null
+        && isAhead(new SourcePartition(outcome.Topic, outcome.Incarnation, outcome.Partition), outcome.Offset);
 
     /// <summary>The batches that wait for outcomes or for their manifest.</summary>
     public IReadOnlyDictionary<BatchKey, Batch> Batches => batches;
@@ -74,7 +74,7 @@ internal sealed class BatchRegister(
     /// <summary>The number of outcomes that arrived too late for their batch.</summary>
     public long LateOutcomes { get; set; }
 
-    public bool IsDirty => dirty.Count > 0 || gone.Count > 0;
+    public bool IsDirty => dirty.Count > 0 || deletedRows.Count > 0;
 
     /// <summary>A lower bound for the next deadline, revision or end of retention, in ms; null if none is scheduled.</summary>
     public long? NextDueMs => timers.NextDueMs;
@@ -126,51 +126,52 @@ internal sealed class BatchRegister(
 
     /// <summary>Opens a batch of a single station in the station's own shard. Such a batch has no row while it waits.</summary>
     /// <param name="isKnown">True if the batch is reopened, because its station was loaded with a pending outcome for it.</param>
-    public void Open(string name, PendingBatch debt, string station, bool isKnown, long nowMs)
+    public void Open(string name, PendingBatch pending, string station, bool isKnown, long nowMs)
     {
-        if (!settings.Pipeline.Modules.TryGetValue(name, out var module) || Find(new BatchKey(name, debt.BatchId)) is not null) return;
-        var batch = Add(debt, name);
-        batch.Open([station], BatchSettings(module, debt.Source.Topic), nowMs);
+        if (!settings.Pipeline.Modules.TryGetValue(name, out var module) || Find(new BatchKey(name, pending.BatchId)) is not null) return;
+        var batch = Add(pending, name);
+        batch.Open([station], BatchSettings(module, pending.Source.Topic), nowMs);
         if (isKnown) Schedule(batch);
         else Opened(batch);
     }
 
     /// <summary>Applies one station's outcome.</summary>
     /// <param name="isHome">True if the station is in this shard and opened the batch itself.</param>
-    public void AddOutcome(Answer answer, bool isHome, long nowMs)
+    public void AddOutcome(BatchOutcome outcome, bool isHome, long nowMs)
     {
-        var key = new BatchKey(answer.Module, answer.BatchId);
-        var source = new SourcePartition(answer.Topic, answer.Incarnation, answer.Partition);
+        var key = new BatchKey(outcome.Module, outcome.BatchId);
+        var source = new SourcePartition(outcome.Topic, outcome.Incarnation, outcome.Partition);
         var batch = Find(key);
         if (batch is null)
         {
             // The module was removed, together with its pending batches.
-            if (isHome && !settings.Pipeline.Modules.ContainsKey(answer.Module)) return;
-            var manifests = marks.Find(log, source);
-            var isForgotten = answer.HasWindowStartMs && answer.WindowStartMs < ClockOf(answer.Module, answer.Topic, nowMs).ForgottenMs;
-            if (isHome || isForgotten || (manifests is not null && manifests.Highest.Offset >= answer.Offset))
+            if (isHome && !settings.Pipeline.Modules.ContainsKey(outcome.Module)) return;
+            var manifests = dedupOffsets.Find(log, source);
+            var isForgotten = outcome.HasWindowStartMs && outcome.WindowStartMs < ClockOf(outcome.Module, outcome.Topic, nowMs).ForgottenMs;
+            if (isHome || isForgotten || (manifests is not null && manifests.Highest.Offset >= outcome.Offset))
             {
-                RejectLate(answer, source, nowMs);
+                RejectLate(outcome, source, nowMs);
                 return;
             }
 
-            held.Add(batch = Add(new PendingBatch(answer.BatchId, source, answer.Offset, answer.HasWindowStartMs ? answer.WindowStartMs : null), key.Module));
+            held.Add(batch = Add(
+                new PendingBatch(outcome.BatchId, source, outcome.Offset, outcome.HasWindowStartMs ? outcome.WindowStartMs : null), key.Module));
             Hold(batch, nowMs);
         }
 
         settings.Pipeline.Modules.TryGetValue(key.Module, out var module);
         // Only the module's own run time can make an outcome too late. Time spent in a queue does not count.
-        var isLate = batch.IsFinished && batch.RetainedUntilMs <= nowMs && answer.TookMs > module?.Batch.RetentionMs;
-        if (!batch.Accept(isLate ? new Answer { Station = answer.Station, Outcome = Outcome.Nothing } : answer, nowMs)) return;
+        var isLate = batch.IsFinished && batch.RetainedUntilMs <= nowMs && outcome.TookMs > module?.Batch.RetentionMs;
+        if (!batch.Accept(isLate ? new BatchOutcome { Station = outcome.Station, Outcome = Outcome.Nothing } : outcome, nowMs)) return;
         Changed(batch);
-        outputs.Raise(new OutcomeAccepted(outputs.Shard, key.Module, key.BatchId, answer.Station));
-        if (isLate) RejectLate(answer, source, nowMs);
+        outputs.Raise(new OutcomeAccepted(outputs.Shard, key.Module, key.BatchId, outcome.Station));
+        if (isLate) RejectLate(outcome, source, nowMs);
         if (module is null)
         {
             // No revision is uploaded for a removed module.
             if (!batch.IsFinished) return;
             Remove(batch);
-            RejectLate(answer, source, nowMs);
+            RejectLate(outcome, source, nowMs);
             return;
         }
 
@@ -232,11 +233,11 @@ internal sealed class BatchRegister(
     public void TakeChanged(List<EntityState> entities)
     {
         // Deletions go first, because a removed window may have been reopened.
-        entities.AddRange(gone);
+        entities.AddRange(deletedRows);
         if (!settings.HasStore) dirty.Clear();
         foreach (var batch in dirty) batch.Save(entities, settings.WholeBatchBytesMax, writer);
         dirty.Clear();
-        gone.Clear();
+        deletedRows.Clear();
     }
 
     // A module's deadline comes after the deadlines of its dependencies.
@@ -319,8 +320,8 @@ internal sealed class BatchRegister(
             if (addition.StartMs - nowMs > settings.AheadMaxMsOf(source.Topic)) continue;
             var clock = ClockOf(addition.Module, source.Topic, nowMs);
             if (!moved.Contains(clock)) moved.Add(clock);
-            var debt = new PendingBatch(EventWindow.BatchId(source.Topic, addition.StartMs), source, manifest.Offset, addition.StartMs);
-            AddToWindow(clock, module, debt, addition.Stations, nowMs);
+            var pending = new PendingBatch(EventWindow.BatchId(source.Topic, addition.StartMs), source, manifest.Offset, addition.StartMs);
+            AddToWindow(clock, module, pending, addition.Stations, nowMs);
         }
 
         // The record joins its windows before its own event time can close any of them.
@@ -337,19 +338,19 @@ internal sealed class BatchRegister(
         }
     }
 
-    private void AddToWindow(WindowClock clock, ModuleConfiguration module, in PendingBatch debt, IReadOnlyList<string> stations, long nowMs)
+    private void AddToWindow(WindowClock clock, ModuleConfiguration module, in PendingBatch pending, IReadOnlyList<string> stations, long nowMs)
     {
-        var batch = Find(new BatchKey(module.Name, debt.BatchId));
+        var batch = Find(new BatchKey(module.Name, pending.BatchId));
         if (batch is null)
         {
             // Outcomes for an expired window are late. A window that never had members may still open, and it closes as soon as all stations have
             // reported.
-            if (debt.WindowStartMs < clock.ForgottenMs) return;
-            batch = Add(debt, module.Name);
+            if (pending.WindowStartMs < clock.ForgottenMs) return;
+            batch = Add(pending, module.Name);
         }
 
         var isNew = !batch.HasManifest;
-        batch.Extend(stations, IsClosed(batch, module), BatchSettings(module, debt.Source.Topic), nowMs);
+        batch.Extend(stations, IsClosed(batch, module), BatchSettings(module, pending.Source.Topic), nowMs);
         if (isNew)
         {
             clock.Open.Add(batch);
@@ -459,7 +460,7 @@ internal sealed class BatchRegister(
 
         dirty.Remove(batch);
         overdue.Remove(batch.Key);
-        batch.Delete(gone);
+        batch.Delete(deletedRows);
     }
 
     // Drops buffered outcomes whose record the partition's manifests have passed, which means that their batch was already removed. If this record's
@@ -475,13 +476,13 @@ internal sealed class BatchRegister(
         }
     }
 
-    private void RejectLate(Answer answer, SourcePartition source, long nowMs)
+    private void RejectLate(BatchOutcome outcome, SourcePartition source, long nowMs)
     {
         LateOutcomes++;
-        outputs.Raise(new OutcomeLate(outputs.Shard, answer.Module, answer.BatchId, answer.Station));
-        if (answer.Outcome != Outcome.Result) return;
-        var reason = new Rejection("late-answer", $"The result of module {answer.Module} arrived too late. Batch {answer.BatchId} had already closed.");
-        outputs.Reject(DeadLetter.Of(source, answer.Offset, 0, answer.Station, reason, answer.Result.Memory, nowMs));
+        outputs.Raise(new OutcomeLate(outputs.Shard, outcome.Module, outcome.BatchId, outcome.Station));
+        if (outcome.Outcome != Outcome.Result) return;
+        var reason = new Rejection("late-answer", $"The result of module {outcome.Module} arrived too late. Batch {outcome.BatchId} had already closed.");
+        outputs.Reject(DeadLetter.Of(source, outcome.Offset, 0, outcome.Station, reason, outcome.Result.Memory, nowMs));
     }
 
     private WindowClock ClockOf(Batch batch) => ClockOf(batch.Key.Module, batch.Opening.Source.Topic);

@@ -18,7 +18,7 @@ internal static class BatchStateMessage
         string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{key.ToEntityKey()}{KeySeparator}{row}");
 
     /// <summary>Returns the key of the batch that a row belongs to, and whether the row is a delta row.</summary>
-    public static (string Batch, bool IsFurther) BatchOf(string key)
+    public static (string Batch, bool IsDelta) BatchOf(string key)
     {
         var last = key.LastIndexOf(KeySeparator);
         return last == key.IndexOf(KeySeparator, StringComparison.Ordinal) ? (key, false) : (key[..last], true);
@@ -31,8 +31,8 @@ internal static class BatchStateMessage
         List<(string Key, int Row, byte[] State)> tails = [];
         foreach (var row in rows)
         {
-            var (batch, isFurther) = BatchOf(row.Key);
-            if (!isFurther) batches.Add(batch, Load(row.State!));
+            var (batch, isDelta) = BatchOf(row.Key);
+            if (!isDelta) batches.Add(batch, Load(row.State!));
             else tails.Add((batch, int.Parse(row.Key.AsSpan(batch.Length + 1), System.Globalization.CultureInfo.InvariantCulture), row.State!));
         }
 
@@ -48,38 +48,38 @@ internal static class BatchStateMessage
         return loaded;
     }
 
-    public static OpenBatch ToMessage(in PendingBatch debt)
+    public static OpenBatch ToMessage(in PendingBatch pending)
     {
         var message = new OpenBatch
         {
-            BatchId = debt.BatchId,
-            Topic = debt.Source.Topic,
-            Incarnation = debt.Source.Incarnation,
-            Partition = debt.Source.Partition,
-            Offset = debt.Offset,
-            Home = debt.IsHome,
-            TraceParent = debt.TraceParent ?? "",
-            Reprocessed = debt.IsReprocessed,
-            RecordMs = Math.Max(0, debt.RecordMs),
+            BatchId = pending.BatchId,
+            Topic = pending.Source.Topic,
+            Incarnation = pending.Source.Incarnation,
+            Partition = pending.Source.Partition,
+            Offset = pending.Offset,
+            Home = pending.IsHome,
+            TraceParent = pending.TraceParent ?? "",
+            Reprocessed = pending.IsReprocessed,
+            RecordMs = Math.Max(0, pending.RecordMs),
         };
-        if (debt.WindowStartMs is { } start) message.WindowStartMs = start;
+        if (pending.WindowStartMs is { } start) message.WindowStartMs = start;
         return message;
     }
 
     /// <summary>Writes the message that <see cref="ToMessage(in PendingBatch)"/> returns as a field, without creating it.</summary>
-    public static void Write(int field, in PendingBatch debt, StateWriter state)
+    public static void Write(int field, in PendingBatch pending, StateWriter state)
     {
         var mark = state.Length;
-        state.Number(OpenBatch.RecordMsFieldNumber, Math.Max(0, debt.RecordMs));
-        state.Flag(OpenBatch.ReprocessedFieldNumber, debt.IsReprocessed);
-        state.Text(OpenBatch.TraceParentFieldNumber, debt.TraceParent ?? "");
-        state.Flag(OpenBatch.HomeFieldNumber, debt.IsHome);
-        if (debt.WindowStartMs is { } start) state.OptionalNumber(OpenBatch.WindowStartMsFieldNumber, start);
-        state.Number(OpenBatch.OffsetFieldNumber, debt.Offset);
-        state.Number(OpenBatch.PartitionFieldNumber, debt.Source.Partition);
-        state.Number(OpenBatch.IncarnationFieldNumber, debt.Source.Incarnation);
-        state.Text(OpenBatch.TopicFieldNumber, debt.Source.Topic);
-        state.Text(OpenBatch.BatchIdFieldNumber, debt.BatchId);
+        state.Number(OpenBatch.RecordMsFieldNumber, Math.Max(0, pending.RecordMs));
+        state.Flag(OpenBatch.ReprocessedFieldNumber, pending.IsReprocessed);
+        state.Text(OpenBatch.TraceParentFieldNumber, pending.TraceParent ?? "");
+        state.Flag(OpenBatch.HomeFieldNumber, pending.IsHome);
+        if (pending.WindowStartMs is { } start) state.OptionalNumber(OpenBatch.WindowStartMsFieldNumber, start);
+        state.Number(OpenBatch.OffsetFieldNumber, pending.Offset);
+        state.Number(OpenBatch.PartitionFieldNumber, pending.Source.Partition);
+        state.Number(OpenBatch.IncarnationFieldNumber, pending.Source.Incarnation);
+        state.Text(OpenBatch.TopicFieldNumber, pending.Source.Topic);
+        state.Text(OpenBatch.BatchIdFieldNumber, pending.BatchId);
         state.Close(field, mark);
     }
 

@@ -54,15 +54,15 @@ internal sealed class BatchStateWriter
     private void WriteOutcome(BatchMember member, string usualVersion)
     {
         var mark = state.Length;
-        if (member is { HasResult: true, ForecastStartMs: { } startMs }) state.OptionalNumber(BatchAnswerState.ForecastStartMsFieldNumber, startMs);
-        if (member.HasResult && member.Version != usualVersion) state.OptionalText(BatchAnswerState.VersionFieldNumber, member.Version);
-        state.Flag(BatchAnswerState.KeptFieldNumber, member.IsKept);
-        state.Flag(BatchAnswerState.ToldFieldNumber, member.IsUploaded);
-        state.Number(BatchAnswerState.AnsweredFieldNumber, member.Reported == 1 ? 0 : member.Reported);
-        state.Text(BatchAnswerState.ReasonFieldNumber, member.Reason);
-        state.Bytes(BatchAnswerState.ResultFieldNumber, member.Result.Span);
-        state.Number(BatchAnswerState.OutcomeFieldNumber, (int)member.Outcome);
-        state.Text(BatchAnswerState.StationFieldNumber, member.Station);
-        state.Close(BatchState.AnswersFieldNumber, mark);
+        if (member is { HasResult: true, ForecastStartMs: { } startMs }) state.OptionalNumber(BatchOutcomeState.ForecastStartMsFieldNumber, startMs);
+        if (member.HasResult && member.Version != usualVersion) state.OptionalText(BatchOutcomeState.VersionFieldNumber, member.Version);
+        state.Flag(BatchOutcomeState.KeptFieldNumber, member.IsKept);
+        state.Flag(BatchOutcomeState.UploadedFieldNumber, member.IsUploaded);
+        state.Number(BatchOutcomeState.OutcomeCountFieldNumber, member.Reported == 1 ? 0 : member.Reported);
+        state.Text(BatchOutcomeState.ReasonFieldNumber, member.Reason);
+        state.Bytes(BatchOutcomeState.ResultFieldNumber, member.Result.Span);
+        state.Number(BatchOutcomeState.OutcomeFieldNumber, (int)member.Outcome);
+        state.Text(BatchOutcomeState.StationFieldNumber, member.Station);
+        state.Close(BatchState.OutcomesFieldNumber, mark);
     }
 }

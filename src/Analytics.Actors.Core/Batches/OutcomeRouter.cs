@@ -12,22 +12,22 @@ namespace Analytics.Actors.Core.Batches;
 internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs, BatchRegister batches)
 {
     // Every outcome overwrites all fields of this message. A local batch copies the fields, and any receiver that keeps the message gets a clone.
-    private readonly Answer answer = new() { Kept = true };
+    private readonly BatchOutcome message = new() { Kept = true };
 
     /// <summary>The version of the pipeline in which this shard's calls run. A shard is taken over again for each new version.</summary>
     public long PipelineVersion => settings.ConfigurationVersion;
 
     /// <summary>Opens a single-station batch, which lives in the station's own shard.</summary>
     /// <param name="isKnown">True if the batch was open before, and is being restored from the pending calls of a loaded station.</param>
-    public void OpenLocalBatch(string module, PendingBatch debt, string station, bool isKnown, long nowMs) =>
-        batches.Open(module, debt, station, isKnown, nowMs);
+    public void OpenLocalBatch(string module, PendingBatch pending, string station, bool isKnown, long nowMs) =>
+        batches.Open(module, pending, station, isKnown, nowMs);
 
     /// <summary>Returns true if no record can carry the result.</summary>
     public bool IsTooLarge(ReadOnlyMemory<byte> result) => result.Length > settings.EnvelopeBytesMax && result.Length > settings.RecordBytesMax - 4096;
 
     /// <summary>Delivers one outcome to its batch. A result that is too large to send becomes an error.</summary>
     public void Route(
-        string station, string module, in PendingBatch debt, Outcome outcome, ReadOnlyMemory<byte> result, string reason, int attempt, long nowMs,
+        string station, string module, in PendingBatch pending, Outcome outcome, ReadOnlyMemory<byte> result, string reason, int attempt, long nowMs,
         CompletedCall? call = null, string? version = null, long? forecastStartMs = null)
     {
         if (IsTooLarge(result))
@@ -37,30 +37,31 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
             result = default;
         }
 
-        (answer.Module, answer.BatchId, answer.Station, answer.Outcome, answer.Reason) = (module, debt.BatchId, station, outcome, reason);
-        (answer.Topic, answer.Incarnation, answer.Partition, answer.Offset) = (debt.Source.Topic, debt.Source.Incarnation, debt.Source.Partition, debt.Offset);
-        answer.Result = result.IsEmpty ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(result);
-        answer.Attempt = attempt;
-        answer.TookMs = call?.TookMs ?? 0;
-        answer.TraceParent = debt.TraceParent ?? "";
-        answer.Reprocessed = debt.IsReprocessed;
-        answer.RecordMs = Math.Max(0, debt.RecordMs);
-        answer.Version = outcome == Outcome.Result ? version ?? "" : "";
-        if (outcome != Outcome.Nothing) answer.PipelineVersion = PipelineVersion;
-        else answer.ClearPipelineVersion();
-        if (outcome == Outcome.Result && forecastStartMs is { } firstPeriod) answer.ForecastStartMs = firstPeriod;
-        else answer.ClearForecastStartMs();
-        if (debt.WindowStartMs is { } start) answer.WindowStartMs = start;
-        else answer.ClearWindowStartMs();
-        outputs.Recent.Add(new RecentOutcome(nowMs, station, module, debt.BatchId, outcome, reason, attempt, call));
-        var to = debt.ShardOf(module, settings.ShardCount) ?? outputs.Shard.Value;
+        (message.Module, message.BatchId, message.Station, message.Outcome, message.Reason) = (module, pending.BatchId, station, outcome, reason);
+        (message.Topic, message.Incarnation, message.Partition, message.Offset) =
+            (pending.Source.Topic, pending.Source.Incarnation, pending.Source.Partition, pending.Offset);
+        message.Result = result.IsEmpty ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(result);
+        message.Attempt = attempt;
+        message.TookMs = call?.TookMs ?? 0;
+        message.TraceParent = pending.TraceParent ?? "";
+        message.Reprocessed = pending.IsReprocessed;
+        message.RecordMs = Math.Max(0, pending.RecordMs);
+        message.Version = outcome == Outcome.Result ? version ?? "" : "";
+        if (outcome != Outcome.Nothing) message.PipelineVersion = PipelineVersion;
+        else message.ClearPipelineVersion();
+        if (outcome == Outcome.Result && forecastStartMs is { } firstPeriod) message.ForecastStartMs = firstPeriod;
+        else message.ClearForecastStartMs();
+        if (pending.WindowStartMs is { } start) message.WindowStartMs = start;
+        else message.ClearWindowStartMs();
+        outputs.Recent.Add(new RecentOutcome(nowMs, station, module, pending.BatchId, outcome, reason, attempt, call));
+        var to = pending.ShardOf(module, settings.ShardCount) ?? outputs.Shard.Value;
         if (to != outputs.Shard.Value)
         {
-            outputs.Forward(to, answer.Clone());
+            outputs.Forward(to, message.Clone());
             return;
         }
 
-        if (settings.DetailedEvents) outputs.Raise(new LocalOutcomeReported(outputs.Shard, answer.Clone()));
-        batches.AddOutcome(answer, debt.IsHome, nowMs);
+        if (settings.DetailedEvents) outputs.Raise(new LocalOutcomeReported(outputs.Shard, message.Clone()));
+        batches.AddOutcome(message, pending.IsHome, nowMs);
     }
 }

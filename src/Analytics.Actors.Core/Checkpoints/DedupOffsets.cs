@@ -10,34 +10,34 @@ namespace Analytics.Actors.Core.Checkpoints;
 internal sealed class DedupOffsets
 {
     private readonly Dictionary<(TopicPartition Log, SourcePartition Source), DedupOffset> bySource = new(new BySource());
-    private readonly Dictionary<(TopicPartition Log, OriginStream Run), DedupOffset> byOrigin = [];
-    private readonly List<(TopicPartition Log, string Source, DedupOffset Mark)> dirty = [];
+    private readonly Dictionary<(TopicPartition Log, OriginStream Stream), DedupOffset> byOrigin = [];
+    private readonly List<(TopicPartition Log, string Source, DedupOffset Dedup)> dirty = [];
 
     /// <summary>Gets or creates the deduplication offset of a source partition whose events arrive through <paramref name="log"/>.</summary>
     public DedupOffset Of(TopicPartition log, SourcePartition source)
     {
-        if (bySource.TryGetValue((log, source), out var mark)) return mark;
-        mark = new DedupOffset();
-        mark.Attach(this, log, $"p|{source.Topic}|{source.Incarnation}|{source.Partition}");
-        bySource.Add((log, source), mark);
-        return mark;
+        if (bySource.TryGetValue((log, source), out var dedup)) return dedup;
+        dedup = new DedupOffset();
+        dedup.Attach(this, log, $"p|{source.Topic}|{source.Incarnation}|{source.Partition}");
+        bySource.Add((log, source), dedup);
+        return dedup;
     }
 
     /// <summary>Gets or creates the deduplication offset of one shard's outputs to one partition, which arrive through <paramref name="log"/>.</summary>
-    public DedupOffset Of(TopicPartition log, OriginStream run)
+    public DedupOffset Of(TopicPartition log, OriginStream stream)
     {
-        if (byOrigin.TryGetValue((log, run), out var mark)) return mark;
-        mark = new DedupOffset();
-        mark.Attach(this, log, $"o|{run.Topic}|{run.Store}|{run.Shard.Value}|{run.Partition}");
-        byOrigin.Add((log, run), mark);
-        return mark;
+        if (byOrigin.TryGetValue((log, stream), out var dedup)) return dedup;
+        dedup = new DedupOffset();
+        dedup.Attach(this, log, $"o|{stream.Topic}|{stream.Store}|{stream.Shard.Value}|{stream.Partition}");
+        byOrigin.Add((log, stream), dedup);
+        return dedup;
     }
 
     /// <summary>Returns the deduplication offset of a source partition, or null if none exists.</summary>
     public DedupOffset? Find(TopicPartition log, SourcePartition source) => bySource.GetValueOrDefault((log, source));
 
     /// <summary>The deduplication offsets of all source partitions, for reports.</summary>
-    public IEnumerable<(TopicPartition Log, SourcePartition Source, DedupOffset Mark)> Sources =>
+    public IEnumerable<(TopicPartition Log, SourcePartition Source, DedupOffset Dedup)> Sources =>
         bySource.Select(pair => (pair.Key.Log, pair.Key.Source, pair.Value));
 
     /// <summary>Restores a saved offset. Throws for an unknown key format, because ignoring the offset would apply records twice.</summary>
@@ -45,7 +45,7 @@ internal sealed class DedupOffsets
     {
         var parts = state.Source.Split('|');
         var invariant = System.Globalization.CultureInfo.InvariantCulture;
-        var mark = parts switch
+        var dedup = parts switch
         {
             ["p", var topic, var incarnation, var partition] =>
                 Of(state.Log, new SourcePartition(topic, int.Parse(incarnation, invariant), int.Parse(partition, invariant))),
@@ -53,7 +53,7 @@ internal sealed class DedupOffsets
                 Of(state.Log, new OriginStream(store, new ShardId(int.Parse(shard, invariant)), topic, int.Parse(partition, invariant))),
             _ => throw new InvalidDataException($"A stored deduplication offset has an unknown source '{state.Source}'."),
         };
-        mark.Restore(state.Highest, state.AppliedCount, state.AppliedHash);
+        dedup.Restore(state.Highest, state.AppliedCount, state.AppliedHash);
     }
 
     /// <summary>Returns the offsets that changed since the last call, for a checkpoint.</summary>
@@ -61,26 +61,26 @@ internal sealed class DedupOffsets
     {
         if (dirty.Count == 0) return [];
         var changed = new List<DedupState>(dirty.Count);
-        foreach (var (log, source, mark) in dirty)
+        foreach (var (log, source, dedup) in dirty)
         {
-            mark.Clean();
-            changed.Add(new DedupState(log, source, mark.Highest, mark.AppliedCount, mark.AppliedHash));
+            dedup.Clean();
+            changed.Add(new DedupState(log, source, dedup.Highest, dedup.AppliedCount, dedup.AppliedHash));
         }
 
         dirty.Clear();
         return changed;
     }
 
-    private void MarkDirty(TopicPartition log, string source, DedupOffset mark) => dirty.Add((log, source, mark));
+    private void MarkDirty(TopicPartition log, string source, DedupOffset dedup) => dirty.Add((log, source, dedup));
 
     // This lookup runs for every record that was split elsewhere. The hash is cheap because it does not read the whole topic names.
     private sealed class BySource : IEqualityComparer<(TopicPartition Log, SourcePartition Source)>
     {
         public bool Equals((TopicPartition Log, SourcePartition Source) left, (TopicPartition Log, SourcePartition Source) right) => left == right;
 
-        public int GetHashCode((TopicPartition Log, SourcePartition Source) run) => HashCode.Combine(
-            run.Log.Partition, run.Log.Topic.Length, run.Source.Partition, run.Source.Incarnation, run.Source.Topic.Length,
-            run.Source.Topic.Length > 0 ? run.Source.Topic[^1] : 0);
+        public int GetHashCode((TopicPartition Log, SourcePartition Source) key) => HashCode.Combine(
+            key.Log.Partition, key.Log.Topic.Length, key.Source.Partition, key.Source.Incarnation, key.Source.Topic.Length,
+            key.Source.Topic.Length > 0 ? key.Source.Topic[^1] : 0);
     }
 
     /// <summary>The deduplication offset of one sender.</summary>
@@ -117,11 +117,11 @@ internal sealed class DedupOffsets
             Touch();
         }
 
-        internal void Attach(DedupOffsets marks, TopicPartition inLog, string named)
+        internal void Attach(DedupOffsets offsets, TopicPartition inLog, string sourceKey)
         {
-            owner = marks;
+            owner = offsets;
             log = inLog;
-            source = named;
+            source = sourceKey;
         }
 
         internal void Restore(EventOffset highest, long count, ulong hash)

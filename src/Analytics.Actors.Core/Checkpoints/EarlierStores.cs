@@ -4,7 +4,7 @@ namespace Analytics.Actors.Core.Checkpoints;
 /// The end of a sequence of outputs that was written under an earlier store id. <paramref name="NextSequence"/> is exclusive: outputs from that
 /// sequence number on were written after the backup.
 /// </summary>
-internal readonly record struct EarlierStream(OriginStream Run, long NextSequence);
+internal readonly record struct EarlierStream(OriginStream Stream, long NextSequence);
 
 /// <summary>
 /// Distinguishes the outputs that a restored store knows from those that the restore rolled back. Kafka still holds both kinds. Known outputs are
@@ -18,12 +18,12 @@ internal sealed class EarlierStores
     private readonly Dictionary<OriginStream, long> ends = [];
     private readonly HashSet<string> stores = new(StringComparer.Ordinal);
 
-    public EarlierStores(IEnumerable<EarlierStream> runs)
+    public EarlierStores(IEnumerable<EarlierStream> streams)
     {
-        foreach (var earlier in runs)
+        foreach (var earlier in streams)
         {
-            stores.Add(earlier.Run.Store);
-            ends[earlier.Run] = earlier.NextSequence;
+            stores.Add(earlier.Stream.Store);
+            ends[earlier.Stream] = earlier.NextSequence;
         }
     }
 

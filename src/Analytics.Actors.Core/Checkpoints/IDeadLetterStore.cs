@@ -44,9 +44,9 @@ internal enum DeadLetterState
 /// <summary>A stored dead letter and its state.</summary>
 /// <param name="ChangedBy">Who replayed or discarded the dead letter; empty while it is open.</param>
 /// <param name="ChangedMs">When it was replayed or discarded, in Unix milliseconds; 0 while it is open.</param>
-internal sealed record StoredDeadLetter(DeadLetter Letter, DeadLetterState State, string ChangedBy, long ChangedMs)
+internal sealed record StoredDeadLetter(DeadLetter DeadLetter, DeadLetterState State, string ChangedBy, long ChangedMs)
 {
-    public DeadLetterId Id => Letter.Id!.Value;
+    public DeadLetterId Id => DeadLetter.Id!.Value;
 }
 
 /// <summary>A station and the number of its open dead letters.</summary>
@@ -83,6 +83,6 @@ internal static class DeadLetterStoreExtensions
     public static async ValueTask<StoredDeadLetter?> FindDeadLetterAsync(this IDeadLetterStore store, DeadLetterId id, CancellationToken cancellation)
     {
         var found = await store.ReadDeadLettersAsync(id.Shard, DeadLetterFilter.All, id.Number - 1, 1, cancellation).ConfigureAwait(false);
-        return found is [var letter] && letter.Id == id ? letter : null;
+        return found is [var deadLetter] && deadLetter.Id == id ? deadLetter : null;
     }
 }

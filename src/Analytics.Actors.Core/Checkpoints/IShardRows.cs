@@ -48,4 +48,4 @@ internal sealed record StoredShards(
 internal sealed record StoredShard(ShardId Shard, Epoch Epoch, long CheckpointNumber, bool ReleasedGracefully, long Rules, byte[] State);
 
 /// <summary>A deduplication offset and the shard that it belongs to.</summary>
-internal readonly record struct ShardDedup(ShardId Shard, DedupState Mark);
+internal readonly record struct ShardDedup(ShardId Shard, DedupState State);

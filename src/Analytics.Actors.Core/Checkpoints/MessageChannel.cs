@@ -21,6 +21,6 @@ internal static class MessageChannel
     public static bool Is(TopicPartition destination) => destination.Topic.Contains('/', StringComparison.Ordinal);
 
     /// <summary>Returns the source partition of a channel, or null if it has none. A channel without a source partition has priority.</summary>
-    public static TopicPartition? SourceOf(string lane) =>
-        lane.Split('/') is [_, var topic, var partition] ? new TopicPartition(topic, int.Parse(partition, CultureInfo.InvariantCulture)) : null;
+    public static TopicPartition? SourceOf(string channel) =>
+        channel.Split('/') is [_, var topic, var partition] ? new TopicPartition(topic, int.Parse(partition, CultureInfo.InvariantCulture)) : null;
 }

@@ -15,7 +15,7 @@ internal sealed class MessageSender
     // Resends can start early because the receiver is normally close. A receiver that is being taken over requests a resend when it is ready.
     private const long ResendFirstMs = 500, ResendMaxMs = 2_000;
 
-    private readonly SortedDictionary<TopicPartition, OutboundChannel> lanes = [];
+    private readonly SortedDictionary<TopicPartition, OutboundChannel> channels = [];
     private readonly List<OutboundChannel> touched = [];
 
     /// <summary>When the next resend is due, in ms; null if nothing is in flight.</summary>
@@ -24,88 +24,89 @@ internal sealed class MessageSender
     /// <summary>Appends a committed entry to its channel.</summary>
     public void Add(OutboxEntry entry)
     {
-        if (!lanes.TryGetValue(entry.Destination, out var lane)) lanes.Add(entry.Destination, lane = new OutboundChannel(entry.Destination));
-        lane.Waiting.Add(entry);
-        Touch(lane);
+        if (!channels.TryGetValue(entry.Destination, out var channel)) channels.Add(entry.Destination, channel = new OutboundChannel(entry.Destination));
+        channel.Waiting.Add(entry);
+        Touch(channel);
     }
 
     /// <summary>Removes a channel's entries up to and including this sequence number, whose effects the receiver has committed.</summary>
     public void Acknowledge(TopicPartition name, long upToSequence)
     {
-        if (!lanes.TryGetValue(name, out var lane)) return;
+        if (!channels.TryGetValue(name, out var channel)) return;
         var count = 0;
-        while (count < lane.Waiting.Count && lane.Waiting[count].Sequence <= upToSequence) count++;
+        while (count < channel.Waiting.Count && channel.Waiting[count].Sequence <= upToSequence) count++;
         if (count == 0) return;
-        lane.Waiting.RemoveRange(0, count);
-        (lane.InFlight, lane.RepeatMs, lane.PauseMs) = (Math.Max(0, lane.InFlight - count), null, ResendFirstMs);
-        if (lane.Waiting.Count > 0) Touch(lane);
-        else lanes.Remove(name);
+        channel.Waiting.RemoveRange(0, count);
+        (channel.InFlight, channel.RepeatMs, channel.PauseMs) = (Math.Max(0, channel.InFlight - count), null, ResendFirstMs);
+        if (channel.Waiting.Count > 0) Touch(channel);
+        else channels.Remove(name);
     }
 
     /// <summary>Resends all unacknowledged entries to a shard that has capacity again or has just been taken over.</summary>
-    public void Resend(ShardId by)
+    public void Resend(ShardId receiver)
     {
-        foreach (var lane in lanes.Values)
+        foreach (var channel in channels.Values)
         {
-            if (lane.Name.Partition != by.Value) continue;
-            (lane.InFlight, lane.RepeatMs) = (0, null);
-            Touch(lane);
+            if (channel.Name.Partition != receiver.Value) continue;
+            (channel.InFlight, channel.RepeatMs) = (0, null);
+            Touch(channel);
         }
     }
 
     /// <summary>Collects the entries that are due to be sent.</summary>
-    public void Take(long nowMs, List<(ShardId To, Told Told)> told)
+    public void Take(long nowMs, List<(ShardId To, MessageEntry Message)> messages)
     {
         if (IsDue(DueMs, nowMs))
         {
             DueMs = null;
-            foreach (var lane in lanes.Values)
+            foreach (var channel in channels.Values)
             {
-                if (IsDue(lane.RepeatMs, nowMs)) (lane.InFlight, lane.RepeatMs, lane.PauseMs) = (0, null, Math.Min(2 * lane.PauseMs, ResendMaxMs));
-                Touch(lane);
+                if (IsDue(channel.RepeatMs, nowMs))
+                    (channel.InFlight, channel.RepeatMs, channel.PauseMs) = (0, null, Math.Min(2 * channel.PauseMs, ResendMaxMs));
+                Touch(channel);
             }
         }
 
-        foreach (var lane in touched)
+        foreach (var channel in touched)
         {
-            lane.IsTouched = false;
-            Take(lane, nowMs, told);
-            if (lane.RepeatMs is { } due && !(DueMs <= due)) DueMs = due;
+            channel.IsTouched = false;
+            Take(channel, nowMs, messages);
+            if (channel.RepeatMs is { } due && !(DueMs <= due)) DueMs = due;
         }
 
         touched.Clear();
     }
 
-    private static void Take(OutboundChannel lane, long nowMs, List<(ShardId To, Told Told)> told)
+    private static void Take(OutboundChannel channel, long nowMs, List<(ShardId To, MessageEntry Message)> messages)
     {
         var bytes = 0L;
-        for (var index = 0; index < lane.InFlight; index++) bytes += lane.Waiting[index].Value.Length;
-        for (; lane.InFlight < lane.Waiting.Count; lane.InFlight++)
+        for (var index = 0; index < channel.InFlight; index++) bytes += channel.Waiting[index].Value.Length;
+        for (; channel.InFlight < channel.Waiting.Count; channel.InFlight++)
         {
-            var entry = lane.Waiting[lane.InFlight];
+            var entry = channel.Waiting[channel.InFlight];
             bytes += entry.Value.Length;
-            if (lane.InFlight > 0 && bytes > InFlightBytesMax) break;
-            told.Add((new ShardId(lane.Name.Partition), new Told
+            if (channel.InFlight > 0 && bytes > InFlightBytesMax) break;
+            messages.Add((new ShardId(channel.Name.Partition), new MessageEntry
             {
-                Lane = lane.Name.Topic,
+                Channel = channel.Name.Topic,
                 Sequence = entry.Sequence,
-                After = lane.InFlight > 0 ? lane.Waiting[lane.InFlight - 1].Sequence + 1 : 0,
+                After = channel.InFlight > 0 ? channel.Waiting[channel.InFlight - 1].Sequence + 1 : 0,
                 Value = UnsafeByteOperations.UnsafeWrap(entry.Value),
             }));
         }
 
         // The timer belongs to the oldest entry, so later entries do not postpone its resend.
-        if (lane.InFlight > 0) lane.RepeatMs ??= nowMs + lane.PauseMs;
+        if (channel.InFlight > 0) channel.RepeatMs ??= nowMs + channel.PauseMs;
     }
 
     // A due time that is too far ahead means that the clock was set back.
     private static bool IsDue(long? dueMs, long nowMs) => dueMs <= nowMs || dueMs > nowMs + ResendMaxMs;
 
-    private void Touch(OutboundChannel lane)
+    private void Touch(OutboundChannel channel)
     {
-        if (lane.IsTouched) return;
-        lane.IsTouched = true;
-        touched.Add(lane);
+        if (channel.IsTouched) return;
+        channel.IsTouched = true;
+        touched.Add(channel);
     }
 
     private sealed class OutboundChannel(TopicPartition name)

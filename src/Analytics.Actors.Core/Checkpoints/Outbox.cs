@@ -81,13 +81,14 @@ internal sealed class Outbox
 
     public void Restore(TopicPartition destination, long nextSequence) => ChannelOf(destination).NextSequence = nextSequence;
 
-    public void Restore(long lastTold) => LastMessageSequence = Math.Max(LastMessageSequence, lastTold);
+    public void Restore(long lastMessageSequence) => LastMessageSequence = Math.Max(LastMessageSequence, lastMessageSequence);
 
     /// <summary>Restores an entry that a takeover read. Every restored entry is sent again.</summary>
     public void Restore(OutboxEntry entry) => (Enqueue(entry).IsMessage ? sendableMessages : sendable).Add(entry);
 
     /// <summary>Returns the sequence number that the next entry for a destination must have.</summary>
-    public long NextSequence(TopicPartition destination) => ChannelOf(destination) is { IsMessage: false } lane ? lane.NextSequence : LastMessageSequence + 1;
+    public long NextSequence(TopicPartition destination) =>
+        ChannelOf(destination) is { IsMessage: false } channel ? channel.NextSequence : LastMessageSequence + 1;
 
     /// <summary>Adds an entry, which must have the next sequence number of its destination.</summary>
     public void Add(OutboxEntry entry)
@@ -142,8 +143,9 @@ internal sealed class Outbox
     /// <summary>Returns all acknowledgements so far. A rejected entry is excluded, because its dead letter has not been committed.</summary>
     public IReadOnlyList<OutboxAcknowledgement> AllAcknowledged() =>
     [
-        .. channels.OrderBy(lane => lane.Key)
-            .Select(lane => new OutboxAcknowledgement(lane.Key, held.Contains(lane.Key) ? lane.Value.AcknowledgedUpTo - 1 : lane.Value.AcknowledgedUpTo))
+        .. channels.OrderBy(channel => channel.Key)
+            .Select(channel =>
+                new OutboxAcknowledgement(channel.Key, held.Contains(channel.Key) ? channel.Value.AcknowledgedUpTo - 1 : channel.Value.AcknowledgedUpTo))
             .Where(acknowledged => acknowledged.UpToSequence >= 0),
     ];
 
@@ -173,16 +175,16 @@ internal sealed class Outbox
     /// <summary>Removes a destination's entries up to and including this sequence number. Stale acknowledgements are ignored.</summary>
     public void Acknowledged(TopicPartition destination, long upToSequence)
     {
-        if (!channels.TryGetValue(destination, out var lane) || upToSequence <= lane.AcknowledgedUpTo) return;
-        var before = lane.Entries.Count;
-        while (lane.Entries.TryPeek(out var entry) && entry.Sequence <= upToSequence)
+        if (!channels.TryGetValue(destination, out var channel) || upToSequence <= channel.AcknowledgedUpTo) return;
+        var before = channel.Entries.Count;
+        while (channel.Entries.TryPeek(out var entry) && entry.Sequence <= upToSequence)
         {
-            lane.Entries.Dequeue();
-            lane.AcknowledgedUpTo = entry.Sequence;
-            Tally(lane, -1, -entry.Bytes);
+            channel.Entries.Dequeue();
+            channel.AcknowledgedUpTo = entry.Sequence;
+            Tally(channel, -1, -entry.Bytes);
         }
 
-        if (lane.Entries.Count < before) removed.Add(destination);
+        if (channel.Entries.Count < before) removed.Add(destination);
     }
 
     /// <summary>
@@ -191,7 +193,7 @@ internal sealed class Outbox
     public OutboxEntry? Refused(TopicPartition destination, long sequence)
     {
         Acknowledged(destination, sequence - 1);
-        if (!channels.TryGetValue(destination, out var lane) || !lane.Entries.TryPeek(out var entry) || entry.Sequence != sequence) return null;
+        if (!channels.TryGetValue(destination, out var channel) || !channel.Entries.TryPeek(out var entry) || entry.Sequence != sequence) return null;
         Acknowledged(destination, sequence);
         held.Add(destination);
         return entry.Entry;
@@ -199,21 +201,21 @@ internal sealed class Outbox
 
     private OutboxChannel Enqueue(OutboxEntry entry)
     {
-        var lane = ChannelOf(entry.Destination);
-        if (lane.IsMessage) Restore(entry.Sequence);
-        else lane.NextSequence = Math.Max(lane.NextSequence, entry.Sequence + 1);
-        lane.Entries.Enqueue((entry, entry.Sequence, entry.Value.Length));
-        Tally(lane, 1, entry.Value.Length);
-        return lane;
+        var channel = ChannelOf(entry.Destination);
+        if (channel.IsMessage) Restore(entry.Sequence);
+        else channel.NextSequence = Math.Max(channel.NextSequence, entry.Sequence + 1);
+        channel.Entries.Enqueue((entry, entry.Sequence, entry.Value.Length));
+        Tally(channel, 1, entry.Value.Length);
+        return channel;
     }
 
-    private void Tally(OutboxChannel lane, int entries, long bytes)
+    private void Tally(OutboxChannel channel, int entries, long bytes)
     {
         Count += entries;
         Bytes += bytes;
-        if (lane.IsMessage)
+        if (channel.IsMessage)
         {
-            AddWaiting(lane.Source, bytes);
+            AddWaiting(channel.Source, bytes);
         }
         else
         {
@@ -233,10 +235,10 @@ internal sealed class Outbox
 
     private OutboxChannel ChannelOf(TopicPartition destination)
     {
-        if (channels.TryGetValue(destination, out var lane)) return lane;
-        channels.Add(destination, lane = new OutboxChannel(destination));
-        if (!lane.IsMessage) partitions.Add((destination, lane));
-        return lane;
+        if (channels.TryGetValue(destination, out var channel)) return channel;
+        channels.Add(destination, channel = new OutboxChannel(destination));
+        if (!channel.IsMessage) partitions.Add((destination, channel));
+        return channel;
     }
 
     private sealed class OutboxChannel(TopicPartition destination)

@@ -69,18 +69,18 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     /// <param name="nowMs">The time of a monotonic clock.</param>
     public void Enqueue(ShardId shard, Epoch epoch, IReadOnlyList<OutboxEntry> entries, long nowMs, List<OutputSend> sends)
     {
-        if (!shards.TryGetValue((shard, epoch), out var lanes)) shards.Add((shard, epoch), lanes = []);
+        if (!shards.TryGetValue((shard, epoch), out var channels)) shards.Add((shard, epoch), channels = []);
         foreach (var entry in entries)
         {
-            if (!lanes.TryGetValue(entry.Destination, out var lane))
+            if (!channels.TryGetValue(entry.Destination, out var channel))
             {
                 if (!destinations.TryGetValue(entry.Destination, out var destination))
                     destinations.Add(entry.Destination, destination = new Destination { IsMissing = missing.Contains(entry.Destination.Topic) });
-                lanes.Add(entry.Destination, lane = new SendChannel(shard, epoch, destination));
+                channels.Add(entry.Destination, channel = new SendChannel(shard, epoch, destination));
             }
 
-            lane.Waiting.Enqueue(entry);
-            Pump(lane, nowMs, sends);
+            channel.Waiting.Enqueue(entry);
+            Pump(channel, nowMs, sends);
         }
     }
 
@@ -88,31 +88,31 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     /// Handles the completion of a send. Call it exactly once per send. Delay the call for an interrupted send that went alone, because the entry is
     /// retried immediately.
     /// </summary>
-    public SendVerdict Complete(OutputSend send, SendStatus end, long nowMs, List<OutputSend> sends)
+    public SendVerdict Complete(OutputSend send, SendStatus status, long nowMs, List<OutputSend> sends)
     {
-        var lane = send.Channel;
-        if (send.Mode == SendMode.Pipelined) UpdateDestination(send, end, nowMs, sends);
-        if (lane.IsGone) return SendVerdict.Nothing;
-        lane.InFlight--;
+        var channel = send.Channel;
+        if (send.Mode == SendMode.Pipelined) UpdateDestination(send, status, nowMs, sends);
+        if (channel.IsGone) return SendVerdict.Nothing;
+        channel.InFlight--;
         var verdict = SendVerdict.Nothing;
-        if (send.Mode == SendMode.Alone && end == SendStatus.Refused)
+        if (send.Mode == SendMode.Alone && status == SendStatus.Refused)
         {
-            lane.Sent.Dequeue();
-            lane.IsHeld = true;
+            channel.Sent.Dequeue();
+            channel.IsHeld = true;
             verdict = SendVerdict.Undeliverable;
         }
-        else if (end == SendStatus.Acknowledged && !lane.IsInterrupted && ReferenceEquals(lane.Sent.Peek(), send.Entry))
+        else if (status == SendStatus.Acknowledged && !channel.IsInterrupted && ReferenceEquals(channel.Sent.Peek(), send.Entry))
         {
-            lane.Sent.Dequeue();
+            channel.Sent.Dequeue();
             verdict = SendVerdict.Delivered;
         }
         else
         {
-            lane.IsInterrupted = true;
-            if (end == SendStatus.Refused) lane.AloneThrough = Math.Max(lane.AloneThrough, send.Entry.Sequence);
+            channel.IsInterrupted = true;
+            if (status == SendStatus.Refused) channel.AloneThrough = Math.Max(channel.AloneThrough, send.Entry.Sequence);
         }
 
-        Pump(lane, nowMs, sends);
+        Pump(channel, nowMs, sends);
         return verdict;
     }
 
@@ -163,25 +163,25 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     /// <summary>Resumes a destination after the checkpoint with the rejected entry's dead letter has committed.</summary>
     public void Released(ShardId shard, Epoch epoch, TopicPartition destination, long nowMs, List<OutputSend> sends)
     {
-        if (!shards.TryGetValue((shard, epoch), out var lanes) || !lanes.TryGetValue(destination, out var lane)) return;
-        lane.IsHeld = false;
-        Pump(lane, nowMs, sends);
+        if (!shards.TryGetValue((shard, epoch), out var channels) || !channels.TryGetValue(destination, out var channel)) return;
+        channel.IsHeld = false;
+        Pump(channel, nowMs, sends);
     }
 
     /// <summary>Stops sending for a shard that was given up in this epoch. In-flight entries may still arrive.</summary>
     public void Abandon(ShardId shard, Epoch epoch)
     {
-        if (!shards.Remove((shard, epoch), out var lanes)) return;
-        foreach (var lane in lanes.Values) lane.IsGone = true;
+        if (!shards.Remove((shard, epoch), out var channels)) return;
+        foreach (var channel in channels.Values) channel.IsGone = true;
     }
 
     // Updates the state of the destination and the producer, which all shards share.
-    private void UpdateDestination(OutputSend send, SendStatus end, long nowMs, List<OutputSend> sends)
+    private void UpdateDestination(OutputSend send, SendStatus status, long nowMs, List<OutputSend> sends)
     {
         var destination = send.Channel.Destination;
         destination.InFlight--;
         if (send.Producer != Producer) return;
-        if (end != SendStatus.Acknowledged)
+        if (status != SendStatus.Acknowledged)
         {
             hasEnded = true;
             return;
@@ -192,56 +192,56 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
         destination.OpenTo = Producer;
         var waiting = destination.Waiting.ToArray();
         destination.Waiting.Clear();
-        foreach (var lane in waiting) Pump(lane, nowMs, sends);
+        foreach (var channel in waiting) Pump(channel, nowMs, sends);
     }
 
     private void PumpAll(long nowMs, List<OutputSend> sends)
     {
-        foreach (var lane in shards.Values.SelectMany(lanes => lanes.Values)) Pump(lane, nowMs, sends);
+        foreach (var channel in shards.Values.SelectMany(channels => channels.Values)) Pump(channel, nowMs, sends);
     }
 
-    private void Pump(SendChannel lane, long nowMs, List<OutputSend> sends)
+    private void Pump(SendChannel channel, long nowMs, List<OutputSend> sends)
     {
-        if (lane.IsGone || lane.IsHeld || lane.Destination.IsMissing) return;
-        if (lane.IsInterrupted)
+        if (channel.IsGone || channel.IsHeld || channel.Destination.IsMissing) return;
+        if (channel.IsInterrupted)
         {
-            if (lane.InFlight > 0) return;
-            lane.Restart();
+            if (channel.InFlight > 0) return;
+            channel.Restart();
         }
 
-        while (lane.Waiting.TryPeek(out var entry))
+        while (channel.Waiting.TryPeek(out var entry))
         {
-            if (IsAloneOnly || entry.Sequence <= lane.AloneThrough)
+            if (IsAloneOnly || entry.Sequence <= channel.AloneThrough)
             {
-                if (lane.InFlight == 0) Send(lane, SendMode.Alone, sends);
+                if (channel.InFlight == 0) Send(channel, SendMode.Alone, sends);
                 return;
             }
 
             // An entry that is in flight alone or through a failed producer may still fail, so nothing may follow it yet.
-            if (hasEnded || (lane.InFlight > 0 && lane.SentBy != Producer)) return;
-            var destination = lane.Destination;
+            if (hasEnded || (channel.InFlight > 0 && channel.SentBy != Producer)) return;
+            var destination = channel.Destination;
             if (!destination.IsKnownTo(Producer, nowMs - forgottenAfterMs))
             {
-                destination.Waiting.Add(lane);
+                destination.Waiting.Add(channel);
                 if (destination.OpeningBy == Producer && destination.InFlight > 0) return;
                 destination.OpenTo = -1;
                 destination.OpeningBy = Producer;
-                Send(lane, SendMode.Pipelined, sends);
+                Send(channel, SendMode.Pipelined, sends);
                 return;
             }
 
-            Send(lane, SendMode.Pipelined, sends);
+            Send(channel, SendMode.Pipelined, sends);
         }
     }
 
-    private void Send(SendChannel lane, SendMode way, List<OutputSend> sends)
+    private void Send(SendChannel channel, SendMode mode, List<OutputSend> sends)
     {
-        var entry = lane.Waiting.Dequeue();
-        lane.Sent.Enqueue(entry);
-        lane.InFlight++;
-        lane.SentBy = way == SendMode.Pipelined ? Producer : -1;
-        if (way == SendMode.Pipelined) lane.Destination.InFlight++;
-        sends.Add(new OutputSend(lane, entry, way, Producer));
+        var entry = channel.Waiting.Dequeue();
+        channel.Sent.Enqueue(entry);
+        channel.InFlight++;
+        channel.SentBy = mode == SendMode.Pipelined ? Producer : -1;
+        if (mode == SendMode.Pipelined) channel.Destination.InFlight++;
+        sends.Add(new OutputSend(channel, entry, mode, Producer));
     }
 
     /// <summary>The producer state of one topic partition, shared by all shards.</summary>
@@ -307,8 +307,8 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
 /// <summary>One send of an outbox entry, as scheduled by <see cref="OutputSender"/>.</summary>
 internal sealed class OutputSend
 {
-    internal OutputSend(OutputSender.SendChannel lane, OutboxEntry entry, SendMode way, int producer) =>
-        (Channel, Entry, Mode, Producer) = (lane, entry, way, producer);
+    internal OutputSend(OutputSender.SendChannel channel, OutboxEntry entry, SendMode mode, int producer) =>
+        (Channel, Entry, Mode, Producer) = (channel, entry, mode, producer);
 
     internal OutputSender.SendChannel Channel { get; }
 

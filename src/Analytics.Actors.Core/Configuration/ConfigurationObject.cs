@@ -12,7 +12,7 @@ namespace Analytics.Actors.Core.Configuration;
 internal sealed class ConfigurationObject
 {
     private readonly ConfigurationProblems problems;
-    private readonly OrderedDictionary<string, JsonElement> members = new(StringComparer.Ordinal);
+    private readonly OrderedDictionary<string, JsonElement> fields = new(StringComparer.Ordinal);
     private readonly List<string> known = [];
 
     private ConfigurationObject(JsonElement element, string path, ConfigurationProblems problems)
@@ -20,10 +20,10 @@ internal sealed class ConfigurationObject
         this.problems = problems;
         Path = path;
         if (element.ValueKind != JsonValueKind.Object) return;
-        foreach (var member in element.EnumerateObject())
+        foreach (var field in element.EnumerateObject())
         {
-            if (members.TryAdd(member.Name, member.Value)) continue;
-            problems.Add(ConfigurationProblems.Join(path, member.Name), ConfigurationProblems.Show(member.Value), "duplicate key. Specify it only once");
+            if (fields.TryAdd(field.Name, field.Value)) continue;
+            problems.Add(ConfigurationProblems.Join(path, field.Name), ConfigurationProblems.Show(field.Value), "duplicate key. Specify it only once");
         }
     }
 
@@ -33,7 +33,7 @@ internal sealed class ConfigurationObject
     public bool UsesEnvironment => problems.UsesEnvironment;
 
     /// <summary>The distinct keys, as written in the file.</summary>
-    public IEnumerable<string> Keys => members.Keys;
+    public IEnumerable<string> Keys => fields.Keys;
 
     public static ConfigurationObject Of(JsonElement element, string path, ConfigurationProblems problems) => new(element, path, problems);
 
@@ -45,7 +45,7 @@ internal sealed class ConfigurationObject
         return root;
     }
 
-    public bool Has(string key) => members.ContainsKey(key) || problems.Overrides.ContainsKey(ConfigurationProblems.Join(Path, key));
+    public bool Has(string key) => fields.ContainsKey(key) || problems.Overrides.ContainsKey(ConfigurationProblems.Join(Path, key));
 
     /// <summary>Returns the key's value from an override or from the file, or null if neither has the key.</summary>
     public ConfigurationValue? Find(string key)
@@ -54,7 +54,7 @@ internal sealed class ConfigurationObject
         var path = ConfigurationProblems.Join(Path, key);
         problems.MarkKnown(path);
         if (problems.Overrides.TryGetValue(path, out var text)) return new ConfigurationValue(text, path, problems);
-        return members.TryGetValue(key, out var element) ? new ConfigurationValue(element, path, problems) : null;
+        return fields.TryGetValue(key, out var element) ? new ConfigurationValue(element, path, problems) : null;
     }
 
     /// <summary>Returns all values of a section with user-defined keys, including the keys that only overrides define.</summary>
@@ -64,7 +64,7 @@ internal sealed class ConfigurationObject
         var added = problems.Overrides.Values
             .Where(value => value.Path.Length > prefix.Length && value.Path.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
             .Select(value => value.Path[prefix.Length..]);
-        return [.. members.Keys.Concat(added).Distinct(StringComparer.OrdinalIgnoreCase).Select(key => (key, Find(key)!))];
+        return [.. fields.Keys.Concat(added).Distinct(StringComparer.OrdinalIgnoreCase).Select(key => (key, Find(key)!))];
     }
 
     /// <summary>Returns the key's section, or an empty section if the key is missing or invalid.</summary>
@@ -73,12 +73,12 @@ internal sealed class ConfigurationObject
 
     /// <summary>The values of a large table in the file. Unlike <see cref="Entries"/>, it takes linear time and ignores overrides.</summary>
     public IEnumerable<(string Key, ConfigurationValue Value)> Fields() =>
-        members.Select(member => (member.Key, new ConfigurationValue(member.Value, ConfigurationProblems.Join(Path, member.Key), problems)));
+        fields.Select(field => (field.Key, new ConfigurationValue(field.Value, ConfigurationProblems.Join(Path, field.Key), problems)));
 
     /// <summary>Adds the keys of an object as defaults for the keys that this section does not have.</summary>
     public void AddDefaults(JsonElement defaults)
     {
-        foreach (var member in defaults.EnumerateObject()) members.TryAdd(member.Name, member.Value);
+        foreach (var field in defaults.EnumerateObject()) fields.TryAdd(field.Name, field.Value);
     }
 
     /// <summary>Rejects the key if it is present and <paramref name="forbidden"/> is true.</summary>
@@ -93,7 +93,7 @@ internal sealed class ConfigurationObject
     /// <summary>Rejects every key that no reader has requested.</summary>
     public void Close()
     {
-        foreach (var (key, element) in members)
+        foreach (var (key, element) in fields)
         {
             if (known.Contains(key)) continue;
             var shown = problems.Mask is not null && element.ValueKind == JsonValueKind.String ? "***" : ConfigurationProblems.Show(element);

@@ -29,9 +29,9 @@ internal static class NearestName
     public static string Skeleton(string name) => string.Create(name.Count(char.IsLetterOrDigit), name, static (look, name) =>
     {
         var place = 0;
-        foreach (var letter in name)
+        foreach (var character in name)
         {
-            if (char.IsLetterOrDigit(letter)) look[place++] = char.ToLowerInvariant(letter) switch { 'o' => '0', 'l' or 'i' => '1', var other => other };
+            if (char.IsLetterOrDigit(character)) look[place++] = char.ToLowerInvariant(character) switch { 'o' => '0', 'l' or 'i' => '1', var other => other };
         }
     });
 

@@ -148,8 +148,8 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits, List<ReaderRe
         var free = 1 - fullness;
         var ofTopic = shard.FullnessOf(run.Partition.Topic, limits.IsBacklog(run.Behind));
         // What the topic adds also reduces the free capacity.
-        var room = ((ShareFactor * free) - ofTopic) / (ShareFactor + 1);
-        return room > 0 ? fullness + room + (limits.TurnShare * free) : 0;
+        var capacity = ((ShareFactor * free) - ofTopic) / (ShareFactor + 1);
+        return capacity > 0 ? fullness + capacity + (limits.TurnShare * free) : 0;
     }
 
     private void Unblock()

@@ -82,22 +82,22 @@ internal sealed class BatchHandlers : IBatchHandlers
         }, nowMs);
 
     /// <summary>Queues the call of a dead letter again, behind the calls that are pending.</summary>
-    public void Replay(DeadLetter letter, long nowMs)
+    public void Replay(DeadLetter deadLetter, long nowMs)
     {
         // A result may be nested 64 levels deep, and the upload adds two levels.
-        using var document = JsonDocument.Parse(letter.Bytes, new JsonDocumentOptions { MaxDepth = 128 });
+        using var document = JsonDocument.Parse(deadLetter.Bytes, new JsonDocumentOptions { MaxDepth = 128 });
         var upload = document.RootElement;
         var expected = upload.GetProperty("expected_count").GetInt32();
         Add(new HandlerCallState
         {
             Module = upload.GetProperty("module").GetString(),
-            OutputTopic = letter.Source.Topic,
+            OutputTopic = deadLetter.Source.Topic,
             Batch = new OpenBatch { BatchId = upload.GetProperty("batch_id").GetString() },
             Revision = upload.GetProperty("revision").GetInt32(),
             ExpectedCount = expected,
             ReportedCount = expected - upload.GetProperty("missing").GetArrayLength(),
-            Upload = UnsafeByteOperations.UnsafeWrap(letter.Bytes),
-            ReplayOf = $"{letter.Id}",
+            Upload = UnsafeByteOperations.UnsafeWrap(deadLetter.Bytes),
+            ReplayOf = $"{deadLetter.Id}",
         }, nowMs);
     }
 

@@ -15,7 +15,7 @@ internal sealed class FieldOwners
     private readonly List<(string Name, int Before, int After)> repeats = [];
 
     // Several threads may compute this array concurrently. They all get the same result.
-    private EncodedField[]? written;
+    private EncodedField[]? encodedFields;
 
     public FieldOwners(IReadOnlyList<TopicFragment> fragments)
     {
@@ -39,9 +39,9 @@ internal sealed class FieldOwners
     public int OwnerOf(string name) => owners.TryGetValue(name, out var index) ? index : -1;
 
     /// <summary>The fields in order of first appearance, with their names encoded as JSON.</summary>
-    public EncodedField[] EncodedFields => written ??=
-        [.. owners.Select(member =>
-            new EncodedField(member.Key, [(byte)',', (byte)'"', .. JsonEncodedText.Encode(member.Key).EncodedUtf8Bytes, (byte)'"', (byte)':'], member.Value))];
+    public EncodedField[] EncodedFields => encodedFields ??=
+        [.. owners.Select(pair =>
+            new EncodedField(pair.Key, [(byte)',', (byte)'"', .. JsonEncodedText.Encode(pair.Key).EncodedUtf8Bytes, (byte)'"', (byte)':'], pair.Value))];
 
     /// <summary>True if the fragments have the lists of names from which this mapping was built.</summary>
     public bool Matches(IReadOnlyList<TopicFragment> fragments)

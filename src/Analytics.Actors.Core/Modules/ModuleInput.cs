@@ -163,10 +163,10 @@ public sealed class ModuleInput
     {
         using var frame = new PooledBuffer();
         destination.Write(frame.Add("{\"stationId\":"u8).AddString(Station).Written);
-        foreach (var member in owners.EncodedFields)
+        foreach (var field in owners.EncodedFields)
         {
-            destination.Write(member.Prefix);
-            fragments[member.Owner].Fragment!.WriteJson(member.Name, destination);
+            destination.Write(field.Prefix);
+            fragments[field.Owner].Fragment!.WriteJson(field.Name, destination);
         }
 
         frame.Clear();

@@ -33,7 +33,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     private IReadOnlyList<ShardCheckpoint>? inFlight;
 
     // Why the last commit failed. Each reason is logged once, because the store may be unavailable for hours.
-    private string? refusal;
+    private string? loggedFailure;
     private long lastMs;
 
     // The minimum pause after the last commit while results are waiting, in ms.
@@ -121,8 +121,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         IReadOnlyList<CheckpointOutcome> outcomes, long nowMs, List<NodeEffect> effects)
     {
         if (inFlight is not { } checkpoints) return [];
-        if (refusal is not null) effects.Add(new Warn("The store is accepting checkpoints again."));
-        refusal = null;
+        if (loggedFailure is not null) effects.Add(new Warn("The store is accepting checkpoints again."));
+        loggedFailure = null;
         var tookMs = nowMs - lastMs;
         var costMs = (PausePerCommit * tookMs) + (PartitionsOf(checkpoints) / PartitionsPerMs);
         pauseMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, costMs));
@@ -138,8 +138,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     public void ScheduleRetry(string reason, long nowMs, List<NodeEffect> effects)
     {
         if (inFlight is null) return;
-        if (reason != refusal) effects.Add(new Warn($"Cannot write a checkpoint to the store; retrying until it succeeds. Cause: {reason}"));
-        refusal = reason;
+        if (reason != loggedFailure) effects.Add(new Warn($"Cannot write a checkpoint to the store; retrying until it succeeds. Cause: {reason}"));
+        loggedFailure = reason;
         RetryMs = nowMs + drawPauseMs();
     }
 
@@ -192,17 +192,17 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
 
     private static long PauseAfter(IReadOnlyList<ShardCheckpoint> checkpoints, long tookMs)
     {
-        long again = 0, left = 0;
+        long stateBytes = 0, outputBytes = 0;
         foreach (var checkpoint in checkpoints)
         {
             var (added, entities) = (checkpoint.OutboxAdded, checkpoint.Entities);
-            for (var index = 0; index < added.Count; index++) left += RowBytes + added[index].Value.Length;
+            for (var index = 0; index < added.Count; index++) outputBytes += RowBytes + added[index].Value.Length;
             for (var index = 0; index < entities.Count; index++)
-                if (entities[index].Kind is EntityKind.Window or EntityKind.Station) again += RowBytes + (entities[index].State?.Length ?? 0);
+                if (entities[index].Kind is EntityKind.Window or EntityKind.Station) stateBytes += RowBytes + (entities[index].State?.Length ?? 0);
         }
 
-        if (again < LargeCommitBytes) return 0;
-        var againMs = (double)tookMs * again / (again + left);
-        return (long)Math.Max(PausePerCommit * againMs, Math.Min(PausePerLargeCommit * againMs, PauseMaxMs));
+        if (stateBytes < LargeCommitBytes) return 0;
+        var stateMs = (double)tookMs * stateBytes / (stateBytes + outputBytes);
+        return (long)Math.Max(PausePerCommit * stateMs, Math.Min(PausePerLargeCommit * stateMs, PauseMaxMs));
     }
 }

@@ -229,8 +229,8 @@ internal sealed class NodeCore
                 isHolding = true;
                 foreach (var shard in Running) shard.Calls.Hold();
                 break;
-            case DeadLettersRequested ordered: CloseDeadLetters(ordered, nowMs); break;
-            case StationCommandIssued ordered: Execute(ordered, nowMs, effects); break;
+            case DeadLettersRequested request: CloseDeadLetters(request, nowMs); break;
+            case StationCommandIssued request: Execute(request, nowMs, effects); break;
             case TimePassed: PassTime(nowMs, effects); break;
             case IsolationMessage coordinated: isolation.Handle(coordinated); break;
             default: throw new ArgumentOutOfRangeException(nameof(message), message, "Unknown node message type.");
@@ -443,17 +443,17 @@ internal sealed class NodeCore
         if (Touch(sent.Shard) is { } shard && shard.Epoch == sent.Epoch) shard.Outputs.Outbox.Acknowledged(sent.Destination, sent.UpToSequence);
     }
 
-    private void CloseDeadLetters(DeadLettersRequested ordered, long nowMs)
+    private void CloseDeadLetters(DeadLettersRequested request, long nowMs)
     {
-        if (!slots.TryGetValue(ordered.Shard, out var slot) || slot.Phase != ShardPhase.Running || slot.Shard!.Epoch != ordered.Epoch) return;
-        Enter(slot).Shard!.CloseDeadLetters(ordered.Letters, ordered.State, ordered.By, nowMs);
+        if (!slots.TryGetValue(request.Shard, out var slot) || slot.Phase != ShardPhase.Running || slot.Shard!.Epoch != request.Epoch) return;
+        Enter(slot).Shard!.CloseDeadLetters(request.DeadLetters, request.State, request.By, nowMs);
     }
 
-    private void Execute(StationCommandIssued ordered, long nowMs, List<NodeEffect> effects)
+    private void Execute(StationCommandIssued request, long nowMs, List<NodeEffect> effects)
     {
-        if (slots.TryGetValue(ordered.Shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == ordered.Epoch)
-            Enter(slot).Shard!.Commands.Take(new StationRequest(ordered.Number, ordered.Station, ordered.Command, ordered.By), nowMs);
-        else effects.Add(new StationCommandEnded(ordered.Number, StationCommandOutcome.NotCarriedOut));
+        if (slots.TryGetValue(request.Shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == request.Epoch)
+            Enter(slot).Shard!.Commands.Take(new StationRequest(request.Number, request.Station, request.Command, request.By), nowMs);
+        else effects.Add(new StationCommandEnded(request.Number, StationCommandOutcome.NotCarriedOut));
     }
 
     private void PassTime(long nowMs, List<NodeEffect> effects)
@@ -614,10 +614,10 @@ internal sealed class NodeCore
         slot.LoadRetryMs = null;
     }
 
-    private void Remove(ShardSlot slot, bool inOrder, List<NodeEffect> effects)
+    private void Remove(ShardSlot slot, bool isGraceful, List<NodeEffect> effects)
     {
         slots.Remove(slot.Id);
-        effects.Add(new ReleaseShard(slot.Id, inOrder));
+        effects.Add(new ReleaseShard(slot.Id, isGraceful));
     }
 
     private static void AddApplied(Shard shard, Dictionary<string, long> to)

@@ -90,7 +90,7 @@ internal sealed record OutputRefused(ShardId Shard, Epoch Epoch, TopicPartition 
 /// any other epoch the command is ignored, because they may have been closed since.
 /// </summary>
 /// <param name="By">Who issued the command.</param>
-internal sealed record DeadLettersRequested(ShardId Shard, Epoch Epoch, IReadOnlyList<DeadLetter> Letters, DeadLetterState State, string By) : NodeMessage;
+internal sealed record DeadLettersRequested(ShardId Shard, Epoch Epoch, IReadOnlyList<DeadLetter> DeadLetters, DeadLetterState State, string By) : NodeMessage;
 
 /// <summary>A clock tick, which fires the timers that are due.</summary>
 internal sealed record TimePassed : NodeMessage;

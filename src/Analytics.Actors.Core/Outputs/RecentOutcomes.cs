@@ -32,7 +32,7 @@ internal sealed class RecentOutcomes
     private readonly Held[]?[] blocks = new Held[Capacity / BlockLength][];
     private long added;
 
-    public void Add(in RecentOutcome answer) => At(added++) = new Held(answer);
+    public void Add(in RecentOutcome outcome) => At(added++) = new Held(outcome);
 
     /// <summary>Returns the latest outcome of an actual call for each station and module, newest first.</summary>
     /// <param name="module">The module to return outcomes for, or null for all modules.</param>
@@ -61,8 +61,8 @@ internal sealed class RecentOutcomes
         private readonly int length;
 
         // An id that does not fit into the inline bytes remains a string.
-        public Held(in RecentOutcome answer) =>
-            Outcome = Ascii.FromUtf16(answer.BatchId, batchId, out length) == OperationStatus.Done ? answer with { BatchId = "" } : answer;
+        public Held(in RecentOutcome outcome) =>
+            Outcome = Ascii.FromUtf16(outcome.BatchId, batchId, out length) == OperationStatus.Done ? outcome with { BatchId = "" } : outcome;
 
         /// <summary>The outcome. Its batch id is empty if the id is stored inline.</summary>
         public RecentOutcome Outcome { get; }

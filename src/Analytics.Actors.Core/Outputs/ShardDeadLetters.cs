@@ -36,21 +36,21 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
     internal void Restore(long lastNumber, long lastTimeMs) => (LastNumber, LastTimeMs) = (lastNumber, lastTimeMs);
 
     /// <summary>Adds a dead letter and returns it in its stored form.</summary>
-    public DeadLetter Add(DeadLetter letter)
+    public DeadLetter Add(DeadLetter deadLetter)
     {
-        var kept = letter.ForStorage(new DeadLetterId(shard, ++LastNumber));
-        LastTimeMs = letter.TimeMs;
+        var kept = deadLetter.ForStorage(new DeadLetterId(shard, ++LastNumber));
+        LastTimeMs = deadLetter.TimeMs;
         added.Add(kept);
         return kept;
     }
 
     /// <summary>Closes a dead letter. Returns false if it is already closed or has expired.</summary>
-    /// <param name="letter">A dead letter of this shard, or of a shard that resharding has removed.</param>
-    public bool Close(DeadLetterId letter, DeadLetterState state, string by, long nowMs)
+    /// <param name="id">A dead letter of this shard, or of a shard that resharding has removed.</param>
+    public bool Close(DeadLetterId id, DeadLetterState state, string by, long nowMs)
     {
-        var isOwn = letter.Shard == shard;
-        if ((isOwn && (letter.Number <= Floor || letter.Number > LastNumber)) || !closed.Add(letter)) return false;
-        changed.Add(new DeadLetterChange(letter.Number, state, by, nowMs) { FormerShard = isOwn ? null : letter.Shard });
+        var isOwn = id.Shard == shard;
+        if ((isOwn && (id.Number <= Floor || id.Number > LastNumber)) || !closed.Add(id)) return false;
+        changed.Add(new DeadLetterChange(id.Number, state, by, nowMs) { FormerShard = isOwn ? null : id.Shard });
         return true;
     }
 
@@ -62,7 +62,7 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
         if (LastNumber == 0 || nowMs > LastTimeMs + settings.DeadLetterTtlMs + (24 * SweepIntervalMs)) return;
         sweptMs = nowMs;
         isSweeping = true;
-        closed.RemoveWhere(letter => letter.Shard == shard && letter.Number <= Floor);
+        closed.RemoveWhere(id => id.Shard == shard && id.Number <= Floor);
     }
 
     public IReadOnlyList<DeadLetter> TakeAdded()

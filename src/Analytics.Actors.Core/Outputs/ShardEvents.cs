@@ -39,16 +39,16 @@ internal sealed record SourceStopped(ShardId Shard, SourcePartition Source, long
 /// A record of a keyed topic was in the wrong partition for its stations or had the wrong key. Reports how many of its station events were forwarded
 /// to other shards.
 /// </summary>
-internal sealed record RecordMisplaced(ShardId Shard, TopicPartition Partition, long Offset, int PartsSentOn) : ShardEvent(Shard);
+internal sealed record RecordMisplaced(ShardId Shard, TopicPartition Partition, long Offset, int ForwardedCount) : ShardEvent(Shard);
 
 /// <summary>A dead letter was written.</summary>
-internal sealed record DeadLettered(ShardId Shard, DeadLetter Letter) : ShardEvent(Shard);
+internal sealed record DeadLettered(ShardId Shard, DeadLetter DeadLetter) : ShardEvent(Shard);
 
 /// <summary>An operator replayed or discarded a dead letter.</summary>
-internal sealed record DeadLetterClosed(ShardId Shard, DeadLetterId Letter, Checkpoints.DeadLetterState State, string By) : ShardEvent(Shard);
+internal sealed record DeadLetterClosed(ShardId Shard, DeadLetterId Id, Checkpoints.DeadLetterState State, string By) : ShardEvent(Shard);
 
 /// <summary>An operator command for a station was executed.</summary>
-internal sealed record StationCommandExecuted(ShardId Shard, long Number, string Station, StationCommand Order, string By) : ShardEvent(Shard);
+internal sealed record StationCommandExecuted(ShardId Shard, long Number, string Station, StationCommand Command, string By) : ShardEvent(Shard);
 
 /// <summary>Stations were evicted from memory. The store holds their complete state.</summary>
 internal sealed record StationsPassivated(ShardId Shard, int Count) : ShardEvent(Shard);
@@ -88,7 +88,7 @@ internal sealed record BatchOpened(ShardId Shard, string Module, string BatchId,
 /// A station reported an outcome to a batch in its own shard. Raised only with <c>ShardSettings.DetailedEvents</c>. Other outcomes are sent as
 /// messages.
 /// </summary>
-internal sealed record LocalOutcomeReported(ShardId Shard, Protocol.Answer Answer) : ShardEvent(Shard);
+internal sealed record LocalOutcomeReported(ShardId Shard, Protocol.BatchOutcome Message) : ShardEvent(Shard);
 
 /// <summary>A batch accepted a station's outcome.</summary>
 internal sealed record OutcomeAccepted(ShardId Shard, string Module, string BatchId, string Station) : ShardEvent(Shard);
@@ -129,7 +129,7 @@ internal sealed record OutputRolledBack(ShardId Shard, Origin Origin, string Top
 internal sealed record OrderLate(ShardId Shard, string Station, string Topic, int Count) : ShardEvent(Shard);
 
 /// <summary>Entries of a topic raised data quality warnings, for example about their timestamps. The station is empty for a global topic.</summary>
-internal sealed record WarningsRaised(ShardId Shard, string Station, string Topic, WindowWarnings Notices) : ShardEvent(Shard);
+internal sealed record WarningsRaised(ShardId Shard, string Station, string Topic, WindowWarnings Warnings) : ShardEvent(Shard);
 
 /// <summary>An upload or a single result was added to the outbox.</summary>
 internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value) : ShardEvent(Shard);

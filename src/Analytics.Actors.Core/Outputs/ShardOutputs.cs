@@ -23,10 +23,10 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     internal const int PieceOverhead = 8;
 
     // The queued messages, by channel and destination shard.
-    private readonly SortedDictionary<TopicPartition, List<Answer>> answers = [];
+    private readonly SortedDictionary<TopicPartition, List<BatchOutcome>> outcomes = [];
     private readonly SortedDictionary<TopicPartition, List<Manifest>> manifests = [];
-    private readonly SortedDictionary<TopicPartition, List<RecordParts>> forwarded = [];
-    private readonly Dictionary<(string Kind, TopicPartition Source), string> lanes = [];
+    private readonly SortedDictionary<TopicPartition, List<RecordEvents>> forwarded = [];
+    private readonly Dictionary<(string Kind, TopicPartition Source), string> channelNames = [];
 
     public Outbox Outbox { get; } = new();
     public ShardDeadLetters DeadLetters { get; } = new(shard, settings);
@@ -35,7 +35,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public RecentOutcomes Recent { get; } = new();
 
     /// <summary>True if outputs wait to be sent, which makes the next checkpoint urgent.</summary>
-    public bool IsWaiting => answers.Count > 0 || manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
+    public bool IsWaiting => outcomes.Count > 0 || manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
 
     /// <summary>The size of the messages for other shards that are not in the outbox yet, in bytes.</summary>
     public long ForwardedBytes { get; private set; }
@@ -43,7 +43,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public ShardId Shard => shard;
     public Epoch Epoch => epoch;
 
-    public void Raise(ShardEvent happened) => Events.Add(happened);
+    public void Raise(ShardEvent shardEvent) => Events.Add(shardEvent);
 
     /// <summary>Reports that a module's result was stored in its station's window.</summary>
     public void ReportStored(string station, string topic)
@@ -52,10 +52,10 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>Queues an outcome for the shard that owns its batch. The next checkpoint puts the outcome into the outbox.</summary>
-    public void Forward(int to, Answer answer)
+    public void Forward(int to, BatchOutcome outcome)
     {
-        ForwardedBytes += answer.Result.Length + PieceOverhead;
-        Waiting(answers, MessageChannel.Batches, answer.Topic, answer.Partition, to).Add(answer);
+        ForwardedBytes += outcome.Result.Length + PieceOverhead;
+        Waiting(outcomes, MessageChannel.Batches, outcome.Topic, outcome.Partition, to).Add(outcome);
     }
 
     /// <summary>Queues a record's manifest for the shard that owns its batches. The next checkpoint puts the manifest into the outbox.</summary>
@@ -66,10 +66,10 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>Queues station events for the shard that owns their stations. The next checkpoint puts the events into the outbox.</summary>
-    public void Forward(int to, RecordParts parts)
+    public void Forward(int to, RecordEvents events)
     {
-        ForwardedBytes += parts.CalculateSize();
-        Waiting(forwarded, MessageChannel.Events, parts.Topic, parts.Partition, to).Add(parts);
+        ForwardedBytes += events.CalculateSize();
+        Waiting(forwarded, MessageChannel.Events, events.Topic, events.Partition, to).Add(events);
     }
 
     /// <summary>Adds an output record to the outbox and returns its origin. If the record is too large, writes a dead letter and returns null.</summary>
@@ -98,12 +98,12 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     }
 
     /// <summary>Writes a dead letter to the dead letter topic and to the store.</summary>
-    public void Reject(DeadLetter letter)
+    public void Reject(DeadLetter deadLetter)
     {
-        letter = DeadLetters.Add(letter);
-        var key = $"{letter.Source.Topic}:{letter.Source.Partition}";
-        Add(settings.DeadLetterTopic, key, RecordOf(letter), "", letter.TimeMs, TraceParents.Of(letter.TraceParent));
-        Raise(new DeadLettered(shard, letter));
+        deadLetter = DeadLetters.Add(deadLetter);
+        var key = $"{deadLetter.Source.Topic}:{deadLetter.Source.Partition}";
+        Add(settings.DeadLetterTopic, key, RecordOf(deadLetter), "", deadLetter.TimeMs, TraceParents.Of(deadLetter.TraceParent));
+        Raise(new DeadLettered(shard, deadLetter));
     }
 
     /// <summary>
@@ -122,26 +122,26 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// Replays a dead letter as a new record. The dead letters of one station share a partition of the replay topic, so they arrive in call order. If the
     /// station is unknown, the source partition is used as the key.
     /// </summary>
-    public void Replay(DeadLetter letter, long nowMs)
+    public void Replay(DeadLetter deadLetter, long nowMs)
     {
         var record = new ReplayedRecord
         {
             From = new ReplayedFrom
             {
-                Topic = letter.Source.Topic,
-                Incarnation = letter.Source.Incarnation,
-                Partition = letter.Source.Partition,
-                Offset = letter.Offset,
-                Index = letter.Index,
-                Item = letter.Form == RejectedForm.Item,
-                Shard = letter.Id!.Value.Shard.Value,
-                Number = letter.Id.Value.Number,
+                Topic = deadLetter.Source.Topic,
+                Incarnation = deadLetter.Source.Incarnation,
+                Partition = deadLetter.Source.Partition,
+                Offset = deadLetter.Offset,
+                Index = deadLetter.Index,
+                Item = deadLetter.Form == RejectedForm.Item,
+                Shard = deadLetter.Id!.Value.Shard.Value,
+                Number = deadLetter.Id.Value.Number,
             },
-            TimestampMs = letter.RecordTimestampMs,
-            Station = letter.Station,
-            Value = UnsafeByteOperations.UnsafeWrap(letter.Bytes),
+            TimestampMs = deadLetter.RecordTimestampMs,
+            Station = deadLetter.Station,
+            Value = UnsafeByteOperations.UnsafeWrap(deadLetter.Bytes),
         };
-        var key = letter.Station.Length > 0 ? letter.Station : $"{letter.Source.Topic}:{letter.Source.Partition}";
+        var key = deadLetter.Station.Length > 0 ? deadLetter.Station : $"{deadLetter.Source.Topic}:{deadLetter.Source.Partition}";
         Add(settings.ReplayTopic, key, record.ToByteArray(), "", nowMs, default);
     }
 
@@ -156,9 +156,10 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
         for (var index = 0; index < results.Count; index++)
         {
             var (station, result) = results[index];
-            var part = new Part { Station = station, Index = index, Items = { UnsafeByteOperations.UnsafeWrap(UploadWriter.Item(station, result)) } };
+            var stationEvent =
+                new RecordEvent { Station = station, Index = index, Items = { UnsafeByteOperations.UnsafeWrap(UploadWriter.Item(station, result)) } };
             // The incarnation gives each shard its own deduplication stream. No real partition reaches such an incarnation number.
-            var returned = new RecordParts
+            var returned = new RecordEvents
             {
                 Topic = topic,
                 Incarnation = FirstReturned + shard.Value,
@@ -168,7 +169,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
                 TimestampMs = nowMs,
                 Rules = settings.ConfigurationVersion,
             };
-            returned.Parts.Add(part);
+            returned.Events.Add(stationEvent);
             Forward(Murmur2.Partition(station, settings.ShardCount), returned);
         }
     }
@@ -176,27 +177,27 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     /// <summary>Packs the queued messages for other shards into envelopes and adds them to the outbox. Called when a checkpoint is taken.</summary>
     public void Pack(long nowMs)
     {
-        Pack(forwarded, nowMs, records => new PartsEnvelope { Records = { records } });
+        Pack(forwarded, nowMs, records => new EventsEnvelope { Records = { records } });
         // Manifests go first, because an outcome that finds its batch need not be buffered.
         Pack(manifests, nowMs, announced => new BatchEnvelope { Manifests = { announced } });
-        Pack(answers, nowMs, given => new BatchEnvelope { Answers = { given } });
+        Pack(outcomes, nowMs, given => new BatchEnvelope { Outcomes = { given } });
         ForwardedBytes = 0;
     }
 
     // The store holds all bytes of a handler's dead letter. Its record holds them only if the topic accepts a record of that size.
-    private byte[] RecordOf(DeadLetter letter)
+    private byte[] RecordOf(DeadLetter deadLetter)
     {
-        var whole = letter.ToJson();
-        if (letter.Bytes.Length <= DeadLetter.KeptBytesMax) return whole;
+        var whole = deadLetter.ToJson();
+        if (deadLetter.Bytes.Length <= DeadLetter.KeptBytesMax) return whole;
         var topic = settings.DeadLetterTopic;
         var most = Math.Min(settings.UploadBytesMax(topic), settings.TopicBytesMax.ContainsKey(topic) ? int.MaxValue : BrokerDefaultBytes);
-        return whole.Length + DeadLetterKeyBytes <= most ? whole : (letter with { Bytes = letter.Bytes[..DeadLetter.KeptBytesMax] }).ToJson();
+        return whole.Length + DeadLetterKeyBytes <= most ? whole : (deadLetter with { Bytes = deadLetter.Bytes[..DeadLetter.KeptBytesMax] }).ToJson();
     }
 
-    private void Pack<T>(SortedDictionary<TopicPartition, List<T>> lanes, long nowMs, Func<IEnumerable<T>, IMessage> envelope) where T : IMessage
+    private void Pack<T>(SortedDictionary<TopicPartition, List<T>> channels, long nowMs, Func<IEnumerable<T>, IMessage> envelope) where T : IMessage
     {
-        if (lanes.Count == 0) return;
-        foreach (var (destination, waiting) in lanes)
+        if (channels.Count == 0) return;
+        foreach (var (destination, waiting) in channels)
         {
             for (var from = 0; from < waiting.Count;)
             {
@@ -215,15 +216,15 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
             }
         }
 
-        lanes.Clear();
+        channels.Clear();
     }
 
     private List<T> Waiting<T>(SortedDictionary<TopicPartition, List<T>> waiting, string kind, string topic, int partition, int to)
     {
         var source = new TopicPartition(topic, partition);
-        if (!lanes.TryGetValue((kind, source), out var lane)) lanes.Add((kind, source), lane = MessageChannel.Of(kind, source));
-        if (!waiting.TryGetValue(new TopicPartition(lane, to), out var inLane)) waiting.Add(new TopicPartition(lane, to), inLane = []);
-        return inLane;
+        if (!channelNames.TryGetValue((kind, source), out var channel)) channelNames.Add((kind, source), channel = MessageChannel.Of(kind, source));
+        if (!waiting.TryGetValue(new TopicPartition(channel, to), out var queue)) waiting.Add(new TopicPartition(channel, to), queue = []);
+        return queue;
     }
 
     private Origin Add(string topic, string key, byte[] value, string batchId, long nowMs, TraceParents traces)

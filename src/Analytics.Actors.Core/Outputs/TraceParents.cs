@@ -12,19 +12,19 @@ internal struct TraceParents
 
     public readonly string? Newest => all?[^1];
 
-    public static TraceParents Of(string? one)
+    public static TraceParents Of(string? context)
     {
         var traces = default(TraceParents);
-        traces.Add(one);
+        traces.Add(context);
         return traces;
     }
 
-    /// <param name="one">A trace context. Null and empty strings are ignored.</param>
-    public void Add(string? one)
+    /// <param name="context">A trace context. Null and empty strings are ignored.</param>
+    public void Add(string? context)
     {
-        if (string.IsNullOrEmpty(one) || all?.Contains(one) == true) return;
+        if (string.IsNullOrEmpty(context) || all?.Contains(context) == true) return;
         all ??= [];
         if (all.Count == MaxCount) all.RemoveAt(0);
-        all.Add(one);
+        all.Add(context);
     }
 }

@@ -101,10 +101,10 @@ internal static class UploadWriter
     /// <summary>Appends the bytes that <see cref="Item"/> returns.</summary>
     public static void WriteItem(string station, ReadOnlyMemory<byte> result, PooledBuffer to)
     {
-        var members = Fields(result.Span);
+        var fields = Fields(result.Span);
         // A field name with escape sequences would not match the byte search.
-        if (members.IndexOf("station_id"u8) >= 0 || members.Contains((byte)'\\')) members = Fields(WithoutStation(result.Span));
-        to.Add("{"u8).Add(members).Separate(members.Length).Add("\"station_id\":"u8).AddString(station).Add("}"u8);
+        if (fields.IndexOf("station_id"u8) >= 0 || fields.Contains((byte)'\\')) fields = Fields(WithoutStation(result.Span));
+        to.Add("{"u8).Add(fields).Separate(fields.Length).Add("\"station_id\":"u8).AddString(station).Add("}"u8);
     }
 
     // Returns the text between the braces of a JSON object.

@@ -11,18 +11,18 @@ internal sealed record PlanStep(ModuleConfiguration Module, bool IsDirect, int[]
 /// The modules that one event triggers, directly or through the outputs of other modules, in dependency order. A station calls each of these modules
 /// at most once for the event.
 /// </summary>
-internal sealed class ExecutionPlan(PlanStep[] members)
+internal sealed class ExecutionPlan(PlanStep[] steps)
 {
     public static readonly ExecutionPlan None = new([]);
 
-    public PlanStep[] Steps => members;
+    public PlanStep[] Steps => steps;
 
-    public bool IsEmpty => members.Length == 0;
+    public bool IsEmpty => steps.Length == 0;
 
     public PlanStep? Find(string module)
     {
-        for (var index = 0; index < members.Length; index++)
-            if (members[index].Module.Name == module) return members[index];
+        for (var index = 0; index < steps.Length; index++)
+            if (steps[index].Module.Name == module) return steps[index];
         return null;
     }
 }
@@ -70,11 +70,11 @@ internal sealed class ExecutionPlans
         Of(topics.SelectMany(topic => Of(topic).Steps).Where(step => step.IsDirect).Select(step => step.Module));
 
     /// <summary>Builds the execution plan that starts with calls of these modules.</summary>
-    public ExecutionPlan Of(IEnumerable<ModuleConfiguration> begun)
+    public ExecutionPlan Of(IEnumerable<ModuleConfiguration> modules)
     {
-        var concerned = begun.Select(module => module.Name).ToHashSet(StringComparer.Ordinal);
+        var concerned = modules.Select(module => module.Name).ToHashSet(StringComparer.Ordinal);
         if (concerned.Count == 0) return ExecutionPlan.None;
-        List<PlanStep> members = [];
+        List<PlanStep> steps = [];
         var places = new Dictionary<string, int>(StringComparer.Ordinal);
         foreach (var module in inOrder)
         {
@@ -83,13 +83,13 @@ internal sealed class ExecutionPlans
                 && pipeline.IsLocalOutput(topic)).ToList();
             if (!concerned.Contains(module.Name) && !before.Exists(topic => pipeline.Triggers(topic, module))) continue;
             var waitsFor = before.ConvertAll(topic => places[pipeline.Topics[topic].OutputOf!]);
-            var earlierMs = waitsFor.Select(place => members[place].Batch.DeadlineMs).DefaultIfEmpty(0).Max();
-            places.Add(module.Name, members.Count);
-            members.Add(new PlanStep(module, concerned.Contains(module.Name), [.. waitsFor],
+            var earlierMs = waitsFor.Select(place => steps[place].Batch.DeadlineMs).DefaultIfEmpty(0).Max();
+            places.Add(module.Name, steps.Count);
+            steps.Add(new PlanStep(module, concerned.Contains(module.Name), [.. waitsFor],
                 earlierMs == 0 ? module.Batch : module.Batch with { DeadlineMs = module.Batch.DeadlineMs + earlierMs }));
         }
 
-        return new ExecutionPlan([.. members]);
+        return new ExecutionPlan([.. steps]);
     }
 
     /// <summary>Returns the modules that read an output topic whose results are applied locally in the producing station.</summary>

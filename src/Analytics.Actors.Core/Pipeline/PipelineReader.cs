@@ -119,13 +119,13 @@ internal static class PipelineReader
     {
         if (root.Find("stationTimeZone") is not { } value) return null;
         if (value.Section() is not { } section) return null;
-        var (topic, member) = (section.Find("topic"), section.Find("member"));
+        var (topic, field) = (section.Find("topic"), section.Find("member"));
         if (topic is null) section.ReportMissing("topic", "must be the topic whose records contain the station's time zone");
-        if (member is null) section.ReportMissing("member", "must be the field that contains the time zone, such as \"timeZone\"");
+        if (field is null) section.ReportMissing("member", "must be the field that contains the time zone, such as \"timeZone\"");
         section.Close();
-        if (topic?.Text("the topic whose records contain the station's time zone") is not { } name || member?.Text("the time zone field") is not { } path)
+        if (topic?.Text("the topic whose records contain the station's time zone") is not { } name || field?.Text("the time zone field") is not { } path)
             return null;
-        if (!TopicReader.IsPath(path)) member.Reject("must be a dot-separated field path without empty segments");
+        if (!TopicReader.IsPath(path)) field.Reject("must be a dot-separated field path without empty segments");
         if (!topics.TryGetValue(name, out var declared)) topic.Reject($"unknown topic{NearestName.Suggest(name, topics.Keys)}");
         else if (declared.Scope == TopicScope.Global || declared.Shape is ShapeKind.Grid or ShapeKind.Devices or ShapeKind.Orders)
             topic.Reject("must be a topic with scope \"station\" and a shape other than \"grid\", \"devices\" or \"orders\"");

@@ -78,11 +78,11 @@ internal static class PipelineRules
             if (!merged.Contains(topic)) value.Reject($"is not a topic of this module{NearestName.Suggest(topic, merged)}");
         }
 
-        List<string> takenAsIs = [.. dependencies.Where(draft.NotAwaited.Contains).Select(dependency => modules[dependency].Module.OutputTopic)];
+        List<string> notAwaited = [.. dependencies.Where(draft.NotAwaited.Contains).Select(dependency => modules[dependency].Module.OutputTopic)];
         foreach (var (topic, value) in draft.Triggers ?? [])
         {
             if (!merged.Contains(topic)) value.Reject($"is not a topic of this module{NearestName.Suggest(topic, merged)}");
-            else if (takenAsIs.Contains(topic))
+            else if (notAwaited.Contains(topic))
                 value.Reject("cannot trigger the module, because it is the output of a dependency with \"wait\": false. Remove one of the two settings");
         }
 
@@ -91,7 +91,7 @@ internal static class PipelineRules
             TriggerTopics = draft.Triggers is { } triggers ? [.. triggers.Select(topic => topic.Text)] : null,
             Topics = merged,
             DependsOn = dependencies,
-            NotAwaited = takenAsIs,
+            NotAwaited = notAwaited,
             Forecast = ForecastReader.Resolve(draft, merged, topics),
             RequiredTopics = draft.Requires is { } required ? [.. required.Select(topic => topic.Text)]
                 : [.. merged.Where(topic => topic != draft.Module.OutputTopic)],
@@ -145,8 +145,8 @@ internal static class PipelineRules
             foreach (var (module, value) in draft.DependsOn)
             {
                 // A module may read its own last result as its state, which is not a cycle.
-                var remembers = module == draft.Module.Name && draft.NotAwaited.Contains(module);
-                if (modules.ContainsKey(module) && !remembers) yield return (module, value);
+                var readsOwnOutput = module == draft.Module.Name && draft.NotAwaited.Contains(module);
+                if (modules.ContainsKey(module) && !readsOwnOutput) yield return (module, value);
             }
 
             foreach (var (topic, value) in draft.Topics)

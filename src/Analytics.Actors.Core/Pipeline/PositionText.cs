@@ -10,16 +10,16 @@ internal static class PositionText
     public const string Form = "earliest, latest, or a timestamp such as 2025-11-04T00:00:00+08:00";
 
     /// <summary>Parses a position in the format <see cref="Form"/>. A time without a zone is in the pipeline's time zone, as in payloads.</summary>
-    public static bool TryRead(string text, LocalClock timeZone, out StartPosition place)
+    public static bool TryRead(string text, LocalClock timeZone, out StartPosition position)
     {
-        place = text switch
+        position = text switch
         {
             "earliest" => new StartPosition(StartKind.Earliest),
             "latest" => new StartPosition(StartKind.Latest),
             _ when TryReadTime(text, timeZone, out var ms) => new StartPosition(StartKind.Timestamp, ms),
             _ => new StartPosition(StartKind.Group),
         };
-        return place.Kind != StartKind.Group;
+        return position.Kind != StartKind.Group;
     }
 
     /// <summary>

@@ -76,14 +76,14 @@ internal static class ShapeReader
         // The kind is unknown, so the other keys cannot be validated.
         else return Fallback(mode, fallback);
 
-        var member = section.Find("member")?.Text("the name of the module input field that contains the shape");
+        var field = section.Find("member")?.Text("the name of the module input field that contains the shape");
         section.Forbid("member", kind == ShapeKind.Flat, "does not apply to shape \"flat\"");
         if (kind is ShapeKind.Devices or ShapeKind.Orders && !section.Has("member"))
         {
             section.ReportMissing("member", $"is required for shape \"{NameOf(kind)}\". Name the module input field that contains the list");
         }
 
-        var shape = new Shape(kind) { Field = member };
+        var shape = new Shape(kind) { Field = field };
         shape = kind switch
         {
             ShapeKind.Grid => shape with { Grid = ReadGrid(section) },
@@ -135,11 +135,11 @@ internal static class ShapeReader
     private static TariffConfiguration? ReadTariff(ConfigurationObject section)
     {
         // Some tariffs have no numbered fields, only a validity period.
-        var isRun = section.Has("prefix") || section.Has("count") || !(section.Has("from") || section.Has("until"));
-        var prefix = isRun ? ReadRequired(section, "prefix", "the name prefix of the numbered fields") : "";
+        var isNumbered = section.Has("prefix") || section.Has("count") || !(section.Has("from") || section.Has("until"));
+        var prefix = isNumbered ? ReadRequired(section, "prefix", "the name prefix of the numbered fields") : "";
         var name = section.Find("name")?.Text("the name of the list in the module input") ?? prefix;
-        var count = isRun ? section.Find("count")?.Integer(1, TariffCountMax) : 0;
-        if (isRun && !section.Has("count")) section.ReportMissing("count", "must be the count of numbered fields");
+        var count = isNumbered ? section.Find("count")?.Integer(1, TariffCountMax) : 0;
+        if (isNumbered && !section.Has("count")) section.ReportMissing("count", "must be the count of numbered fields");
         var from = section.Find("from") is { } start ? FieldReader.Path(start) : null;
         var until = section.Find("until") is { } end ? FieldReader.Path(end) : null;
         if (prefix is null || name is null || count is null) return null;

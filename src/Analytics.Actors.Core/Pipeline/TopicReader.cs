@@ -19,7 +19,7 @@ internal static class TopicReader
         name.Length is > 0 and <= 249 && name is not ("." or "..") && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
 
     /// <summary>Returns true if the text is a dot-separated field path without empty segments.</summary>
-    public static bool IsPath(string path) => path.Split('.').All(member => member.Trim().Length > 0);
+    public static bool IsPath(string path) => path.Split('.').All(segment => segment.Trim().Length > 0);
 
     /// <summary>Returns the default configuration of a module's output topic, whose records are batch uploads or single results.</summary>
     public static TopicConfiguration Output(string name, string module) => new()
@@ -254,11 +254,11 @@ internal static class TopicReader
     // The object form is needed for fields named "object" or "list", and for the single result of a module.
     private static EnvelopeForm? ReadEnvelopeObject(ConfigurationObject section)
     {
-        var member = section.Find("member")?.Text("the name of the field that contains the list");
+        var field = section.Find("member")?.Text("the name of the field that contains the list");
         var single = section.Find("single")?.Choice(("output", true));
         if (section.Has("member") == section.Has("single")) section.ReportMissing("member", "exactly one of \"member\" and \"single\" is required");
         section.Close();
-        if (member is not null) return new EnvelopeForm(EnvelopeKind.Member, member);
+        if (field is not null) return new EnvelopeForm(EnvelopeKind.Member, field);
         return single is null ? null : new EnvelopeForm(EnvelopeKind.Output);
     }
 
@@ -274,18 +274,18 @@ internal static class TopicReader
     // The value "record" selects the record timestamp, which is also the default.
     private static string? ReadTimeField(ConfigurationObject section)
     {
-        if (section.Find("time") is not { } value || value.Text("the name of the event-time field, or \"record\"") is not { } member) return null;
-        if (member == "record") return null;
-        if (!IsPath(member)) value.Reject("must be a dot-separated field path without empty segments, or \"record\"");
-        else value.WarnIfNearKeyword(member, "record");
-        return member;
+        if (section.Find("time") is not { } value || value.Text("the name of the event-time field, or \"record\"") is not { } field) return null;
+        if (field == "record") return null;
+        if (!IsPath(field)) value.Reject("must be a dot-separated field path without empty segments, or \"record\"");
+        else value.WarnIfNearKeyword(field, "record");
+        return field;
     }
 
     private static string? ReadOrderField(ConfigurationObject section, TopicScope scope)
     {
-        var member = section.Find("orderBy") is { } value ? FieldReader.Path(value) : null;
+        var field = section.Find("orderBy") is { } value ? FieldReader.Path(value) : null;
         section.Forbid("orderBy", scope == TopicScope.Global, "does not apply to a global topic, because each record is a single item");
-        return member;
+        return field;
     }
 
     private static StartPosition ReadStart(ConfigurationObject section, StartKind usual, LocalClock timeZone) =>

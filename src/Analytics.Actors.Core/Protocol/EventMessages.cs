@@ -9,9 +9,9 @@ namespace Analytics.Actors.Core.Protocol;
 internal static class EventMessages
 {
     /// <summary>Converts a record to a message, which has its own copy of the bytes.</summary>
-    public static RecordParts Of(RoutedEvents from, in RoutedEvents.Record record)
+    public static RecordEvents Of(RoutedEvents from, in RoutedEvents.Record record)
     {
-        var message = new RecordParts
+        var message = new RecordEvents
         {
             Topic = record.Topic, Incarnation = record.Incarnation, Partition = record.Partition, Offset = record.Offset,
             TimestampMs = record.TimestampMs, PreviousOffset = record.PreviousOffset, Origin = record.Origin, Global = record.Global,
@@ -19,42 +19,44 @@ internal static class EventMessages
             FromDevice = record.IsFromDevice, Warm = record.IsWarm,
         };
         message.Batches.AddRange(from.Batches.MemoryOf(record.Batches).ToArray());
-        foreach (ref readonly var part in from.Events.Of(record.Events))
+        foreach (ref readonly var stationEvent in from.Events.Of(record.Events))
         {
-            var added = new Part
+            var added = new RecordEvent
             {
-                Station = System.Text.Encoding.UTF8.GetString(part.Station.Span), Index = part.Index, Ordinal = part.Ordinal, Removes = part.Removes,
-                OfKey = part.OfKey, Rejected = part.Rejected?.Clone(),
+                Station = System.Text.Encoding.UTF8.GetString(stationEvent.Station.Span), Index = stationEvent.Index, Ordinal = stationEvent.Ordinal,
+                Removes = stationEvent.Removes,
+                OfKey = stationEvent.OfKey, Rejected = stationEvent.Rejected?.Clone(),
             };
             // The rejected bytes are a slice of the record's buffer.
             if (added.Rejected is { } rejected) rejected.Bytes = ByteString.CopyFrom(rejected.Bytes.Span);
-            foreach (ref readonly var item in from.Items.Of(part.Items)) added.Items.Add(ByteString.CopyFrom(item.Span));
-            foreach (var index in from.ItemIndexes.Of(part.ItemIndexes)) added.ItemIndexes.Add(index);
-            added.Batches.AddRange(from.Batches.MemoryOf(part.Batches).ToArray());
-            if (part.ItemTopics is { } topics) added.ItemTopics.AddRange(topics);
-            message.Parts.Add(added);
+            foreach (ref readonly var item in from.Items.Of(stationEvent.Items)) added.Items.Add(ByteString.CopyFrom(item.Span));
+            foreach (var index in from.ItemIndexes.Of(stationEvent.ItemIndexes)) added.ItemIndexes.Add(index);
+            added.Batches.AddRange(from.Batches.MemoryOf(stationEvent.Batches).ToArray());
+            if (stationEvent.ItemTopics is { } topics) added.ItemTopics.AddRange(topics);
+            message.Events.Add(added);
         }
 
         return message;
     }
 
     /// <summary>Adds the record and the station events of a message to the tables.</summary>
-    public static void Add(RecordParts message, RoutedEvents to)
+    public static void Add(RecordEvents message, RoutedEvents to)
     {
-        var (firstPart, firstBatch) = (to.Events.Count, to.Batches.Count);
+        var (firstEvent, firstBatch) = (to.Events.Count, to.Batches.Count);
         foreach (var batch in message.Batches) to.Batches.Add(batch);
         var batches = to.Batches.Since(firstBatch);
-        foreach (var part in message.Parts)
+        foreach (var stationEvent in message.Events)
         {
             var (firstItem, firstIndex, firstOwn) = (to.Items.Count, to.ItemIndexes.Count, to.Batches.Count);
-            foreach (var item in part.Items) to.Items.Add(item.Memory);
-            foreach (var index in part.ItemIndexes) to.ItemIndexes.Add(index);
-            foreach (var batch in part.Batches) to.Batches.Add(batch);
+            foreach (var item in stationEvent.Items) to.Items.Add(item.Memory);
+            foreach (var index in stationEvent.ItemIndexes) to.ItemIndexes.Add(index);
+            foreach (var batch in stationEvent.Batches) to.Batches.Add(batch);
             to.Events.Add(new RoutedEvents.Event
             {
-                Station = System.Text.Encoding.UTF8.GetBytes(part.Station), Index = part.Index, Ordinal = part.Ordinal, Removes = part.Removes,
-                OfKey = part.OfKey, Rejected = part.Rejected, Items = to.Items.Since(firstItem), ItemIndexes = to.ItemIndexes.Since(firstIndex),
-                Batches = to.Batches.Since(firstOwn), ItemTopics = part.ItemTopics.Count == 0 ? null : [.. part.ItemTopics],
+                Station = System.Text.Encoding.UTF8.GetBytes(stationEvent.Station), Index = stationEvent.Index, Ordinal = stationEvent.Ordinal,
+                Removes = stationEvent.Removes,
+                OfKey = stationEvent.OfKey, Rejected = stationEvent.Rejected, Items = to.Items.Since(firstItem), ItemIndexes = to.ItemIndexes.Since(firstIndex),
+                Batches = to.Batches.Since(firstOwn), ItemTopics = stationEvent.ItemTopics.Count == 0 ? null : [.. stationEvent.ItemTopics],
             });
         }
 
@@ -63,7 +65,7 @@ internal static class EventMessages
             Topic = message.Topic, Incarnation = message.Incarnation, Partition = message.Partition, Offset = message.Offset,
             TimestampMs = message.TimestampMs, PreviousOffset = message.PreviousOffset, Origin = message.Origin, Global = message.Global,
             Replay = message.Replay, Rules = message.Rules, TraceParent = message.TraceParent.Length > 0 ? message.TraceParent : null,
-            Events = to.Events.Since(firstPart), Batches = batches, IsReprocessed = message.Reprocessed, IsFromDevice = message.FromDevice,
+            Events = to.Events.Since(firstEvent), Batches = batches, IsReprocessed = message.Reprocessed, IsFromDevice = message.FromDevice,
             IsWarm = message.Warm,
         });
     }

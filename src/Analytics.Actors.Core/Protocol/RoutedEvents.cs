@@ -1,7 +1,7 @@
 namespace Analytics.Actors.Core.Protocol;
 
 /// <summary>
-/// Holds routed station events on their way to the shards. The tables mirror the messages <see cref="RecordParts"/> and <see cref="Protocol.Part"/>
+/// Holds routed station events on their way to the shards. The tables mirror the messages <see cref="RecordEvents"/> and <see cref="Protocol.RecordEvent"/>
 /// of wire.proto as structs in reused memory. Rare data (rejections, replays, batches) uses the generated messages. <see cref="EventMessages"/>
 /// converts between the two forms.
 /// </summary>
@@ -45,7 +45,7 @@ internal sealed class RoutedEvents
         public ReadOnlyMemory<byte> Station;
         public int Index;
         public int Ordinal;
-        public RejectedPart? Rejected;
+        public RejectedEvent? Rejected;
 
         /// <summary>True for a tombstone, which removes the station's data of the topic. A tombstone without a station removes nothing.</summary>
         public bool Removes;
@@ -79,13 +79,13 @@ internal sealed class RoutedEvents
     public void Truncate(in Sizes size)
     {
         Records.Truncate(size.Records);
-        Events.Truncate(size.Parts);
+        Events.Truncate(size.Events);
         Items.Truncate(size.Items);
         ItemIndexes.Truncate(size.ItemIndexes);
         Batches.Truncate(size.Batches);
     }
 
-    public readonly record struct Sizes(int Records, int Parts, int Items, int ItemIndexes, int Batches);
+    public readonly record struct Sizes(int Records, int Events, int Items, int ItemIndexes, int Batches);
 
     public void Clear()
     {
@@ -111,9 +111,9 @@ internal sealed class RowList<T>
 
     public ref T this[int index] => ref rows.AsSpan(0, Count)[index];
 
-    public Span<T> Of(RoutedEvents.RowRange run) => rows.AsSpan(0, Count).Slice(run.First, run.Count);
+    public Span<T> Of(RoutedEvents.RowRange range) => rows.AsSpan(0, Count).Slice(range.First, range.Count);
 
-    public ReadOnlyMemory<T> MemoryOf(RoutedEvents.RowRange run) => rows.AsMemory(0, Count).Slice(run.First, run.Count);
+    public ReadOnlyMemory<T> MemoryOf(RoutedEvents.RowRange range) => rows.AsMemory(0, Count).Slice(range.First, range.Count);
 
     /// <summary>Adds an empty row and returns a reference to it.</summary>
     public ref T Add()

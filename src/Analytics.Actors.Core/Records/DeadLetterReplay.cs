@@ -9,36 +9,36 @@ namespace Analytics.Actors.Core.Records;
 internal static class DeadLetterReplay
 {
     /// <summary>Returns null if the dead letter can be replayed. Otherwise returns the reason and what to do instead.</summary>
-    public static string? FindObstacle(DeadLetter letter, PipelineConfiguration pipeline)
+    public static string? FindObstacle(DeadLetter deadLetter, PipelineConfiguration pipeline)
     {
-        if (letter.Reason.Code == DeadLetter.HandlerFailed) return FindHandlerObstacle(letter, pipeline);
-        if (letter.Form == RejectedForm.Internal || letter.Reason.Code == "bad-replay")
-            return $"A dead letter with reason \"{letter.Reason.Code}\" contains no source record. {Purpose(letter.Reason.Code)}";
-        if (letter.Reason.Code == RecordTimestamp.NoneCode)
+        if (deadLetter.Reason.Code == DeadLetter.HandlerFailed) return FindHandlerObstacle(deadLetter, pipeline);
+        if (deadLetter.Form == RejectedForm.Internal || deadLetter.Reason.Code == "bad-replay")
+            return $"A dead letter with reason \"{deadLetter.Reason.Code}\" contains no source record. {Purpose(deadLetter.Reason.Code)}";
+        if (deadLetter.Reason.Code == RecordTimestamp.NoneCode)
             return "The record has no timestamp and would be rejected again. Resend it from the producer with a timestamp in milliseconds.";
-        if (letter.Form == RejectedForm.Element)
+        if (deadLetter.Form == RejectedForm.Element)
             return "The dead letter contains one element of a list whose other elements were applied. Replaying it would replace those elements. "
                 + "Resend the whole list from the producer.";
-        if (letter.Reason.Code == "too-large")
+        if (deadLetter.Reason.Code == "too-large")
             return "The dead letter covers all items of a station but contains only the first. "
                 + "Resend the items from the producer in several records, or increase maxRecordBytes.";
-        if (letter.IsTruncated)
+        if (deadLetter.IsTruncated)
             return string.Create(CultureInfo.InvariantCulture,
-                $"The dead letter contains only {letter.Bytes.Length} of the record's {letter.Length} bytes. Resend the record from the producer "
-                + $"({letter.Source} offset {letter.Offset}).");
-        if ((pipeline.FindWindow(letter.Source.Topic) ?? pipeline.FindKafkaTopic(letter.Source.Topic)) is not { } topic)
-            return $"Topic {letter.Source.Topic} is not declared in the pipeline. Declare the topic first.";
-        if (letter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid, Ocpp: null })
+                $"The dead letter contains only {deadLetter.Bytes.Length} of the record's {deadLetter.Length} bytes. Resend the record from the producer "
+                + $"({deadLetter.Source} offset {deadLetter.Offset}).");
+        if ((pipeline.FindWindow(deadLetter.Source.Topic) ?? pipeline.FindKafkaTopic(deadLetter.Source.Topic)) is not { } topic)
+            return $"Topic {deadLetter.Source.Topic} is not declared in the pipeline. Declare the topic first.";
+        if (deadLetter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid, Ocpp: null })
             return $"Each record of {topic.Name} replaces the station's window, so this single item would replace the whole window. "
                 + "Resend the record from the producer.";
         return null;
     }
 
-    private static string? FindHandlerObstacle(DeadLetter letter, PipelineConfiguration pipeline)
+    private static string? FindHandlerObstacle(DeadLetter deadLetter, PipelineConfiguration pipeline)
     {
         // A list of dead letters has no bytes. The replay reads them and checks again.
-        if (letter.IsTruncated) return null;
-        var name = JsonElement.Parse(letter.Bytes.Span, new JsonDocumentOptions { MaxDepth = 128 }).GetProperty("module").GetString()!;
+        if (deadLetter.IsTruncated) return null;
+        var name = JsonElement.Parse(deadLetter.Bytes.Span, new JsonDocumentOptions { MaxDepth = 128 }).GetProperty("module").GetString()!;
         return pipeline.Modules.GetValueOrDefault(name) is { Enabled: true } ? null
             : $"Module {name} is disabled or is not declared in the pipeline. Enable the module first.";
     }

@@ -20,9 +20,9 @@ internal sealed class EnvelopePlan
     private static readonly ConditionalWeakTable<TopicConfiguration, EnvelopePlan> Plans = new();
 
     private readonly TopicConfiguration topic;
-    private readonly List<(byte[] Name, int Rank)> members = [];
+    private readonly List<(byte[] Name, int Rank)> listFields = [];
     private EnvelopePlan? asList;
-    private ValueSchema? due;
+    private ValueSchema? schema;
 
     private EnvelopePlan(TopicConfiguration topic)
     {
@@ -42,13 +42,13 @@ internal sealed class EnvelopePlan
                     OutputRank = Math.Min(OutputRank, rank);
                     break;
                 case EnvelopeKind.Member:
-                    members.Add((Encoding.UTF8.GetBytes(form.Member ?? ""), rank));
+                    listFields.Add((Encoding.UTF8.GetBytes(form.Member ?? ""), rank));
                     break;
             }
         }
 
         // Every object matches the object form, so forms with a later rank are never reached.
-        members.RemoveAll(member => member.Rank > ObjectRank);
+        listFields.RemoveAll(field => field.Rank > ObjectRank);
         IsGlobal = topic.Scope == TopicScope.Global;
         StationNames = topic.StationPaths.Where(path => !path.Contains('.')).Select(Encoding.UTF8.GetBytes).ToArray();
         NestedStations = StationNames.Length == topic.StationPaths.Count ? null : new FieldLocator(topic.StationPaths);
@@ -59,7 +59,7 @@ internal sealed class EnvelopePlan
         NullId = new Rejection("invalid-id", $"The {subject} id is null, and no other id was found (expected field: {string.Join(", ", StationPaths)}).");
         Order = topic.OrderField is null ? null : new FieldLocator([topic.OrderField]);
         var output = OutputRank == NoRank ? [] : new[] { "output"u8.ToArray() };
-        Roles = [.. StationNames.Concat(members.Select(member => member.Name)).Concat(output).Select(RoleOf)
+        Roles = [.. StationNames.Concat(listFields.Select(field => field.Name)).Concat(output).Select(RoleOf)
             .DistinctBy(role => Encoding.UTF8.GetString(role.Name))];
         RecordNames = new FieldNameCache([.. Roles.Select((role, place) => (role.Name, place))]);
         ItemNames = new FieldNameCache([.. Roles.Where(role => role.Station >= 0).Select(role => (role.Name, role.Station))]);
@@ -83,7 +83,7 @@ internal sealed class EnvelopePlan
     public bool AllowsFastPath => !IsGlobal && ObjectRank != NoRank && NestedStations is null && topic.Unwrap.Count == 0;
 
     /// <summary>The part of the record schema that splitting needs. It is built when the first record needs lenient parsing.</summary>
-    public ValueSchema Schema => due ??= RecordSchema();
+    public ValueSchema Schema => schema ??= RecordSchema();
 
     /// <summary>The plan for a record that is a list although the topic expects one object.</summary>
     public EnvelopePlan AsList => asList ??= new EnvelopePlan(topic with { Envelope = [new EnvelopeForm(EnvelopeKind.List)] });
@@ -126,10 +126,10 @@ internal sealed class EnvelopePlan
 
     private ValueSchema RecordSchema()
     {
-        var isList = AllowsList && ObjectRank == NoRank && OutputRank == NoRank && members.Count == 0;
+        var isList = AllowsList && ObjectRank == NoRank && OutputRank == NoRank && listFields.Count == 0;
         if (isList) return ListSchema(0);
         var record = new ValueSchema(FieldType.Object) { ListForm = !IsGlobal && (AllowsList || ObjectRank != NoRank) ? ListSchema(0) : null };
-        foreach (var (name, rank) in members) record.GetOrAddField(name, ListSchema(rank));
+        foreach (var (name, rank) in listFields) record.GetOrAddField(name, ListSchema(rank));
         if (OutputRank != NoRank) record.Add("output", FieldType.Object);
         if (!IsGlobal) AddStations(record);
         return record;
@@ -154,7 +154,7 @@ internal sealed class EnvelopePlan
         bool Is(byte[] other) => other.AsSpan().SequenceEqual(name);
         return new FieldRole(
             name,
-            members.Where(member => Is(member.Name)).Select(member => member.Rank).DefaultIfEmpty(NoRank).Min(),
+            listFields.Where(field => Is(field.Name)).Select(field => field.Rank).DefaultIfEmpty(NoRank).Min(),
             OutputRank != NoRank && name.AsSpan().SequenceEqual("output"u8),
             Array.FindIndex(StationNames, Is));
     }

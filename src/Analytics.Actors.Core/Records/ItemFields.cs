@@ -38,9 +38,9 @@ internal ref struct ItemFields(ReadOnlySpan<byte> json)
     /// <summary>True if the object has a value for the name, ignoring letter case.</summary>
     public static bool Has(ReadOnlySpan<byte> json, ReadOnlySpan<byte> name, bool orNull = false)
     {
-        var members = new ItemFields(json);
-        while (members.MoveNext())
-            if (IsSameName(members.Name, name) && (orNull || members.HasValue)) return true;
+        var fields = new ItemFields(json);
+        while (fields.MoveNext())
+            if (IsSameName(fields.Name, name) && (orNull || fields.HasValue)) return true;
         return false;
     }
 

@@ -42,8 +42,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     {
         var ids = JsonSlice.Buffer(stackalloc JsonSlice[EnvelopePlan.PathsOnStack], plan.StationNames.Length);
         ids.Clear();
-        var (memberRank, listStart) = (EnvelopePlan.NoRank, 0);
-        var (output, repeatInOutput, isOther) = (default(JsonSlice), default(string), false);
+        var (listRank, listStart) = (EnvelopePlan.NoRank, 0);
+        var (output, repeatInOutput, hasVariant) = (default(JsonSlice), default(string), false);
         var walk = new FieldScanner(json, at, plan.RecordNames);
         while (walk.Next() is var slot && slot != FieldScanner.End)
         {
@@ -51,7 +51,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             var start = walk.At;
             if (slot < 0)
             {
-                isOther |= slot != FieldNameCache.NoSlot;
+                hasVariant |= slot != FieldNameCache.NoSlot;
                 walk.At = JsonScanner.SkipValue(json, start, RecordSplitter.DepthMax - 1);
                 if (walk.At < 0) return false;
                 continue;
@@ -59,9 +59,9 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
 
             var role = plan.Roles[slot];
             var kind = JsonScanner.Kind(JsonScanner.At(json, start));
-            if (role.Rank < memberRank && kind == JsonTokenType.StartArray)
+            if (role.Rank < listRank && kind == JsonTokenType.StartArray)
             {
-                (memberRank, listStart) = (role.Rank, start);
+                (listRank, listStart) = (role.Rank, start);
                 isKeyLater = true;
                 if (!plan.IsGlobal && ids.ContainsAnyExcept(default(JsonSlice))) FindStation(ids, default, out envelopeStation);
                 walk.At = plan.IsGlobal ? JsonScanner.SkipValue(json, start, RecordSplitter.DepthMax - 1) : Items(start, level: 2);
@@ -83,7 +83,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
 
         if (!IsEnd(walk.At)) return false;
         var outputRank = output.IsPresent ? plan.OutputRank : EnvelopePlan.NoRank;
-        var best = Math.Min(memberRank, Math.Min(plan.ObjectRank, outputRank));
+        var best = Math.Min(listRank, Math.Min(plan.ObjectRank, outputRank));
         var whole = new JsonSlice(0, json.Length, JsonTokenType.StartObject);
         if (best == EnvelopePlan.NoRank)
         {
@@ -94,23 +94,24 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             Reject(conflict);
             if (!plan.IsGlobal && FindStation(ids, whole, out var station) is null) into.Rejected[0] = into.Rejected[0] with { Station = station };
         }
-        else if (best == memberRank || plan.IsGlobal)
+        else if (best == listRank || plan.IsGlobal)
         {
             // The station id may follow the list, be in a sibling object, or be only in the key.
             isKeyLater = false;
-            if (envelopeStation.IsEmpty && !isOther && LacksStation() && (FindStation(ids, whole, out envelopeStation) is null || !key.IsEmpty))
+            if (envelopeStation.IsEmpty && !hasVariant && LacksStation() && (FindStation(ids, whole, out envelopeStation) is null || !key.IsEmpty))
                 Items(listStart, level: 2);
             Finish(hasRepeats: walk.Duplicate is not null);
         }
         else
         {
             // The record is the item, or it holds a single item.
-            if (memberRank != EnvelopePlan.NoRank) into.Clear();
+            if (listRank != EnvelopePlan.NoRank) into.Clear();
             isKeyLater = false;
             var item = best == plan.ObjectRank ? whole : output;
             if (item.Kind != JsonTokenType.StartObject)
                 Reject(new Rejection("item-not-object", $"The field 'output' is {JsonText.KindName(item.Kind)}, but an object is expected."));
-            else if (Add(0, ids, whole, item, isOther, (best == plan.ObjectRank ? walk.Duplicate : repeatInOutput) is not null) is { } reason) Reject(reason);
+            else if (Add(0, ids, whole, item, hasVariant, (best == plan.ObjectRank ? walk.Duplicate : repeatInOutput) is not null) is { } reason)
+                Reject(reason);
         }
 
         return true;
@@ -137,21 +138,21 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             if (index == itemsMax) throw new TooManyItemsException(itemsMax);
             ids.Clear();
             var kind = JsonScanner.Kind(JsonScanner.At(json, at));
-            var (repeat, isOther) = (default(string), false);
+            var (repeat, hasVariant) = (default(string), false);
             var end = kind == JsonTokenType.StartObject
-                ? Object(at, plan.ItemNames, ids, level + 1, out repeat, out isOther)
+                ? Object(at, plan.ItemNames, ids, level + 1, out repeat, out hasVariant)
                 : JsonScanner.SkipValue(json, at, RecordSplitter.DepthMax - level);
             if (end < 0) return JsonScanner.Failed;
             var item = new JsonSlice(at, end - at, kind);
             var conflict = repeat is null ? null : RepeatedFields.FindConflict(item.Of(record), plan.ReadsField);
             var reason = kind != JsonTokenType.StartObject
                 ? new Rejection("item-not-object", $"The item is {JsonText.KindName(kind)}, but an object is expected.")
-                : conflict ?? Add(index, ids, item, item, isOther, repeat is not null);
-            if (reason is { } wrong)
+                : conflict ?? Add(index, ids, item, item, hasVariant, repeat is not null);
+            if (reason is { } rejection)
             {
                 ReadOnlyMemory<byte> station = default;
                 if (conflict is not null) FindStation(ids, item, out station);
-                into.Rejected.Add(new RejectedItem(index, wrong, item.Of(record)) { Station = station });
+                into.Rejected.Add(new RejectedItem(index, rejection, item.Of(record)) { Station = station });
             }
 
             at = JsonScanner.SkipSpace(json, end);
@@ -163,10 +164,10 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     }
 
     /// <summary>Scans an object and records the positions of its ids. Returns the position after the object, or -1.</summary>
-    /// <param name="isOther">True if the object may have a wanted field in another spelling.</param>
-    private readonly int Object(int at, FieldNameCache names, scoped Span<JsonSlice> ids, int level, out string? repeat, out bool isOther)
+    /// <param name="hasVariant">True if the object may have a wanted field in another spelling.</param>
+    private readonly int Object(int at, FieldNameCache names, scoped Span<JsonSlice> ids, int level, out string? repeat, out bool hasVariant)
     {
-        (repeat, isOther) = (null, false);
+        (repeat, hasVariant) = (null, false);
         var walk = new FieldScanner(json, at, names);
         while (walk.Next() is var slot && slot != FieldScanner.End)
         {
@@ -175,7 +176,7 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             walk.At = JsonScanner.SkipValue(json, start, RecordSplitter.DepthMax - level);
             if (walk.At < 0) return JsonScanner.Failed;
             if (slot >= 0) ids[slot] = new JsonSlice(start, walk.At - start, JsonScanner.Kind(json[start]));
-            else isOther |= slot != FieldNameCache.NoSlot;
+            else hasVariant |= slot != FieldNameCache.NoSlot;
         }
 
         repeat = walk.Duplicate;
@@ -185,14 +186,14 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     /// <summary>Adds an item to the event of its station.</summary>
     /// <param name="ids">The positions of the top-level id fields, in the order of the paths.</param>
     /// <param name="owner">The object that holds the ids.</param>
-    /// <param name="isOther">True if the item may have an id field in another spelling, which takes precedence over the envelope and the key.</param>
+    /// <param name="hasVariant">True if the item may have an id field in another spelling, which takes precedence over the envelope and the key.</param>
     /// <param name="hasRepeats">True if the item has a repeated field that is not ambiguous.</param>
     /// <returns>Null on success; otherwise the reason why the item has no station.</returns>
-    private readonly Rejection? Add(int index, scoped ReadOnlySpan<JsonSlice> ids, JsonSlice owner, JsonSlice item, bool isOther, bool hasRepeats)
+    private readonly Rejection? Add(int index, scoped ReadOnlySpan<JsonSlice> ids, JsonSlice owner, JsonSlice item, bool hasVariant, bool hasRepeats)
     {
         if (FindStation(ids, owner, out var station) is { } reason)
         {
-            if (!IsUnnamed(reason) || isOther) return reason;
+            if (!IsUnnamed(reason) || hasVariant) return reason;
             station = envelopeStation;
             if (station.IsEmpty)
             {

@@ -68,7 +68,7 @@ internal static class RecordSplitter
 
         var isRead = new RecordReader(plan, json, into, key, itemsMax).TrySplit();
         if (isRead && into.Rejected.TrueForAll(item => item.Reason.Code == "duplicate-key")) return;
-        if (SplitLeniently(plan, json, key, isRead, into, itemsMax) is { } wrong) RejectWhole(plan, json, wrong, into);
+        if (SplitLeniently(plan, json, key, isRead, into, itemsMax) is { } rejection) RejectWhole(plan, json, rejection, into);
         // If lenient parsing finds no station either, report the errors of the original bytes.
         else if (isRead && into.Events.Count == 0) new RecordReader(plan, json, into, key, itemsMax).TrySplit();
     }
@@ -83,8 +83,8 @@ internal static class RecordSplitter
             json = LenientText.FromUtf16(json.Span) ?? json;
         }
 
-        var meant = LenientReader.Read(json, plan.Schema, out var items, out var flaw, itemsMax);
-        if (meant is { } text && flaw is null)
+        var repaired = LenientReader.Read(json, plan.Schema, out var items, out var flaw, itemsMax);
+        if (repaired is { } text && flaw is null)
         {
             var isList = JsonScanner.At(text.Span, JsonScanner.SkipSpace(text.Span, 0)) == '[' && !plan.AllowsList && !plan.IsGlobal
                 && plan.ObjectRank != EnvelopePlan.NoRank;

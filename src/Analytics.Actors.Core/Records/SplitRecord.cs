@@ -64,11 +64,12 @@ internal sealed class SplitRecord
     public List<ReadOnlyMemory<byte>> Items { get; } = [];
     public List<RejectedItem> Rejected { get; } = [];
 
-    public ReadOnlySpan<ReadOnlyMemory<byte>> ItemsOf(in SplitEvent part) => CollectionsMarshal.AsSpan(Items).Slice(part.FirstItem, part.ItemCount);
+    public ReadOnlySpan<ReadOnlyMemory<byte>> ItemsOf(in SplitEvent splitEvent) =>
+        CollectionsMarshal.AsSpan(Items).Slice(splitEvent.FirstItem, splitEvent.ItemCount);
 
     /// <summary>Returns the index in the record of each item of the event, or an empty span if the indexes are consecutive.</summary>
-    public ReadOnlySpan<int> ItemIndexesOf(in SplitEvent part) =>
-        part.IsScattered ? CollectionsMarshal.AsSpan(itemIndexes).Slice(part.FirstItem, part.ItemCount) : [];
+    public ReadOnlySpan<int> ItemIndexesOf(in SplitEvent splitEvent) =>
+        splitEvent.IsScattered ? CollectionsMarshal.AsSpan(itemIndexes).Slice(splitEvent.FirstItem, splitEvent.ItemCount) : [];
 
     /// <summary>Resets the instance for the next record.</summary>
     public void Clear(bool isGlobal = false)
@@ -93,7 +94,7 @@ internal sealed class SplitRecord
         Rejected.Clear();
         Items.Clear();
         if (IsGlobal) Events.Clear();
-        foreach (ref var part in CollectionsMarshal.AsSpan(Events)) part = part with { FirstItem = 0, ItemCount = 0, IsScattered = false };
+        foreach (ref var splitEvent in CollectionsMarshal.AsSpan(Events)) splitEvent = splitEvent with { FirstItem = 0, ItemCount = 0, IsScattered = false };
     }
 
     /// <summary>Adds an item to the event of its station. The first item of a station creates the event.</summary>
@@ -111,8 +112,9 @@ internal sealed class SplitRecord
         else
         {
             isMixed |= at != Events.Count - 1;
-            ref var part = ref CollectionsMarshal.AsSpan(Events)[at];
-            part = part with { ItemCount = part.ItemCount + 1, IsScattered = part.IsScattered || index != part.Index + part.ItemCount };
+            ref var splitEvent = ref CollectionsMarshal.AsSpan(Events)[at];
+            splitEvent = splitEvent with { ItemCount = splitEvent.ItemCount + 1, IsScattered = splitEvent.IsScattered
+                || index != splitEvent.Index + splitEvent.ItemCount };
         }
 
         Items.Add(item);
@@ -126,8 +128,8 @@ internal sealed class SplitRecord
     {
         if (isMixed) GroupItems();
         if (order is null) return;
-        foreach (ref var part in CollectionsMarshal.AsSpan(Events))
-            if (part.ItemCount > 1) EnsureSorted(order, ref part);
+        foreach (ref var splitEvent in CollectionsMarshal.AsSpan(Events))
+            if (splitEvent.ItemCount > 1) EnsureSorted(order, ref splitEvent);
     }
 
     private static void Clear<T>(List<T> list)
@@ -153,10 +155,10 @@ internal sealed class SplitRecord
     private void GroupItems()
     {
         var next = 0;
-        foreach (ref var part in CollectionsMarshal.AsSpan(Events))
+        foreach (ref var splitEvent in CollectionsMarshal.AsSpan(Events))
         {
-            part = part with { FirstItem = next };
-            next += part.ItemCount;
+            splitEvent = splitEvent with { FirstItem = next };
+            next += splitEvent.ItemCount;
         }
 
         var places = new int[Items.Count];
@@ -173,27 +175,27 @@ internal sealed class SplitRecord
     /// <summary>
     /// Sorts the items by the order field, oldest first. Items without a readable time come first, and ties keep their order in the record.
     /// </summary>
-    private void EnsureSorted(FieldLocator order, ref SplitEvent part)
+    private void EnsureSorted(FieldLocator order, ref SplitEvent splitEvent)
     {
         var isInOrder = true;
         var newest = long.MinValue;
-        foreach (var item in ItemsOf(part))
+        foreach (var item in ItemsOf(splitEvent))
         {
             var timeMs = TimeOf(order, item.Span);
             isInOrder &= timeMs >= newest;
             newest = timeMs;
         }
 
-        if (!isInOrder) Sort(order, ref part);
+        if (!isInOrder) Sort(order, ref splitEvent);
     }
 
-    private void Sort(FieldLocator order, ref SplitEvent part)
+    private void Sort(FieldLocator order, ref SplitEvent splitEvent)
     {
-        var (first, count) = (part.FirstItem, part.ItemCount);
+        var (first, count) = (splitEvent.FirstItem, splitEvent.ItemCount);
         Reorder(first, [.. Enumerable.Range(first, count).OrderBy(place => TimeOf(order, Items[place].Span))]);
         var isScattered = false;
-        for (var i = 0; i < count; i++) isScattered |= itemIndexes[first + i] != part.Index + i;
-        part = part with { IsScattered = isScattered };
+        for (var i = 0; i < count; i++) isScattered |= itemIndexes[first + i] != splitEvent.Index + i;
+        splitEvent = splitEvent with { IsScattered = isScattered };
     }
 
     /// <summary>Reorders the items from <paramref name="first"/> on according to the given indexes.</summary>

@@ -29,8 +29,8 @@ internal static class StationIds
     private const int DigitsOfDouble = 15;
 
     // Printable ASCII except the backslash. A string of these bytes needs no decoding.
-    private static readonly SearchValues<byte> PlainLetters =
-        SearchValues.Create([.. Enumerable.Range(' ', '~' - ' ' + 1).Select(letter => (byte)letter).Where(letter => letter != '\\')]);
+    private static readonly SearchValues<byte> PlainBytes =
+        SearchValues.Create([.. Enumerable.Range(' ', '~' - ' ' + 1).Select(character => (byte)character).Where(character => character != '\\')]);
 
     /// <summary>Reads the id from a JSON value. The id is a slice of <paramref name="json"/> unless it contains escapes.</summary>
     /// <returns>Null if the id is valid; otherwise a description of the problem.</returns>
@@ -39,7 +39,7 @@ internal static class StationIds
         if (kind == JsonTokenType.String)
         {
             id = json[1..^1];
-            if (id.Length is > 1 and <= BytesMax && id[0] != ' ' && id[^1] != ' ' && !id.ContainsAnyExcept(PlainLetters)) return null;
+            if (id.Length is > 1 and <= BytesMax && id[0] != ' ' && id[^1] != ' ' && !id.ContainsAnyExcept(PlainBytes)) return null;
         }
 
         return ReadUnusual(TypedValue.Of(json), out id) is { } problem ? $"{JsonText.Display(json)} is not a valid id: {problem}." : null;

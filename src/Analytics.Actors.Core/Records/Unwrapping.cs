@@ -17,7 +17,7 @@ internal static class Unwrapping
 
     private const int PrefixLength = 5, GuidPrefixLength = 17;
 
-    private static readonly SearchValues<byte> Letters = SearchValues.Create("_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
+    private static readonly SearchValues<byte> IdentifierBytes = SearchValues.Create("_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
     private static readonly FieldLocator Connect = new(["schema", "payload"]);
     private static readonly FieldLocator Debezium = new(["op", "before", "after"]);
@@ -160,7 +160,7 @@ internal static class Unwrapping
         var brace = value.IndexOf((byte)'{');
         if (brace is < 0 or > 64) return false;
         var name = value[brace..].TrimStart((byte)'{');
-        return name.IndexOfAnyExcept(Letters) is var end and > 0 && name[end] == '=';
+        return name.IndexOfAnyExcept(IdentifierBytes) is var end and > 0 && name[end] == '=';
     }
 
     private static string Describe(Wrapping layer) => layer switch

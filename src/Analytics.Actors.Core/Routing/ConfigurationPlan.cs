@@ -193,14 +193,15 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
         return after == before with
         {
             Topics = after.Topics, Batch = after.Batch, OutputTopic = after.OutputTopic, Code = after.Code, Python = after.Python, Settings = after.Settings,
-            DependsOn = Known(before.DependsOn, after.DependsOn)!, NotAwaited = Known(before.NotAwaited, after.NotAwaited)!,
-            RequiredTopics = Known(before.RequiredTopics, after.RequiredTopics)!, TriggerTopics = Known(before.TriggerTopics, after.TriggerTopics),
-            Files = Known(before.Files, after.Files)!, Handler = after.Handler, MaxStations = after.MaxStations, UsesNumPy = after.UsesNumPy,
+            DependsOn = ReuseIfEqual(before.DependsOn, after.DependsOn)!, NotAwaited = ReuseIfEqual(before.NotAwaited, after.NotAwaited)!,
+            RequiredTopics = ReuseIfEqual(before.RequiredTopics, after.RequiredTopics)!,
+            TriggerTopics = ReuseIfEqual(before.TriggerTopics, after.TriggerTopics),
+            Files = ReuseIfEqual(before.Files, after.Files)!, Handler = after.Handler, MaxStations = after.MaxStations, UsesNumPy = after.UsesNumPy,
             HistoryMs = after.HistoryMs, Arrays = after.Arrays, SharesSettings = after.SharesSettings,
         };
 
         // Record equality compares lists by reference.
-        static IReadOnlyList<string>? Known(IReadOnlyList<string>? one, IReadOnlyList<string>? other) =>
+        static IReadOnlyList<string>? ReuseIfEqual(IReadOnlyList<string>? one, IReadOnlyList<string>? other) =>
             one is not null && other is not null && one.SequenceEqual(other) ? other : one;
     }
 

@@ -35,7 +35,7 @@ internal sealed class TopicBatches
     /// <summary>Returns the modules in the topic's execution plan that batch its records.</summary>
     public static IEnumerable<ModuleConfiguration> ModulesOf(TopicConfiguration topic, PipelineConfiguration pipeline) =>
         topic is { Scope: TopicScope.Station, BatchesByRecord: true }
-        ? pipeline.Plans.Of(topic.Name).Steps.Select(member => member.Module).Where(module => module.Batch.Kind != BatchKind.None)
+        ? pipeline.Plans.Of(topic.Name).Steps.Select(step => step.Module).Where(module => module.Batch.Kind != BatchKind.None)
         : [];
 
     /// <summary>
@@ -76,23 +76,23 @@ internal sealed class TopicBatches
         }
 
         /// <summary>Adds the station of an event that passed <see cref="CanAdd"/>, and returns the event's window batches.</summary>
-        public RoutedEvents.RowRange Add(in SplitEvent part)
+        public RoutedEvents.RowRange Add(in SplitEvent splitEvent)
         {
-            var station = part.StationText;
+            var station = splitEvent.StationText;
             stations.Add(station);
 
-            var named = into.Events.Batches;
-            var first = named.Count;
+            var references = into.Events.Batches;
+            var first = references.Count;
             foreach (var module in topic.byWindow)
             {
                 var startMs = topic.clock.StartOfPeriod(timeMs, module.Batch.LengthMs);
                 var (addition, id) = WindowOf(module.Name, startMs);
                 addition.Stations.Add(station);
                 addition.NewestMs = Math.Max(addition.NewestMs, timeMs);
-                named.Add(new BatchReference { Module = module.Name, BatchId = id, WindowStartMs = startMs });
+                references.Add(new BatchReference { Module = module.Name, BatchId = id, WindowStartMs = startMs });
             }
 
-            return named.Since(first);
+            return references.Since(first);
         }
 
         /// <summary>
@@ -101,9 +101,9 @@ internal sealed class TopicBatches
         /// </summary>
         public RoutedEvents.RowRange Complete()
         {
-            var named = into.Events.Batches;
-            var first = named.Count;
-            foreach (var module in topic.byRecord) named.Add(new BatchReference { Module = module.Name, BatchId = batchId, Home = stations.Count == 1 });
+            var references = into.Events.Batches;
+            var first = references.Count;
+            foreach (var module in topic.byRecord) references.Add(new BatchReference { Module = module.Name, BatchId = batchId, Home = stations.Count == 1 });
             if (topic.byRecord.Count > 0 && stations.Count > 1)
             {
                 var manifest = ManifestTo(Murmur2.Partition(batchId, topic.settings.ShardCount));
@@ -112,7 +112,7 @@ internal sealed class TopicBatches
                 manifest.Stations.Add(stations);
             }
 
-            return named.Since(first);
+            return references.Since(first);
         }
 
         private (WindowAddition Addition, string BatchId) WindowOf(string module, long startMs)

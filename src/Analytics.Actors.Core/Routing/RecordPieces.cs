@@ -12,24 +12,24 @@ internal static class RecordPieces
     private const int EventOverhead = 6;
 
     /// <summary>Returns the messages for the record. Nearly every record fits into one message.</summary>
-    public static IReadOnlyList<RecordParts> Split(RecordParts whole, int bytesMax)
+    public static IReadOnlyList<RecordEvents> Split(RecordEvents whole, int bytesMax)
     {
-        if (whole.Parts.Count == 1 || whole.CalculateSize() <= bytesMax) return [whole];
-        var parts = whole.Parts.ToList();
-        whole.Parts.Clear();
+        if (whole.Events.Count == 1 || whole.CalculateSize() <= bytesMax) return [whole];
+        var events = whole.Events.ToList();
+        whole.Events.Clear();
         var frameSize = whole.CalculateSize();
-        List<RecordParts> pieces = [];
+        List<RecordEvents> pieces = [];
         var bytes = int.MaxValue;
-        foreach (var part in parts)
+        foreach (var stationEvent in events)
         {
-            var size = part.CalculateSize() + EventOverhead;
+            var size = stationEvent.CalculateSize() + EventOverhead;
             if (bytes > bytesMax - size)
             {
                 pieces.Add(whole.Clone());
                 bytes = frameSize;
             }
 
-            pieces[^1].Parts.Add(part);
+            pieces[^1].Events.Add(stationEvent);
             bytes += size;
         }
 

@@ -36,7 +36,7 @@ internal sealed class RecordRouting
     /// <summary>The maximum number of bytes that an envelope adds to a station event.</summary>
     internal const int EnvelopeBytes = 4096;
 
-    private static readonly FieldLocator NoMembers = new([]);
+    private static readonly FieldLocator NoFields = new([]);
 
     private readonly ShardSettings settings;
     private readonly string replayTopic;
@@ -50,7 +50,7 @@ internal sealed class RecordRouting
     private SourceSplitter? splitter;
 
     // The sort key of each station event: its shard in the high 32 bits, and its position in the record in the low 32 bits.
-    private readonly RowList<long> order = new();
+    private readonly RowList<long> sortKeys = new();
 
     public RecordRouting(ShardSettings settings)
     {
@@ -89,7 +89,7 @@ internal sealed class RecordRouting
             return;
         }
 
-        var (parts, manifests) = (into.Events.Size, into.Manifests.Count);
+        var (eventsSize, manifests) = (into.Events.Size, into.Manifests.Count);
         try
         {
             RouteRecord(ref source, into);
@@ -98,7 +98,7 @@ internal sealed class RecordRouting
         {
             if (!RecordFault.IsDeterministic(cause)) throw new RecordFailedException(new RecordAddress(record.Partition, record.Offset), cause);
             splitter = null;
-            into.Events.Truncate(parts);
+            into.Events.Truncate(eventsSize);
             into.Manifests.RemoveRange(manifests, into.Manifests.Count - manifests);
             RouteRejected(source, RecordFault.Of("split the record", cause), RejectedForm.Record, into);
         }
@@ -145,29 +145,29 @@ internal sealed class RecordRouting
     {
         var value = source.Record.Value;
         if (value.Length > settings.RecordBytesMax - EnvelopeBytes || !item.TryRead(value, out var id)) return false;
-        var (firstPart, firstItem) = (into.Events.Count, into.Items.Count);
-        ref var part = ref into.Events.Add();
-        part.Station = value.Span.Overlaps(id, out var at) ? value.Slice(at, id.Length) : id.ToArray();
+        var (firstEvent, firstItem) = (into.Events.Count, into.Items.Count);
+        ref var routedEvent = ref into.Events.Add();
+        routedEvent.Station = value.Span.Overlaps(id, out var at) ? value.Slice(at, id.Length) : id.ToArray();
         into.Items.Add(value);
-        part.Items = into.Items.Since(firstItem);
+        routedEvent.Items = into.Items.Since(firstItem);
         var record = Begin(source, Murmur2.Partition(id, settings.ShardCount));
-        record.Events = into.Events.Since(firstPart);
+        record.Events = into.Events.Since(firstEvent);
         into.Records.Add(record);
         return true;
     }
 
     // The fast path is unavailable if modules batch the topic's records, because each record must announce its stations to the batches.
     private FastItemReader? FastReaderOf(TopicConfiguration topic) =>
-        topic.Scope == TopicScope.Global || TopicBatches.ModulesOf(topic, settings.Pipeline).Any() ? null : new FastItemReader(topic, NoMembers);
+        topic.Scope == TopicScope.Global || TopicBatches.ModulesOf(topic, settings.Pipeline).Any() ? null : new FastItemReader(topic, NoFields);
 
     // A replay is routed as a record of the dead letter's topic, but keeps the identity of the replay record. If the dead letter holds one item,
     // that item is the whole record. An item without a station id, such as a module output, goes to the dead letter's station. Batch ids use the
     // replay topic's name, because the original topic and this origin may already identify another batch.
     private void RouteReplay(ref Source source, RoutedRecord into)
     {
-        if (ReadReplay(source.Record, out var wrong) is not { } replayed)
+        if (ReadReplay(source.Record, out var problem) is not { } replayed)
         {
-            RouteRejected(source, new Rejection("bad-replay", wrong), RejectedForm.Record, into);
+            RouteRejected(source, new Rejection("bad-replay", problem), RejectedForm.Record, into);
             return;
         }
 
@@ -232,18 +232,18 @@ internal sealed class RecordRouting
         RouteStations(source, batches, into);
     }
 
-    private ReplayedRecord? ReadReplay(in LogRecord record, out string wrong)
+    private ReplayedRecord? ReadReplay(in LogRecord record, out string problem)
     {
-        wrong = "";
+        problem = "";
         if (!Origin.TryParse(record.Origin, out var origin) || origin.Store != settings.StoreId)
         {
-            wrong = $"The replayed record belongs to another store. Its origin is '{record.Origin}', and this store is '{settings.StoreId}'.";
+            problem = $"The replayed record belongs to another store. Its origin is '{record.Origin}', and this store is '{settings.StoreId}'.";
             return null;
         }
 
-        if (WireMessages.Read(ReplayedRecord.Parser, record.Value.Span, out wrong) is not { } replayed) return null;
+        if (WireMessages.Read(ReplayedRecord.Parser, record.Value.Span, out problem) is not { } replayed) return null;
         if (replayed.From is not null) return replayed;
-        wrong = "The replayed record does not identify its dead letter.";
+        problem = "The replayed record does not identify its dead letter.";
         return null;
     }
 
@@ -268,46 +268,46 @@ internal sealed class RecordRouting
     // key.
     private void RouteRemoval(in Source source, TopicConfiguration topic, RoutedEvents into)
     {
-        var firstPart = into.Events.Count;
+        var firstEvent = into.Events.Count;
         if (topic.Scope == TopicScope.Global)
         {
             into.Events.Add().Removes = true;
-            SendToAll(source, firstPart, into);
+            SendToAll(source, firstEvent, into);
             return;
         }
 
-        order.Clear();
+        sortKeys.Clear();
         if (split.Events.Count == 0 && RecordKey.Station(topic, source.Record.Key ?? default) is { } named) split.Add(0, named, default);
-        foreach (ref readonly var part in CollectionsMarshal.AsSpan(split.Events))
+        foreach (ref readonly var splitEvent in CollectionsMarshal.AsSpan(split.Events))
         {
-            AddOrder(Murmur2.Partition(part.Station.Span, settings.ShardCount));
+            AddSortKey(Murmur2.Partition(splitEvent.Station.Span, settings.ShardCount));
             ref var removal = ref into.Events.Add();
-            (removal.Station, removal.Index, removal.Ordinal, removal.Removes) = (part.Station, part.Index, part.Ordinal, true);
+            (removal.Station, removal.Index, removal.Ordinal, removal.Removes) = (splitEvent.Station, splitEvent.Index, splitEvent.Ordinal, true);
         }
 
         if (split.Events.Count == 0)
         {
-            AddOrder(ShardOfRejected(source.Record.Partition));
+            AddSortKey(ShardOfRejected(source.Record.Partition));
             into.Events.Add().Removes = true;
         }
 
-        Group(source, null, firstPart, into);
+        Group(source, null, firstEvent, into);
     }
 
     private void RouteGlobal(in Source source, RoutedEvents into)
     {
-        var firstPart = into.Events.Count;
-        foreach (ref readonly var part in CollectionsMarshal.AsSpan(split.Events)) Add(part, into);
-        SendToAll(source, firstPart, into);
+        var firstEvent = into.Events.Count;
+        foreach (ref readonly var splitEvent in CollectionsMarshal.AsSpan(split.Events)) Add(splitEvent, into);
+        SendToAll(source, firstEvent, into);
     }
 
-    private void SendToAll(in Source source, int firstPart, RoutedEvents into)
+    private void SendToAll(in Source source, int firstEvent, RoutedEvents into)
     {
         for (var shard = 0; shard < settings.ShardCount; shard++)
         {
             var record = Begin(source, shard);
             record.Global = true;
-            record.Events = into.Events.Since(firstPart);
+            record.Events = into.Events.Since(firstEvent);
             into.Records.Add(record);
         }
     }
@@ -315,56 +315,57 @@ internal sealed class RecordRouting
     private void RouteStations(in Source source, TopicBatches? topic, RoutedRecord into)
     {
         if (split.Events.Count == 0 && split.Rejected.Count == 0) return;
-        order.Clear();
-        var firstPart = into.Events.Events.Count;
+        sortKeys.Clear();
+        var firstEvent = into.Events.Events.Count;
         var batches = split.Events.Count > 0 && !source.Record.IsWarm ? topic?.Begin(source.Record, source.Incarnation, into) : null;
 
         // Station events and rejections are both ordered by index. Merging them gives each shard ascending event offsets.
         var rejections = split.Rejected;
         var nextRejection = 0;
-        foreach (ref readonly var part in CollectionsMarshal.AsSpan(split.Events))
+        foreach (ref readonly var splitEvent in CollectionsMarshal.AsSpan(split.Events))
         {
-            for (; nextRejection < rejections.Count && rejections[nextRejection].Index < part.Index; nextRejection++)
+            for (; nextRejection < rejections.Count && rejections[nextRejection].Index < splitEvent.Index; nextRejection++)
             {
                 AddRejected(source, rejections[nextRejection], into.Events);
             }
 
             var bytes = 0L;
-            foreach (ref readonly var item in split.ItemsOf(part)) bytes += item.Length;
+            foreach (ref readonly var item in split.ItemsOf(splitEvent)) bytes += item.Length;
             if (bytes > settings.RecordBytesMax - EnvelopeBytes)
             {
                 var tooLarge = new Rejection("too-large",
                     $"The station's items total {bytes} bytes, which exceeds the limit of {settings.RecordBytesMax - EnvelopeBytes} bytes (maxRecordBytes).");
-                AddRejected(source, new RejectedItem(part.Index, tooLarge, split.Items[part.FirstItem]) { Station = part.Station }, into.Events);
+                AddRejected(source, new RejectedItem(splitEvent.Index, tooLarge, split.Items[splitEvent.FirstItem]) { Station = splitEvent.Station },
+                    into.Events);
                 continue;
             }
 
-            if (batches?.CanAdd(split.ItemsOf(part)) == false)
+            if (batches?.CanAdd(split.ItemsOf(splitEvent)) == false)
             {
-                var noTime = new RejectedItem(part.Index, RecordTimestamp.NoTime, split.Items[part.FirstItem]) { Station = part.Station };
+                var noTime = new RejectedItem(splitEvent.Index, RecordTimestamp.NoTime, split.Items[splitEvent.FirstItem]) { Station = splitEvent.Station };
                 AddRejected(source, noTime, into.Events);
                 continue;
             }
 
-            AddOrder(Murmur2.Partition(part.Station.Span, settings.ShardCount));
-            ref var added = ref Add(part, into.Events);
-            if (batches is not null) added.Batches = batches.Add(part);
-            added.OfKey = !split.KeyStation.IsEmpty && part.Station.Span.SequenceEqual(split.KeyStation.Span);
+            AddSortKey(Murmur2.Partition(splitEvent.Station.Span, settings.ShardCount));
+            ref var added = ref Add(splitEvent, into.Events);
+            if (batches is not null) added.Batches = batches.Add(splitEvent);
+            added.OfKey = !split.KeyStation.IsEmpty && splitEvent.Station.Span.SequenceEqual(split.KeyStation.Span);
         }
 
         for (; nextRejection < rejections.Count; nextRejection++) AddRejected(source, rejections[nextRejection], into.Events);
-        Group(source, batches, firstPart, into.Events);
+        Group(source, batches, firstEvent, into.Events);
     }
 
     // Emits one record per shard, with the shard's station events in their original order.
-    private void Group(in Source source, TopicBatches.RecordBatches? batches, int firstPart, RoutedEvents into)
+    private void Group(in Source source, TopicBatches.RecordBatches? batches, int firstEvent, RoutedEvents into)
     {
-        var keys = order.Span;
-        var parts = into.Events.Span[firstPart..];
+        var keys = sortKeys.Span;
+        var events = into.Events.Span[firstEvent..];
         for (var index = 1; index < keys.Length; index++)
         {
             if (keys[index - 1] < keys[index]) continue;
-            keys.Sort(parts);
+            keys.Sort(events);
             break;
         }
 
@@ -375,31 +376,32 @@ internal sealed class RecordRouting
             var end = first;
             for (; end < keys.Length && ShardAt(keys[end]) == record.Shard; end++)
             {
-                if (parts[end].Rejected is null) record.Batches = ofRecord;
+                if (events[end].Rejected is null) record.Batches = ofRecord;
             }
 
-            record.Events = new RoutedEvents.RowRange(firstPart + first, end - first);
+            record.Events = new RoutedEvents.RowRange(firstEvent + first, end - first);
             into.Records.Add(record);
             first = end;
         }
     }
 
-    private void AddOrder(int shard) => order.Add(((long)shard << 32) | (uint)order.Count);
+    private void AddSortKey(int shard) => sortKeys.Add(((long)shard << 32) | (uint)sortKeys.Count);
 
     private static int ShardAt(long key) => (int)(key >> 32);
 
-    private ref RoutedEvents.Event Add(in SplitEvent part, RoutedEvents into)
+    private ref RoutedEvents.Event Add(in SplitEvent splitEvent, RoutedEvents into)
     {
         ref var added = ref into.Events.Add();
-        (added.Station, added.Index, added.Ordinal) = (part.Station, part.Index, part.Ordinal);
+        (added.Station, added.Index, added.Ordinal) = (splitEvent.Station, splitEvent.Index, splitEvent.Ordinal);
         var (firstItem, firstIndex) = (into.Items.Count, into.ItemIndexes.Count);
-        foreach (ref readonly var item in split.ItemsOf(part)) into.Items.Add(item);
-        foreach (var index in split.ItemIndexesOf(part)) into.ItemIndexes.Add(index);
+        foreach (ref readonly var item in split.ItemsOf(splitEvent)) into.Items.Add(item);
+        foreach (var index in split.ItemIndexesOf(splitEvent)) into.ItemIndexes.Add(index);
         (added.Items, added.ItemIndexes) = (into.Items.Since(firstItem), into.ItemIndexes.Since(firstIndex));
         if (splitter is null) return ref added;
-        var indexes = split.ItemIndexesOf(part);
-        added.ItemTopics = new string[part.ItemCount];
-        for (var item = 0; item < part.ItemCount; item++) added.ItemTopics[item] = splitter.TopicAt(indexes.IsEmpty ? part.Index + item : indexes[item]);
+        var indexes = split.ItemIndexesOf(splitEvent);
+        added.ItemTopics = new string[splitEvent.ItemCount];
+        for (var item = 0; item < splitEvent.ItemCount; item++)
+            added.ItemTopics[item] = splitter.TopicAt(indexes.IsEmpty ? splitEvent.Index + item : indexes[item]);
         return ref added;
     }
 
@@ -407,12 +409,12 @@ internal sealed class RecordRouting
     // this is the shard that reads the partition. Otherwise a hash of the topic and partition selects the shard.
     private void AddRejected(in Source source, RejectedItem rejected, RoutedEvents into)
     {
-        AddOrder(source.DeadLetterShard?.Value ?? ShardOfRejected(source.Record.Partition));
+        AddSortKey(source.DeadLetterShard?.Value ?? ShardOfRejected(source.Record.Partition));
         var kept = rejected.Bytes.Length <= DeadLetter.KeptBytesMax ? rejected.Bytes : rejected.Bytes[..DeadLetter.KeptBytesMax];
-        ref var part = ref into.Events.Add();
-        (part.Station, part.Index) = (rejected.Station, rejected.Index);
-        if (splitter is not null) part.ItemTopics = [splitter.TopicAt(rejected.Index)];
-        part.Rejected = new RejectedPart
+        ref var routedEvent = ref into.Events.Add();
+        (routedEvent.Station, routedEvent.Index) = (rejected.Station, rejected.Index);
+        if (splitter is not null) routedEvent.ItemTopics = [splitter.TopicAt(rejected.Index)];
+        routedEvent.Rejected = new RejectedEvent
         {
             Code = rejected.Reason.Code,
             Detail = rejected.Reason.Detail,

@@ -50,5 +50,5 @@ internal sealed class SectionDiff(JsonElement before, JsonElement after)
         section.ValueKind == JsonValueKind.Object && section.TryGetProperty(name, out var value) ? value : default;
 
     private static IEnumerable<string> Names(JsonElement section) =>
-        section.ValueKind == JsonValueKind.Object ? section.EnumerateObject().Select(member => member.Name) : [];
+        section.ValueKind == JsonValueKind.Object ? section.EnumerateObject().Select(property => property.Name) : [];
 }

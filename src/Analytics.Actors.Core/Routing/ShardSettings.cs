@@ -145,7 +145,7 @@ internal sealed record ShardSettings
 
     /// <summary>Returns the limit for the combined size of an upload's key, value and batch.</summary>
     public int UploadBytesMax(string topic) =>
-        Math.Min(Math.Min(RecordBytesMax, OutputBytesMax), TopicBytesMax.TryGetValue(topic, out var most) ? most - BatchOverheadBytes : int.MaxValue);
+        Math.Min(Math.Min(RecordBytesMax, OutputBytesMax), TopicBytesMax.TryGetValue(topic, out var limit) ? limit - BatchOverheadBytes : int.MaxValue);
 
     public int PartitionsOf(string topic) =>
         PartitionCounts.TryGetValue(topic, out var count) ? count : 1;

@@ -85,16 +85,16 @@ internal sealed class Arrival
     }
 
     /// <summary>Loads <see cref="ArrivalKind.ForwardedEvents"/>.</summary>
-    public void ReadMessage(in LogRecord record, InboundChannel lane)
+    public void ReadMessage(in LogRecord record, InboundChannel channel)
     {
         Reset(ArrivalKind.ForwardedEvents, record, 0);
-        Channel = lane;
-        var envelope = WireMessages.Read(PartsEnvelope.Parser, record.Value.Span, out var failure);
+        Channel = channel;
+        var envelope = WireMessages.Read(EventsEnvelope.Parser, record.Value.Span, out var failure);
         Failure = envelope is null ? failure : null;
         Read(envelope?.Records ?? []);
     }
 
-    private void Read(IEnumerable<RecordParts> messages)
+    private void Read(IEnumerable<RecordEvents> messages)
     {
         Events = Routed.Events;
         Routed.Clear();
@@ -103,12 +103,12 @@ internal sealed class Arrival
     }
 
     /// <summary>Loads and splits a <see cref="ArrivalKind.KeyedRecord"/>.</summary>
-    public void ReadSource(in LogRecord record, RecordRouting rules, int incarnation, ShardId shard)
+    public void ReadSource(in LogRecord record, RecordRouting routing, int incarnation, ShardId shard)
     {
         Reset(ArrivalKind.KeyedRecord, record, incarnation);
         Events = Routed.Events;
         Routed.Clear();
-        rules.Route(record, incarnation, Routed);
+        routing.Route(record, incarnation, Routed);
         var records = Routed.Events.Records;
         for (var index = 0; index < records.Count; index++)
         {
@@ -121,8 +121,8 @@ internal sealed class Arrival
     }
 
     /// <summary>Returns true if the event changes a station: it is not rejected, is not global, and has a station id.</summary>
-    public static bool NeedsStation(in RoutedEvents.Record record, in RoutedEvents.Event part) =>
-        !record.Global && part.Rejected is null && !part.Station.IsEmpty;
+    public static bool NeedsStation(in RoutedEvents.Record record, in RoutedEvents.Event routedEvent) =>
+        !record.Global && routedEvent.Rejected is null && !routedEvent.Station.IsEmpty;
 
     // Returns the distinct ids of the stations that this shard's events change.
     private string[] StationIds()
@@ -130,9 +130,9 @@ internal sealed class Arrival
         var ids = new HashSet<string>(StringComparer.Ordinal);
         foreach (ref readonly var record in Own)
         {
-            foreach (ref readonly var part in Events.Events.Of(record.Events))
+            foreach (ref readonly var routedEvent in Events.Events.Of(record.Events))
             {
-                if (NeedsStation(record, part)) ids.Add(Encoding.UTF8.GetString(part.Station.Span));
+                if (NeedsStation(record, routedEvent)) ids.Add(Encoding.UTF8.GetString(routedEvent.Station.Span));
             }
         }
 
@@ -149,12 +149,12 @@ internal sealed class Arrival
             Value = isKeyed ? Record.Value.ToArray() : default, Key = isKeyed && Record.Key is { } key ? key.ToArray() : default(ReadOnlyMemory<byte>?),
             Chunk = null,
         };
-        List<RecordParts> parts = [];
-        if (!isKeyed) foreach (ref readonly var own in Own) parts.Add(EventMessages.Of(Events, own));
-        return new WaitingRecord(Kind, record, parts, StationIds())
+        List<RecordEvents> messages = [];
+        if (!isKeyed) foreach (ref readonly var own in Own) messages.Add(EventMessages.Of(Events, own));
+        return new WaitingRecord(Kind, record, messages, StationIds())
         {
             IsGlobal = IsGlobal, Incarnation = Incarnation, Failure = Failure, Announced = Announced, WrittenBy = WrittenBy, Channel = Channel,
-            Bytes = record.Value.Length + parts.Sum(part => (long)part.CalculateSize()),
+            Bytes = record.Value.Length + messages.Sum(message => (long)message.CalculateSize()),
         };
     }
 
@@ -178,7 +178,7 @@ internal sealed class Arrival
 
 /// <summary>A copy of an <see cref="Arrival"/> that is buffered until its stations are loaded. Properties of the same name have the same meaning.</summary>
 /// <param name="Record">Holds the key and value only for a <see cref="ArrivalKind.KeyedRecord"/>. The other kinds use <paramref name="Events"/>.</param>
-internal sealed record WaitingRecord(ArrivalKind Kind, LogRecord Record, IReadOnlyList<RecordParts> Events, IReadOnlyList<string> Stations)
+internal sealed record WaitingRecord(ArrivalKind Kind, LogRecord Record, IReadOnlyList<RecordEvents> Events, IReadOnlyList<string> Stations)
 {
     public required bool IsGlobal { get; init; }
     public required int Incarnation { get; init; }

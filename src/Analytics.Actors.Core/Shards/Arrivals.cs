@@ -13,15 +13,15 @@ namespace Analytics.Actors.Core.Shards;
 /// cover a prefix of the input.
 /// </summary>
 internal sealed class Arrivals(
-    ShardSettings settings, ShardOutputs outputs, ShardStations stations, ShardBacklog backlog, EventDispatcher parts,
-    BatchInbox batches, PartitionCursors logs,
-    MessageReceiver messages, Deduplicator repeats, RecordCursor cursor)
+    ShardSettings settings, ShardOutputs outputs, ShardStations stations, ShardBacklog backlog, EventDispatcher dispatcher,
+    BatchInbox batches, PartitionCursors cursors,
+    MessageReceiver messages, Deduplicator deduplicator, RecordCursor cursor)
 {
     private readonly ResidentStations residents = stations.Residents;
-    private readonly KeyedSources keyed = new(outputs.Shard, settings, logs);
+    private readonly KeyedSources keyed = new(outputs.Shard, settings, cursors);
 
     // Prefetches the stations that the keys of the run's next records identify.
-    private readonly StationPrefetcher expected = new(stations.Residents.Table);
+    private readonly StationPrefetcher prefetcher = new(stations.Residents.Table);
     private readonly Arrival arrival = new();
 
     /// <summary>
@@ -30,15 +30,15 @@ internal sealed class Arrivals(
     /// </summary>
     public bool Take(RoutedRun run, double fullnessMax, long nowMs)
     {
-        if (logs.Begin(run) is not { } log) return true;
-        var from = log.Received;
+        if (cursors.Begin(run) is not { } partition) return true;
+        var from = partition.Received;
         backlog.AttributeCalls(run.Partition.Topic);
         var isComplete = backlog.Fullness < fullnessMax
-            && (run.Opening.Reader is null ? TakeEvents(run, log, fullnessMax, nowMs) : TakeRecords(run, log, fullnessMax, nowMs));
+            && (run.Opening.Reader is null ? TakeEvents(run, partition, fullnessMax, nowMs) : TakeRecords(run, partition, fullnessMax, nowMs));
         backlog.AttributeCalls(null);
-        log.HasBacklog = !isComplete || run.Behind > 0;
-        if (isComplete) logs.End(log, run.To, run.Last, nowMs);
-        else if (log.Received > from) logs.End(log, log.Received, run.DigestAt(log.Received - 1), nowMs);
+        partition.HasBacklog = !isComplete || run.Behind > 0;
+        if (isComplete) cursors.End(partition, run.To, run.Last, nowMs);
+        else if (partition.Received > from) cursors.End(partition, partition.Received, run.DigestAt(partition.Received - 1), nowMs);
         return isComplete;
     }
 
@@ -46,10 +46,10 @@ internal sealed class Arrivals(
     /// Processes station events that another shard forwarded. Returns false if they were routed by a configuration version that this shard does not
     /// have.
     /// </summary>
-    public bool Take(InboundChannel lane, Told entry, long nowMs)
+    public bool Take(InboundChannel channel, MessageEntry entry, long nowMs)
     {
-        arrival.ReadMessage(new LogRecord(repeats.EventsLog, entry.Sequence, 0, entry.Value.Memory), lane);
-        if (!logs.MayTake(arrival.Rules)) return false;
+        arrival.ReadMessage(new LogRecord(deduplicator.EventsLog, entry.Sequence, 0, entry.Value.Memory), channel);
+        if (!cursors.MayTake(arrival.Rules)) return false;
         ApplyOrWait(null, nowMs);
         return true;
     }
@@ -74,10 +74,10 @@ internal sealed class Arrivals(
         if (backlog.Count == 0) stations.EnforceLimit();
     }
 
-    private bool TakeEvents(RoutedRun run, PartitionCursor log, double fullnessMax, long nowMs)
+    private bool TakeEvents(RoutedRun run, PartitionCursor partition, double fullnessMax, long nowMs)
     {
         var shard = outputs.Shard.Value;
-        var from = log.Received;
+        var from = partition.Received;
         var rows = run.RowsOf(shard);
         var (nextRow, nextManifest, nextOutput) = (0, 0, 0);
         while (true)
@@ -96,41 +96,42 @@ internal sealed class Arrivals(
             arrival.ReadRun(
                 run, offset, row is { } own && run.Events.Records[own].Offset == offset ? own : null, manifest?.Offset == offset ? manifest : null,
                 output.Offset == offset ? output.Origin : null);
-            log.Received = from = offset + 1;
+            partition.Received = from = offset + 1;
             ApplyOrWait(null, nowMs);
         }
     }
 
     // No other shard reads these records, and most belong to a resident station, so it is cheapest to split them here.
-    private bool TakeRecords(RoutedRun run, PartitionCursor log, double fullnessMax, long nowMs)
+    private bool TakeRecords(RoutedRun run, PartitionCursor partition, double fullnessMax, long nowMs)
     {
-        var from = log.Received;
+        var from = partition.Received;
         var index = 0;
         while (index + StationPrefetcher.GroupSize < run.Records.Count && run.Records[index + StationPrefetcher.GroupSize].Offset <= from)
             index += StationPrefetcher.GroupSize;
         for (; index < run.Records.Count; index++)
         {
             var record = run.Records[index];
-            if (index % StationPrefetcher.GroupSize == 0) expected.PrefetchGroup(run.Records, index, parts.TopicOf(record.Partition.Topic)?.Configuration.Name);
+            if (index % StationPrefetcher.GroupSize == 0)
+                prefetcher.PrefetchGroup(run.Records, index, dispatcher.TopicOf(record.Partition.Topic)?.Configuration.Name);
             if (record.Offset < from) continue;
             if (backlog.Fullness >= fullnessMax) break;
             cursor.Current = new RecordAddress(record.Partition, record.Offset);
-            var station = expected.Find(record, index);
-            if (station is not null && backlog.Count == 0 && parts.TryApplyPlain(record, log, station, nowMs))
+            var station = prefetcher.Find(record, index);
+            if (station is not null && backlog.Count == 0 && dispatcher.TryApplyPlain(record, partition, station, nowMs))
             {
-                log.Received = record.Offset + 1;
-                logs.Advance(log, record.Offset + 1);
+                partition.Received = record.Offset + 1;
+                cursors.Advance(partition, record.Offset + 1);
                 continue;
             }
 
-            keyed.Read(record, log.Incarnation, arrival);
-            log.Received = record.Offset + 1;
+            keyed.Read(record, partition.Incarnation, arrival);
+            partition.Received = record.Offset + 1;
             ApplyOrWait(station, nowMs);
         }
 
         cursor.Current = null;
         // Drops the prefetched references at the end of the run, whose bytes may then be released.
-        expected.Clear();
+        prefetcher.Clear();
         return index == run.Records.Count;
     }
 
@@ -158,12 +159,12 @@ internal sealed class Arrivals(
         arrival.Stations.Clear();
         foreach (ref readonly var record in arrival.Own)
         {
-            foreach (ref readonly var part in arrival.Events.Events.Of(record.Events))
+            foreach (ref readonly var routedEvent in arrival.Events.Events.Of(record.Events))
             {
                 Station? station = null;
-                if (Arrival.NeedsStation(record, part))
+                if (Arrival.NeedsStation(record, routedEvent))
                 {
-                    var id = part.Station.Span;
+                    var id = routedEvent.Station.Span;
                     station = ofKey is not null && id.SequenceEqual(arrival.Record.Key!.Value.Span) ? ofKey : residents.Find(id);
                     if (station is null) return false;
                 }
@@ -183,20 +184,20 @@ internal sealed class Arrivals(
             case ArrivalKind.RoutedRecord:
                 cursor.Current = new RecordAddress(record.Partition, record.Offset);
                 if (arrival.Announced is { } announced) batches.Take(announced, nowMs);
-                parts.Apply(arrival, repeats.EventsLog, nowMs);
-                if (arrival.WrittenBy is { } writer) repeats.NoteWritten(writer, record.Partition.Topic);
+                dispatcher.Apply(arrival, deduplicator.EventsLog, nowMs);
+                if (arrival.WrittenBy is { } writer) deduplicator.NoteWritten(writer, record.Partition.Topic);
                 AdvancePosition(record);
                 break;
             case ArrivalKind.KeyedRecord:
                 cursor.Current = new RecordAddress(record.Partition, record.Offset);
                 // Events and manifests for other shards are committed in the same checkpoint as the position after this record.
                 if (keyed.Forward(arrival, outputs) is { } own) batches.Take(own, nowMs);
-                parts.Apply(arrival, record.Partition, nowMs);
+                dispatcher.Apply(arrival, record.Partition, nowMs);
                 AdvancePosition(record);
                 break;
             case ArrivalKind.ForwardedEvents:
                 if (arrival.Failure is { } failure) outputs.Reject(BatchInbox.BadEnvelope(record, failure, nowMs));
-                parts.Apply(arrival, repeats.EventsLog, nowMs);
+                dispatcher.Apply(arrival, deduplicator.EventsLog, nowMs);
                 messages.Applied(arrival.Channel!, record.Offset);
                 break;
         }
@@ -207,7 +208,7 @@ internal sealed class Arrivals(
     private void AdvancePosition(in LogRecord record)
     {
         // A buffered record may predate the topic's re-creation. Apply it without advancing the offset.
-        var log = logs.Of(record.Partition);
-        if (arrival.Incarnation == log.Incarnation) logs.Advance(log, record.Offset + 1);
+        var partition = cursors.Of(record.Partition);
+        if (arrival.Incarnation == partition.Incarnation) cursors.Advance(partition, record.Offset + 1);
     }
 }

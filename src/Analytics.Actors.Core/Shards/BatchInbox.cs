@@ -7,10 +7,10 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>Deduplicates incoming manifests and outcomes and passes them to the shard's batches.</summary>
-internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, BatchRegister batches, Deduplicator repeats)
+internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, BatchRegister batches, Deduplicator deduplicator)
 {
     /// <summary>The pseudo-partition that keys the deduplication offsets of batch messages.</summary>
-    public TopicPartition Log => repeats.BatchLog;
+    public TopicPartition Log => deduplicator.BatchLog;
 
     /// <summary>True if there is capacity again for outcomes of records that the shard has not read.</summary>
     public bool HasCapacity => batches.HasCapacity;
@@ -21,7 +21,7 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
     /// <remarks>While priority messages are pending, the shard reads no source, so its early outcomes cannot drain. Their limit is then suspended.</remarks>
     public bool CanAccept(BatchEnvelope envelope) =>
         outputs.Outbox.OutputBytes < settings.OutboxBytesMax
-        && (outputs.Outbox.HasPriorityMessages || !(envelope.Answers.Any(batches.IsEarly) && batches.IsBufferFull));
+        && (outputs.Outbox.HasPriorityMessages || !(envelope.Outcomes.Any(batches.IsEarly) && batches.IsBufferFull));
 
     /// <summary>
     /// Processes a message from another shard. Its channel has already deduplicated it. A message that arrived in another way is deduplicated by its
@@ -31,20 +31,20 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
     {
         foreach (var manifest in envelope.Manifests) Take(manifest, nowMs);
         if (envelope.Origin.Length > 0) TakeOutcomes(envelope, record, nowMs);
-        else foreach (var answer in envelope.Answers) batches.AddOutcome(answer, false, nowMs);
+        else foreach (var outcome in envelope.Outcomes) batches.AddOutcome(outcome, false, nowMs);
     }
 
     public void Take(Manifest manifest, long nowMs)
     {
         var source = new SourcePartition(manifest.Topic, manifest.Incarnation, manifest.Partition);
-        var mark = repeats.OffsetOf(repeats.BatchLog, source);
-        repeats.DetectGap(source, mark, manifest.PreviousOffset);
+        var dedup = deduplicator.OffsetOf(deduplicator.BatchLog, source);
+        deduplicator.DetectGap(source, dedup, manifest.PreviousOffset);
 
-        if (!mark.Advance(new EventOffset(manifest.Offset, manifest.Index, 0))) return;
+        if (!dedup.Advance(new EventOffset(manifest.Offset, manifest.Index, 0))) return;
         // A duplicate output announces the same batch at another offset. That batch is already open or closed.
         if (Origin.TryParse(manifest.Origin, out var origin)
-            && (repeats.IsRolledBack(origin, manifest.Topic)
-                || !repeats.OffsetOf(repeats.BatchLog, origin, manifest.Topic).Advance(new EventOffset(origin.Sequence, manifest.Index, 0))))
+            && (deduplicator.IsRolledBack(origin, manifest.Topic)
+                || !deduplicator.OffsetOf(deduplicator.BatchLog, origin, manifest.Topic).Advance(new EventOffset(origin.Sequence, manifest.Index, 0))))
             return;
         batches.Announce(manifest, source, nowMs);
     }
@@ -56,7 +56,7 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
 
     private void TakeOutcomes(BatchEnvelope envelope, in LogRecord record, long nowMs)
     {
-        if (envelope.Answers.Count == 0) return;
+        if (envelope.Outcomes.Count == 0) return;
         if (!Origin.TryParse(envelope.Origin, out var origin) || (origin.Store != settings.StoreId && !settings.EarlierStores.Contains(origin.Store)))
         {
             outputs.Reject(BadEnvelope(
@@ -64,11 +64,11 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
             return;
         }
 
-        if (repeats.IsRolledBack(origin, settings.BatchTopic)) return;
-        var mark = repeats.OffsetOf(repeats.BatchLog, origin, settings.BatchTopic);
-        for (var index = 0; index < envelope.Answers.Count; index++)
+        if (deduplicator.IsRolledBack(origin, settings.BatchTopic)) return;
+        var dedup = deduplicator.OffsetOf(deduplicator.BatchLog, origin, settings.BatchTopic);
+        for (var index = 0; index < envelope.Outcomes.Count; index++)
         {
-            if (mark.Advance(new EventOffset(origin.Sequence, index, 0))) batches.AddOutcome(envelope.Answers[index], false, nowMs);
+            if (dedup.Advance(new EventOffset(origin.Sequence, index, 0))) batches.AddOutcome(envelope.Outcomes[index], false, nowMs);
         }
     }
 }

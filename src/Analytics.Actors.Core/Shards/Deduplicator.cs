@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>Detects duplicates in a shard's input, by their place in the source and, for the cluster's own outputs, by their origin header.</summary>
-internal sealed class Deduplicator(ShardSettings settings, ShardOutputs outputs, DedupOffsets marks)
+internal sealed class Deduplicator(ShardSettings settings, ShardOutputs outputs, DedupOffsets offsets)
 {
     /// <summary>The pseudo-partitions that key the deduplication offsets of station events and of batch messages. They are not Kafka topics.</summary>
     public TopicPartition EventsLog { get; } = new(settings.EventsTopic, outputs.Shard.Value);
@@ -18,16 +18,16 @@ internal sealed class Deduplicator(ShardSettings settings, ShardOutputs outputs,
     public long MissingRecords { get; set; }
 
     /// <summary>Returns the deduplication offset of a source partition or of one producer's outputs.</summary>
-    public DedupOffsets.DedupOffset OffsetOf(TopicPartition log, SourcePartition source) => marks.Of(log, source);
+    public DedupOffsets.DedupOffset OffsetOf(TopicPartition log, SourcePartition source) => offsets.Of(log, source);
 
     public DedupOffsets.DedupOffset OffsetOf(TopicPartition log, in Origin origin, string topic) =>
-        marks.Of(log, new OriginStream(origin.Store, origin.Shard, topic, origin.Partition));
+        offsets.Of(log, new OriginStream(origin.Store, origin.Shard, topic, origin.Partition));
 
-    public bool IsNew(DedupOffsets.DedupOffset mark, SourcePartition source, EventOffset place)
+    public bool IsNew(DedupOffsets.DedupOffset dedup, SourcePartition source, EventOffset offset)
     {
-        if (mark.Advance(place)) return true;
+        if (dedup.Advance(offset)) return true;
         DuplicateCount++;
-        if (settings.DetailedEvents) outputs.Raise(new DuplicateDropped(outputs.Shard, source, place));
+        if (settings.DetailedEvents) outputs.Raise(new DuplicateDropped(outputs.Shard, source, offset));
         return false;
     }
 
@@ -35,10 +35,10 @@ internal sealed class Deduplicator(ShardSettings settings, ShardOutputs outputs,
     /// Returns false for a duplicate of the cluster's own output. An output that was sent twice has two offsets, but the same origin. The duplicate shares
     /// the batch of the first copy, so its outcome could only replace the outcome of the first copy.
     /// </summary>
-    /// <param name="mark">The deduplication offset of the producing shard, or null if the record is not an output of this cluster.</param>
-    public bool IsNewOutput(DedupOffsets.DedupOffset? mark, EventOffset place)
+    /// <param name="dedup">The deduplication offset of the producing shard, or null if the record is not an output of this cluster.</param>
+    public bool IsNewOutput(DedupOffsets.DedupOffset? dedup, EventOffset offset)
     {
-        if (mark is null || mark.Advance(place)) return true;
+        if (dedup is null || dedup.Advance(offset)) return true;
         DuplicateCount++;
         return false;
     }
@@ -58,15 +58,15 @@ internal sealed class Deduplicator(ShardSettings settings, ShardOutputs outputs,
     public void NoteWritten(in Origin origin, string topic)
     {
         if (settings.EarlierStores.IsRolledBack(origin, topic)) return;
-        var place = new EventOffset(origin.Sequence, int.MaxValue, int.MaxValue);
-        OffsetOf(EventsLog, origin, topic).Advance(place);
-        OffsetOf(BatchLog, origin, topic).Advance(place);
+        var offset = new EventOffset(origin.Sequence, int.MaxValue, int.MaxValue);
+        OffsetOf(EventsLog, origin, topic).Advance(offset);
+        OffsetOf(BatchLog, origin, topic).Advance(offset);
     }
 
     /// <summary>A sender includes the previous offset that it sent. If that is above the deduplication offset, the record never arrived.</summary>
-    public void DetectGap(SourcePartition source, DedupOffsets.DedupOffset mark, long previousOffset)
+    public void DetectGap(SourcePartition source, DedupOffsets.DedupOffset dedup, long previousOffset)
     {
-        if (previousOffset <= mark.Highest.Offset) return;
+        if (previousOffset <= dedup.Highest.Offset) return;
         MissingRecords++;
         outputs.Raise(new RecordMissing(outputs.Shard, source, previousOffset));
     }

@@ -16,7 +16,7 @@ namespace Analytics.Actors.Core.Shards;
 /// <summary>Deduplicates station events and applies them to the shard's stations and global windows.</summary>
 internal sealed class EventDispatcher(
     ShardSettings settings, ShardOutputs outputs, OutcomeRouter outcomes, ShardStations stations, GlobalWindows globals, WindowContexts windowContexts,
-    DerivedItems derived, Deduplicator repeats, PartitionCursors logs, RecordCursor cursor)
+    DerivedItems derived, Deduplicator deduplicator, PartitionCursors cursors, RecordCursor cursor)
 {
     // The topics by name, each with its count of applied events, and the most recently used topic.
     private readonly Dictionary<string, AppliedTopic> topics =
@@ -42,11 +42,11 @@ internal sealed class EventDispatcher(
     /// <param name="log">The partition under which the source's deduplication offsets are stored.</param>
     public void Apply(Arrival arrival, TopicPartition log, long nowMs)
     {
-        var part = 0;
+        var firstEvent = 0;
         foreach (ref readonly var record in arrival.Own)
         {
-            Apply(arrival.Events, record, arrival.Stations.Of(new RoutedEvents.RowRange(part, record.Events.Count)), log, nowMs);
-            part += record.Events.Count;
+            Apply(arrival.Events, record, arrival.Stations.Of(new RoutedEvents.RowRange(firstEvent, record.Events.Count)), log, nowMs);
+            firstEvent += record.Events.Count;
         }
     }
 
@@ -56,15 +56,15 @@ internal sealed class EventDispatcher(
     /// </summary>
     /// <param name="station">The station that the record's key identifies.</param>
     /// <returns>False if nothing was done and the record must take the general path.</returns>
-    public bool TryApplyPlain(in LogRecord record, PartitionCursor log, Station station, long nowMs)
+    public bool TryApplyPlain(in LogRecord record, PartitionCursor partitionCursor, Station station, long nowMs)
     {
         if (record.Value.Length > settings.RecordBytesMax - RecordRouting.EnvelopeBytes) return false;
-        var source = log.Plain ??= PlainSourceOf(log);
+        var source = partitionCursor.Plain ??= PlainSourceOf(partitionCursor);
         if (!RecordTimestamp.IsMilliseconds(record.TimestampMs) || record.TimestampMs - nowMs > source.AheadMaxMs) return false;
         if (settings.Skipped.Find(source.Source, record.Offset) is not null || !source.TryBegin(record)) return false;
-        var mark = source.Dedup ??= repeats.OffsetOf(log.Partition, source.Source);
+        var dedup = source.Dedup ??= deduplicator.OffsetOf(partitionCursor.Partition, source.Source);
         var place = new EventOffset(record.Offset, 0, 0);
-        if (repeats.IsNew(mark, source.Source, place))
+        if (deduplicator.IsNew(dedup, source.Source, place))
         {
             plainItem[0] = record.Value;
             var arrived = new StationEvent(source.Source, place, record.TimestampMs, plainItem, default, default, null)
@@ -72,7 +72,7 @@ internal sealed class EventDispatcher(
                 TraceParent = record.TraceParent, IsWarm = record.IsWarm,
             };
             var times = TimesOf(source.Source, place);
-            for (var time = 0; time < times; time++) ApplyToStation(source.Topic, station, arrived, mark, nowMs);
+            for (var time = 0; time < times; time++) ApplyToStation(source.Topic, station, arrived, dedup, nowMs);
         }
 
         source.End();
@@ -81,10 +81,10 @@ internal sealed class EventDispatcher(
 
     // The fast path is unavailable if modules batch the topic's records, because each record must announce its stations to the batches.
     // The records of an output topic must be checked for recomputed results.
-    private PlainSource PlainSourceOf(PartitionCursor log)
+    private PlainSource PlainSourceOf(PartitionCursor partitionCursor)
     {
-        var partition = log.Partition;
-        var source = new SourcePartition(partition.Topic, log.Incarnation, partition.Partition);
+        var partition = partitionCursor.Partition;
+        var source = new SourcePartition(partition.Topic, partitionCursor.Incarnation, partition.Partition);
         if (!settings.IsKeyed(partition.Topic) || settings.Pipeline.Sources.ContainsKey(partition.Topic)
             || topics[partition.Topic].Configuration.OutputOf is not null
             || TopicBatches.ModulesOf(topics[partition.Topic].Configuration, settings.Pipeline).Any())
@@ -97,77 +97,78 @@ internal sealed class EventDispatcher(
     {
         var source = new SourcePartition(record.Topic, record.Incarnation, record.Partition);
         cursor.Current = new RecordAddress(new TopicPartition(record.Topic, record.Partition), record.Offset);
-        var isReprocessed = record.IsReprocessed || logs.IsReprocessed(source, record.Offset);
-        var mark = repeats.OffsetOf(log, source);
-        repeats.DetectGap(source, mark, record.PreviousOffset);
+        var isReprocessed = record.IsReprocessed || cursors.IsReprocessed(source, record.Offset);
+        var dedup = deduplicator.OffsetOf(log, source);
+        deduplicator.DetectGap(source, dedup, record.PreviousOffset);
 
         var origin = default(Origin);
-        var originMark = record.Origin.Length > 0 && Origin.TryParse(record.Origin, out origin) ? repeats.OffsetOf(log, origin, record.Topic) : null;
-        var isTakenBack = originMark is not null && repeats.IsRolledBack(origin, record.Topic);
+        var originDedup = record.Origin.Length > 0 && Origin.TryParse(record.Origin, out origin) ? deduplicator.OffsetOf(log, origin, record.Topic) : null;
+        var isRolledBack = originDedup is not null && deduplicator.IsRolledBack(origin, record.Topic);
         var timeMs = TimeOf(record.Replay?.Topic ?? record.Topic, record.TimestampMs, nowMs);
         for (var index = 0; index < record.Events.Count; index++)
         {
-            ref readonly var part = ref routed.Events[record.Events.First + index];
-            var place = new EventOffset(record.Offset, part.Index, part.Ordinal);
-            if (!(record.IsFromDevice || repeats.IsNew(mark, source, place)) || isTakenBack) continue;
-            if (!repeats.IsNewOutput(originMark, new EventOffset(origin.Sequence, part.Index, part.Ordinal))) continue;
+            ref readonly var routedEvent = ref routed.Events[record.Events.First + index];
+            var place = new EventOffset(record.Offset, routedEvent.Index, routedEvent.Ordinal);
+            if (!(record.IsFromDevice || deduplicator.IsNew(dedup, source, place)) || isRolledBack) continue;
+            if (!deduplicator.IsNewOutput(originDedup, new EventOffset(origin.Sequence, routedEvent.Index, routedEvent.Ordinal))) continue;
             var arrived = new StationEvent(
-                source, place, timeMs, routed.Items.MemoryOf(part.Items), BatchesOf(routed, record, part), routed.ItemIndexes.MemoryOf(part.ItemIndexes),
-                record.Replay) { IsOfKey = part.OfKey, TraceParent = record.TraceParent, IsReprocessed = isReprocessed, IsWarm = record.IsWarm };
-            var times = part.Rejected is null ? TimesOf(source, place) : 1;
-            for (var time = 0; time < times; time++) Apply(record, part, owners[index], arrived, mark, nowMs);
-            if (timeMs != record.TimestampMs && part.Rejected is null && (!record.Global || outputs.Shard.Value == 0))
-                outputs.Raise(new WarningsRaised(outputs.Shard, IdOf(part), arrived.Source.Topic, new WindowWarnings { Timestamp = 1 }));
+                source, place, timeMs, routed.Items.MemoryOf(routedEvent.Items), BatchesOf(routed, record, routedEvent),
+                routed.ItemIndexes.MemoryOf(routedEvent.ItemIndexes),
+                record.Replay) { IsOfKey = routedEvent.OfKey, TraceParent = record.TraceParent, IsReprocessed = isReprocessed, IsWarm = record.IsWarm };
+            var times = routedEvent.Rejected is null ? TimesOf(source, place) : 1;
+            for (var time = 0; time < times; time++) Apply(record, routedEvent, owners[index], arrived, dedup, nowMs);
+            if (timeMs != record.TimestampMs && routedEvent.Rejected is null && (!record.Global || outputs.Shard.Value == 0))
+                outputs.Raise(new WarningsRaised(outputs.Shard, IdOf(routedEvent), arrived.Source.Topic, new WindowWarnings { Timestamp = 1 }));
         }
     }
 
-    private void Apply(in RoutedEvents.Record record, in RoutedEvents.Event part, Station? station, in StationEvent arrived,
-        DedupOffsets.DedupOffset mark, long nowMs)
+    private void Apply(in RoutedEvents.Record record, in RoutedEvents.Event routedEvent, Station? station, in StationEvent arrived,
+        DedupOffsets.DedupOffset dedup, long nowMs)
     {
-        if (part.Rejected is { } rejected)
+        if (routedEvent.Rejected is { } rejected)
         {
-            var form = rejected.Form > 0 ? (RejectedForm)rejected.Form : part.Index > 0 ? RejectedForm.Item : RejectedForm.Record;
+            var form = rejected.Form > 0 ? (RejectedForm)rejected.Form : routedEvent.Index > 0 ? RejectedForm.Item : RejectedForm.Record;
             if (form == RejectedForm.Filtered)
             {
-                outputs.Raise(new RecordFiltered(outputs.Shard, part.ItemTopics![0]));
+                outputs.Raise(new RecordFiltered(outputs.Shard, routedEvent.ItemTopics![0]));
                 return;
             }
 
-            var letter = LetterOf(part, arrived, 0, form, new Rejection(rejected.Code, rejected.Detail), rejected.Bytes.Memory, nowMs);
-            outputs.Reject(letter with { Length = rejected.Length, Checksum = rejected.Checksum });
+            var deadLetter = DeadLetterOf(routedEvent, arrived, 0, form, new Rejection(rejected.Code, rejected.Detail), rejected.Bytes.Memory, nowMs);
+            outputs.Reject(deadLetter with { Length = rejected.Length, Checksum = rejected.Checksum });
             return;
         }
 
-        if (part.Removes || (record.Global && arrived.Items.Span is [{ IsEmpty: true }]))
+        if (routedEvent.Removes || (record.Global && arrived.Items.Span is [{ IsEmpty: true }]))
         {
-            Remove(record, part, station, arrived, mark, nowMs);
+            Remove(record, routedEvent, station, arrived, dedup, nowMs);
             return;
         }
 
         foreach (var batch in arrived.Batches.Span)
         {
             if (!batch.Home) continue;
-            var debt = new PendingBatch(batch.BatchId, arrived.Source, arrived.Place.Offset, null, true);
-            outcomes.OpenLocalBatch(batch.Module, debt, station?.Id ?? IdOf(part), false, nowMs);
+            var pending = new PendingBatch(batch.BatchId, arrived.Source, arrived.Place.Offset, null, true);
+            outcomes.OpenLocalBatch(batch.Module, pending, station?.Id ?? IdOf(routedEvent), false, nowMs);
         }
 
         // The shard that read the record forwarded this event before the operator skipped it.
         if (settings.Skipped.Find(arrived.Source, arrived.Place.Offset) is { } skipped)
         {
-            RejectAll(record, part, arrived, skipped.Reason, nowMs);
+            RejectAll(record, routedEvent, arrived, skipped.Reason, nowMs);
             return;
         }
 
-        var name = TopicNameOf(record, part);
+        var name = TopicNameOf(record, routedEvent);
         if (arrived.TimestampMs != record.TimestampMs && OpensAhead(arrived.Batches.Span, name, nowMs))
         {
-            RejectAll(record, part, arrived, RecordTimestamp.Ahead(record.TimestampMs, nowMs), nowMs);
+            RejectAll(record, routedEvent, arrived, RecordTimestamp.Ahead(record.TimestampMs, nowMs), nowMs);
             return;
         }
 
-        if (part.ItemTopics is { } itemTopics && !record.Global)
+        if (routedEvent.ItemTopics is { } itemTopics && !record.Global)
         {
-            if (!record.IsFromDevice) Note(null, station!.Id, arrived, mark);
+            if (!record.IsFromDevice) RecordApplied(null, station!.Id, arrived, dedup);
             stations.Residents.Use(station!, nowMs);
             derived.Deliver(station!, arrived, itemTopics, record.IsFromDevice, nowMs);
             stations.Track(station!);
@@ -177,28 +178,28 @@ internal sealed class EventDispatcher(
         // The topic may have been removed, or its scope changed, since the event was routed.
         if (TopicOf(name) is not { } applied || (applied.Configuration.Scope == TopicScope.Global) != record.Global)
         {
-            RejectAll(record, part, arrived, new Rejection("unknown-topic", "The topic is not declared in the pipeline."), nowMs);
+            RejectAll(record, routedEvent, arrived, new Rejection("unknown-topic", "The topic is not declared in the pipeline."), nowMs);
             return;
         }
 
         if (!record.Global)
         {
-            ApplyToStation(applied, station!, arrived, mark, nowMs);
+            ApplyToStation(applied, station!, arrived, dedup, nowMs);
             return;
         }
 
-        Note(applied, IdOf(part), arrived, mark);
+        RecordApplied(applied, IdOf(routedEvent), arrived, dedup);
         ApplyGlobal(applied.Configuration, arrived, nowMs);
     }
 
-    private void ApplyToStation(AppliedTopic applied, Station station, in StationEvent arrived, DedupOffsets.DedupOffset mark, long nowMs)
+    private void ApplyToStation(AppliedTopic applied, Station station, in StationEvent arrived, DedupOffsets.DedupOffset dedup, long nowMs)
     {
-        Note(applied, station.Id, arrived, mark);
+        RecordApplied(applied, station.Id, arrived, dedup);
         if (!station.Entry.IsCounted)
         {
             stations.Include(station);
-            var doubts = new WindowWarnings { IdOfKey = Convert.ToByte(arrived.IsOfKey), IdAsFraction = Convert.ToByte(StationIds.MayBeNumber(station.Id)) };
-            if (doubts != default) outputs.Raise(new WarningsRaised(outputs.Shard, station.Id, applied.Configuration.Name, doubts));
+            var warnings = new WindowWarnings { IdOfKey = Convert.ToByte(arrived.IsOfKey), IdAsFraction = Convert.ToByte(StationIds.MayBeNumber(station.Id)) };
+            if (warnings != default) outputs.Raise(new WarningsRaised(outputs.Shard, station.Id, applied.Configuration.Name, warnings));
         }
 
         stations.Residents.Use(station, nowMs);
@@ -212,8 +213,8 @@ internal sealed class EventDispatcher(
         var change = window.Receive(new WindowEvent(arrival.Items.Span, arrival.TimestampMs) { IsWarm = arrival.IsWarm }, nowMs);
         // Every shard receives a global record. Only shard 0 reports its warnings and dead letters.
         var isFirst = outputs.Shard.Value == 0;
-        if (window.Context.Times.HasWarnings && window.Context.Times.TakeWarnings() is var notices && isFirst)
-            outputs.Raise(new WarningsRaised(outputs.Shard, "", topic.Name, notices));
+        if (window.Context.Times.HasWarnings && window.Context.Times.TakeWarnings() is var warnings && isFirst)
+            outputs.Raise(new WarningsRaised(outputs.Shard, "", topic.Name, warnings));
         if (isFirst)
         {
             foreach (var item in change.Rejected)
@@ -233,18 +234,18 @@ internal sealed class EventDispatcher(
 
     // Applies a tombstone, which deletes the topic's data for its key. Tombstones are deduplicated like other events, so a duplicate cannot delete
     // data that arrived after the original.
-    private void Remove(in RoutedEvents.Record record, in RoutedEvents.Event part, Station? station, in StationEvent arrived,
-        DedupOffsets.DedupOffset mark, long nowMs)
+    private void Remove(in RoutedEvents.Record record, in RoutedEvents.Event routedEvent, Station? station, in StationEvent arrived,
+        DedupOffsets.DedupOffset dedup, long nowMs)
     {
-        if (!record.Global && part.Station.IsEmpty)
+        if (!record.Global && routedEvent.Station.IsEmpty)
         {
             outputs.Raise(new TombstoneIgnored(outputs.Shard, arrived.Source, arrived.Place));
             return;
         }
 
         // There is nothing to delete if the topic was removed or its scope has changed.
-        if (TopicOf(TopicNameOf(record, part)) is not { } applied || (applied.Configuration.Scope == TopicScope.Global) != record.Global) return;
-        Note(applied, IdOf(part), arrived, mark, isRemoval: true);
+        if (TopicOf(TopicNameOf(record, routedEvent)) is not { } applied || (applied.Configuration.Scope == TopicScope.Global) != record.Global) return;
+        RecordApplied(applied, IdOf(routedEvent), arrived, dedup, isRemoval: true);
         if (record.Global)
         {
             if (globals.Empty(applied.Configuration)) stations.GlobalEmptied();
@@ -257,26 +258,28 @@ internal sealed class EventDispatcher(
     }
 
     // Rejects a whole event: writes a dead letter for each item, and reports no result to the waiting batches.
-    private void RejectAll(in RoutedEvents.Record record, in RoutedEvents.Event part, in StationEvent arrived, Rejection reason, long nowMs)
+    private void RejectAll(in RoutedEvents.Record record, in RoutedEvents.Event routedEvent, in StationEvent arrived, Rejection reason, long nowMs)
     {
         var form = record.Global ? RejectedForm.Record : RejectedForm.Item;
-        for (var item = 0; item < arrived.Items.Length; item++) outputs.Reject(LetterOf(part, arrived, item, form, reason, arrived.Items.Span[item], nowMs));
-        if (!record.Global) CallOutcomes.ReportNoResult(outcomes, IdOf(part), arrived, reason.ToString(), nowMs);
+        for (var item = 0; item < arrived.Items.Length; item++)
+            outputs.Reject(DeadLetterOf(routedEvent, arrived, item, form, reason, arrived.Items.Span[item], nowMs));
+        if (!record.Global) CallOutcomes.ReportNoResult(outcomes, IdOf(routedEvent), arrived, reason.ToString(), nowMs);
     }
 
     // The dead letter of a derived declaration names the declaration instead of its source.
-    private static DeadLetter LetterOf(
-        in RoutedEvents.Event part, in StationEvent arrived, int item, RejectedForm form, Rejection reason, ReadOnlyMemory<byte> bytes, long nowMs)
+    private static DeadLetter DeadLetterOf(
+        in RoutedEvents.Event routedEvent, in StationEvent arrived, int item, RejectedForm form, Rejection reason, ReadOnlyMemory<byte> bytes, long nowMs)
     {
-        var letter = arrived.ToDeadLetter(item, form, IdOf(part), reason, bytes, nowMs);
-        return part.ItemTopics is { } topics ? letter with { Source = letter.Source with { Topic = topics[item] } } : letter;
+        var deadLetter = arrived.ToDeadLetter(item, form, IdOf(routedEvent), reason, bytes, nowMs);
+        return routedEvent.ItemTopics is { } topics ? deadLetter with { Source = deadLetter.Source with { Topic = topics[item] } } : deadLetter;
     }
 
-    private static string TopicNameOf(in RoutedEvents.Record record, in RoutedEvents.Event part) => part.ItemTopics?[0] ?? record.Replay?.Topic ?? record.Topic;
+    private static string TopicNameOf(in RoutedEvents.Record record, in RoutedEvents.Event routedEvent) =>
+        routedEvent.ItemTopics?[0] ?? record.Replay?.Topic ?? record.Topic;
 
-    private void Note(AppliedTopic? applied, string station, in StationEvent arrived, DedupOffsets.DedupOffset mark, bool isRemoval = false)
+    private void RecordApplied(AppliedTopic? applied, string station, in StationEvent arrived, DedupOffsets.DedupOffset dedup, bool isRemoval = false)
     {
-        mark.Applied(arrived.Place);
+        dedup.Applied(arrived.Place);
         applied?.Count += 1;
         if (settings.DetailedEvents) outputs.Raise(new EventApplied(outputs.Shard, station, arrived.Source, arrived.Place, isRemoval));
     }
@@ -298,14 +301,14 @@ internal sealed class EventDispatcher(
         return false;
     }
 
-    private ReadOnlyMemory<BatchReference> BatchesOf(RoutedEvents routed, in RoutedEvents.Record record, in RoutedEvents.Event part)
+    private ReadOnlyMemory<BatchReference> BatchesOf(RoutedEvents routed, in RoutedEvents.Record record, in RoutedEvents.Event routedEvent)
     {
-        if (part.Batches.Count == 0) return routed.Batches.MemoryOf(record.Batches);
+        if (routedEvent.Batches.Count == 0) return routed.Batches.MemoryOf(record.Batches);
         bothBatches.Clear();
         foreach (var batch in routed.Batches.Of(record.Batches)) bothBatches.Add(batch);
-        foreach (var batch in routed.Batches.Of(part.Batches)) bothBatches.Add(batch);
+        foreach (var batch in routed.Batches.Of(routedEvent.Batches)) bothBatches.Add(batch);
         return bothBatches.MemoryOf(bothBatches.Since(0));
     }
 
-    private static string IdOf(in RoutedEvents.Event part) => Encoding.UTF8.GetString(part.Station.Span);
+    private static string IdOf(in RoutedEvents.Event routedEvent) => Encoding.UTF8.GetString(routedEvent.Station.Span);
 }

@@ -10,16 +10,16 @@ namespace Analytics.Actors.Core.Shards;
 /// and deduplicated per partition. Misplaced events and batch manifests for other shards are sent through the outbox.
 /// </summary>
 /// <remarks>Invariant: forwarded data is committed in the same checkpoint as the position after its record.</remarks>
-internal sealed class KeyedSources(ShardId shard, ShardSettings settings, PartitionCursors logs)
+internal sealed class KeyedSources(ShardId shard, ShardSettings settings, PartitionCursors cursors)
 {
-    private RecordRouting? rules;
+    private RecordRouting? routing;
 
     /// <summary>Splits a record of a topic that is keyed by station.</summary>
     public void Read(in LogRecord record, int incarnation, Arrival into)
     {
-        into.ReadSource(record, rules ??= new RecordRouting(settings), incarnation, shard);
+        into.ReadSource(record, routing ??= new RecordRouting(settings), incarnation, shard);
         // The other shards do not read this partition, so they cannot detect reprocessing themselves.
-        if (!logs.IsReprocessed(new SourcePartition(record.Partition.Topic, incarnation, record.Partition.Partition), record.Offset)) return;
+        if (!cursors.IsReprocessed(new SourcePartition(record.Partition.Topic, incarnation, record.Partition.Partition), record.Offset)) return;
         foreach (ref var routed in into.Routed.Events.Records.Span) routed.IsReprocessed = true;
     }
 
@@ -40,21 +40,21 @@ internal sealed class KeyedSources(ShardId shard, ShardSettings settings, Partit
     private void ForwardEvents(Arrival arrival, ShardOutputs outputs)
     {
         var routed = arrival.Routed.Events;
-        var sentOn = 0;
+        var forwarded = 0;
         // Nearly all records are in the correct partition.
         if (routed.Records.Count > arrival.Own.Length)
         {
             foreach (ref readonly var record in routed.Records.Span)
             {
                 if (record.Shard == shard.Value) continue;
-                sentOn += record.Events.Count;
+                forwarded += record.Events.Count;
                 // Forwarded events outlive the fetch buffer, so they get their own copy of the bytes.
                 foreach (var piece in RecordPieces.Split(EventMessages.Of(routed, record), settings.EnvelopeBytesMax - ShardOutputs.PieceOverhead))
                     outputs.Forward(record.Shard, piece);
             }
         }
 
-        if (sentOn > 0 || IsWronglyKeyed(arrival)) outputs.Raise(new RecordMisplaced(shard, arrival.Record.Partition, arrival.Record.Offset, sentOn));
+        if (forwarded > 0 || IsWronglyKeyed(arrival)) outputs.Raise(new RecordMisplaced(shard, arrival.Record.Partition, arrival.Record.Offset, forwarded));
     }
 
     // If the key matches none of the record's stations, the partition is correct only by chance. Without a key, the producer chose the partition.
@@ -65,10 +65,10 @@ internal sealed class KeyedSources(ShardId shard, ShardSettings settings, Partit
         var hasStations = false;
         foreach (ref readonly var record in arrival.Own)
         {
-            foreach (ref readonly var part in arrival.Routed.Events.Events.Of(record.Events))
+            foreach (ref readonly var routedEvent in arrival.Routed.Events.Events.Of(record.Events))
             {
-                if (!Arrival.NeedsStation(record, part)) continue;
-                if (part.Station.Span.SequenceEqual(key.Span)) return false;
+                if (!Arrival.NeedsStation(record, routedEvent)) continue;
+                if (routedEvent.Station.Span.SequenceEqual(key.Span)) return false;
                 hasStations = true;
             }
         }

@@ -7,12 +7,12 @@ namespace Analytics.Actors.Core.Shards;
 /// <remarks>Invariants: An entry is accepted only after all earlier entries of its channel. It is acknowledged only after the checkpoint with its
 /// effects has committed.</remarks>
 /// <param name="log">The partition name under which the deduplication offsets are stored.</param>
-internal sealed class MessageReceiver(ShardId shard, DedupOffsets marks, TopicPartition log)
+internal sealed class MessageReceiver(ShardId shard, DedupOffsets offsets, TopicPartition log)
 {
     private readonly Dictionary<(int From, string Name), InboundChannel> channels = [];
     private readonly HashSet<InboundChannel> applied = [];
-    private readonly List<(InboundChannel Lane, long UpTo)> committing = [];
-    private readonly List<(InboundChannel Lane, long UpTo)> committed = [];
+    private readonly List<(InboundChannel Channel, long UpTo)> committing = [];
+    private readonly List<(InboundChannel Channel, long UpTo)> committed = [];
 
     /// <summary>Entries up to this sequence number were sent before the last resharding, and are ignored if they still arrive.</summary>
     public long ReshardSequence { get; set; }
@@ -21,61 +21,62 @@ internal sealed class MessageReceiver(ShardId shard, DedupOffsets marks, TopicPa
     public bool IsAwaited => applied.Count > 0;
 
     /// <summary>Returns the entry's channel if the entry is next in it. Returns null for a duplicate, or if an earlier entry is missing.</summary>
-    public InboundChannel? Next(int from, Told told)
+    public InboundChannel? Next(int from, MessageEntry entry)
     {
-        if (!channels.TryGetValue((from, told.Lane), out var lane))
+        if (!channels.TryGetValue((from, entry.Channel), out var channel))
         {
             // The store id is left out, because a sender's sequence numbers continue when the store id changes.
-            lane = new InboundChannel(from, told.Lane, marks.Of(log, new OriginStream("", new ShardId(from), told.Lane, shard.Value)), ReshardSequence);
-            channels.Add((from, told.Lane), lane);
+            channel = new InboundChannel(
+                from, entry.Channel, offsets.Of(log, new OriginStream("", new ShardId(from), entry.Channel, shard.Value)), ReshardSequence);
+            channels.Add((from, entry.Channel), channel);
         }
 
-        if (told.Sequence <= lane.Committed) committed.Add((lane, lane.Committed));
-        return told.Sequence >= lane.Next && told.After <= lane.Next ? lane : null;
+        if (entry.Sequence <= channel.Committed) committed.Add((channel, channel.Committed));
+        return entry.Sequence >= channel.Next && entry.After <= channel.Next ? channel : null;
     }
 
     /// <summary>Records that an entry has been applied.</summary>
-    public void Applied(InboundChannel lane, long sequence)
+    public void Applied(InboundChannel channel, long sequence)
     {
-        lane.Applied.Advance(new EventOffset(sequence, 0, 0));
-        applied.Add(lane);
+        channel.Applied.Advance(new EventOffset(sequence, 0, 0));
+        applied.Add(channel);
     }
 
     public void CheckpointTaken()
     {
         committing.Clear();
-        foreach (var lane in applied) committing.Add((lane, lane.Applied.Highest.Offset));
+        foreach (var channel in applied) committing.Add((channel, channel.Applied.Highest.Offset));
         applied.Clear();
     }
 
     public void CheckpointCommitted()
     {
-        foreach (var (lane, upTo) in committing) lane.Committed = upTo;
+        foreach (var (channel, upTo) in committing) channel.Committed = upTo;
         committed.AddRange(committing);
         committing.Clear();
     }
 
     /// <summary>Collects the acknowledgements to send.</summary>
-    public void TakeAcks(List<(ShardId To, Heard Heard)> heard)
+    public void TakeAcks(List<(ShardId To, MessageAck Ack)> acks)
     {
-        foreach (var (lane, upTo) in committed) heard.Add((new ShardId(lane.From), new Heard { Lane = lane.Name, UpTo = upTo }));
+        foreach (var (channel, upTo) in committed) acks.Add((new ShardId(channel.From), new MessageAck { Channel = channel.Name, UpTo = upTo }));
         committed.Clear();
     }
 }
 
 /// <summary>The receive state of one channel from one sending shard.</summary>
-/// <param name="toldBefore">See <see cref="MessageReceiver.ReshardSequence"/>.</param>
-internal sealed class InboundChannel(int from, string name, DedupOffsets.DedupOffset mark, long toldBefore)
+/// <param name="reshardSequence">See <see cref="MessageReceiver.ReshardSequence"/>.</param>
+internal sealed class InboundChannel(int from, string name, DedupOffsets.DedupOffset dedup, long reshardSequence)
 {
     public int From => from;
     public string Name => name;
 
     /// <summary>The highest sequence number applied.</summary>
-    public DedupOffsets.DedupOffset Applied => mark;
+    public DedupOffsets.DedupOffset Applied => dedup;
 
     /// <summary>The next sequence number to accept. It is ahead of the applied one while records wait for their stations.</summary>
-    public long Next { get; set; } = Math.Max(mark.Highest.Offset, toldBefore) + 1;
+    public long Next { get; set; } = Math.Max(dedup.Highest.Offset, reshardSequence) + 1;
 
     /// <summary>The last sequence number in a committed checkpoint.</summary>
-    public long Committed { get; set; } = Math.Max(mark.Highest.Offset, toldBefore);
+    public long Committed { get; set; } = Math.Max(dedup.Highest.Offset, reshardSequence);
 }

@@ -9,7 +9,7 @@ internal sealed class PartitionCursor(TopicPartition partition)
     private bool isDirty;
 
     // A deferred skip. When the buffered records before From have been applied, the position moves to To.
-    private (long From, long To, RecordDigest? Last) passed = (-1, -1, null);
+    private (long From, long To, RecordDigest? Last) pendingSkip = (-1, -1, null);
 
     public TopicPartition Partition => partition;
 
@@ -33,7 +33,7 @@ internal sealed class PartitionCursor(TopicPartition partition)
     {
         (Received, Next, Incarnation, Plain) = (position.Next, position.Next, position.Incarnation, null);
         last = position.Digest;
-        passed = (-1, -1, null);
+        pendingSkip = (-1, -1, null);
     }
 
     /// <summary>Records that everything before this offset has been applied. The digest of the preceding record is set later from its run.</summary>
@@ -50,17 +50,17 @@ internal sealed class PartitionCursor(TopicPartition partition)
     /// <returns>True if the position moved; false if it moves after the buffered records are applied.</returns>
     public bool SkipTo(long next, RecordDigest? before)
     {
-        passed = (passed.To == Received ? passed.From : Received, next, before ?? (passed.To == Received ? passed.Last : null));
+        pendingSkip = (pendingSkip.To == Received ? pendingSkip.From : Received, next, before ?? (pendingSkip.To == Received ? pendingSkip.Last : null));
         Received = next;
         return CatchUp();
     }
 
     private bool CatchUp()
     {
-        if ((Next ?? 0) != passed.From) return false;
-        Next = passed.To;
-        if (passed.Last is { } witness) last = witness;
-        passed = (-1, -1, null);
+        if ((Next ?? 0) != pendingSkip.From) return false;
+        Next = pendingSkip.To;
+        if (pendingSkip.Last is { } digest) last = digest;
+        pendingSkip = (-1, -1, null);
         return true;
     }
 

@@ -20,7 +20,7 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     private const long MovedStoredAfterMs = 5_000;
 
     private readonly HashSet<TopicPartition> opened = [];
-    private readonly Dictionary<TopicPartition, PartitionCursor> logs = [];
+    private readonly Dictionary<TopicPartition, PartitionCursor> cursors = [];
     private readonly List<PartitionCursor> dirty = [];
     private readonly SortedDictionary<TopicPartition, long> readUntil = [];
 
@@ -44,13 +44,13 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     public long? AwaitedVersion { get; private set; }
 
     public IReadOnlyDictionary<TopicPartition, PartitionPosition> Positions =>
-        logs.Values.Where(log => log.Next is not null).ToDictionary(log => log.Partition, log => log.Position);
+        cursors.Values.Where(cursor => cursor.Next is not null).ToDictionary(cursor => cursor.Partition, cursor => cursor.Position);
 
     public PartitionCursor Of(TopicPartition partition)
     {
         if (found is not null && found.Partition == partition) return found;
-        if (!logs.TryGetValue(partition, out var log)) logs.Add(partition, log = new PartitionCursor(partition));
-        return found = log;
+        if (!cursors.TryGetValue(partition, out var cursor)) cursors.Add(partition, cursor = new PartitionCursor(partition));
+        return found = cursor;
     }
 
     public void Restore(PartitionPosition position) => Of(position.Partition).Restore(position);
@@ -75,26 +75,26 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     }
 
     /// <summary>Records that everything before this offset has been applied.</summary>
-    public void Advance(PartitionCursor log, long next)
+    public void Advance(PartitionCursor cursor, long next)
     {
-        log.Advance(next);
-        Touch(log);
+        cursor.Advance(next);
+        Touch(cursor);
     }
 
     /// <summary>Skips to the end of a run. If the run had nothing for the shard, the new position is persisted later.</summary>
-    public void SkipTo(PartitionCursor log, long next, RecordDigest? before)
+    public void SkipTo(PartitionCursor cursor, long next, RecordDigest? before)
     {
-        if (!log.SkipTo(next, before) || log.IsMoved) return;
-        log.IsMoved = true;
-        moved.Add(log);
+        if (!cursor.SkipTo(next, before) || cursor.IsMoved) return;
+        cursor.IsMoved = true;
+        moved.Add(cursor);
     }
 
     /// <summary>Includes all moved positions in the next checkpoint.</summary>
     public void TouchMoved()
     {
-        foreach (var log in moved)
+        foreach (var cursor in moved)
         {
-            if (log.IsMoved) Touch(log);
+            if (cursor.IsMoved) Touch(cursor);
         }
 
         moved.Clear();
@@ -113,54 +113,54 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     public void Open(SourceOpening opening)
     {
         if (opened.Add(opening.Partition)) outputs.Outbox.BytesOfSourceMax = settings.OutboxBytesMax / opened.Count;
-        var log = Of(opening.Partition);
-        if (log.Next is null || log.Incarnation < opening.Incarnation)
+        var cursor = Of(opening.Partition);
+        if (cursor.Next is null || cursor.Incarnation < opening.Incarnation)
         {
             if (!opening.IsSetByOperator) readUntil.Remove(opening.Partition);
-            else if (log.Received > opening.Begin) Restore(opening.Partition, log.Received);
+            else if (cursor.Received > opening.Begin) Restore(opening.Partition, cursor.Received);
             Move(new PartitionPosition(opening.Partition, opening.Begin, -1, 0, opening.Incarnation));
         }
 
-        if (log.Incarnation != opening.Incarnation) return;
-        if (log.Received < opening.First) SkipLost(opening, log);
-        Warming.Open(opening, log.Received);
+        if (cursor.Incarnation != opening.Incarnation) return;
+        if (cursor.Received < opening.First) SkipLost(opening, cursor);
+        Warming.Open(opening, cursor.Received);
     }
 
-    private void SkipLost(SourceOpening opening, PartitionCursor log)
+    private void SkipLost(SourceOpening opening, PartitionCursor cursor)
     {
-        if (opening.SkipTo > log.Received)
+        if (opening.SkipTo > cursor.Received)
         {
-            outputs.Raise(new SourceSkipped(outputs.Shard, opening.Source, log.Received, opening.SkipTo.Value));
+            outputs.Raise(new SourceSkipped(outputs.Shard, opening.Source, cursor.Received, opening.SkipTo.Value));
             // The record before that offset was never read, so its digest is unknown.
-            SkipTo(log, opening.SkipTo.Value, new RecordDigest(-1, 0));
+            SkipTo(cursor, opening.SkipTo.Value, new RecordDigest(-1, 0));
         }
         else
         {
-            outputs.Raise(new SourceStopped(outputs.Shard, opening.Source, log.Received));
+            outputs.Raise(new SourceStopped(outputs.Shard, opening.Source, cursor.Received));
         }
     }
 
     /// <summary>Returns the offset that the shard needs next; null if it cannot read this opening of the partition.</summary>
     public long? FetchOffset(SourceOpening opening) =>
-        AwaitedVersion is null && HasRules(opening) && Of(opening.Partition) is { Next: not null } log
-        && log.Incarnation == opening.Incarnation && log.Received >= opening.First && !(log.Received >= opening.Barrier) ? log.Received : null;
+        AwaitedVersion is null && HasRules(opening) && Of(opening.Partition) is { Next: not null } cursor
+        && cursor.Incarnation == opening.Incarnation && cursor.Received >= opening.First && !(cursor.Received >= opening.Barrier) ? cursor.Received : null;
 
     /// <summary>
     /// Returns the cursor of the run's partition if the shard can process the run and its position lies within the run. Otherwise returns null.
     /// </summary>
     public PartitionCursor? Begin(RoutedRun run)
     {
-        var log = Of(run.Partition);
-        return HasRules(run.Opening) && MayRead(run.Opening) && log.Incarnation == run.Opening.Incarnation
-            && log.Received >= run.From && log.Received < run.To && MayTake(run.Version) ? log : null;
+        var cursor = Of(run.Partition);
+        return HasRules(run.Opening) && MayRead(run.Opening) && cursor.Incarnation == run.Opening.Incarnation
+            && cursor.Received >= run.From && cursor.Received < run.To && MayTake(run.Version) ? cursor : null;
     }
 
     /// <summary>Records that the shard has received all its records of a run below <paramref name="next"/>.</summary>
     /// <param name="before">The last record below that offset, if it is known.</param>
-    public void End(PartitionCursor log, long next, RecordDigest? before, long nowMs)
+    public void End(PartitionCursor cursor, long next, RecordDigest? before, long nowMs)
     {
-        SkipTo(log, next, before);
-        if (Warming.Advance(log.Partition, log.Received)) outputs.Raise(new WarmingFinished(outputs.Shard));
+        SkipTo(cursor, next, before);
+        if (Warming.Advance(cursor.Partition, cursor.Received)) outputs.Raise(new WarmingFinished(outputs.Shard));
         movedSinceMs ??= moved.Count > 0 ? nowMs : null;
     }
 
@@ -174,18 +174,18 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
 
     /// <summary>Returns true if the shard reads the source partition itself and has not yet applied the record.</summary>
     public bool IsAhead(SourcePartition source, long offset) =>
-        Of(new TopicPartition(source.Topic, source.Partition)) is { Next: { } next } log
-        && (log.Incarnation < source.Incarnation || (log.Incarnation == source.Incarnation && next <= offset));
+        Of(new TopicPartition(source.Topic, source.Partition)) is { Next: { } next } cursor
+        && (cursor.Incarnation < source.Incarnation || (cursor.Incarnation == source.Incarnation && next <= offset));
 
     /// <summary>Returns true if the last fetch of any partition of the topic left records unread.</summary>
-    public bool HasBacklog(string topic) => logs.Values.Any(log => log.HasBacklog && log.Partition.Topic == topic);
+    public bool HasBacklog(string topic) => cursors.Values.Any(cursor => cursor.HasBacklog && cursor.Partition.Topic == topic);
 
     /// <summary>Returns the positions that changed since the last call, for a checkpoint.</summary>
     public IReadOnlyList<PartitionPosition> TakeChanged()
     {
         if (dirty.Count == 0) return [];
-        var changed = dirty.ConvertAll(log => log.Position);
-        foreach (var log in dirty) log.Saved();
+        var changed = dirty.ConvertAll(cursor => cursor.Position);
+        foreach (var cursor in dirty) cursor.Saved();
         dirty.Clear();
         return changed;
     }
@@ -201,8 +201,8 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     // With older rules than the store requires, this shard would split records differently from the others.
     private bool HasRules(SourceOpening opening) => opening.Rules.Newest >= rulesKnown;
 
-    private void Touch(PartitionCursor log)
+    private void Touch(PartitionCursor cursor)
     {
-        if (log.Touch()) dirty.Add(log);
+        if (cursor.Touch()) dirty.Add(cursor);
     }
 }

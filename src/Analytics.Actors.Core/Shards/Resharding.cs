@@ -27,7 +27,7 @@ internal sealed class Resharding
     private readonly int count;
     private readonly ShardSettings settings;
     private readonly HashSet<string> keyed;
-    private readonly IReadOnlyCollection<string> passedOver;
+    private readonly IReadOnlyCollection<string> skippedTopics;
     private readonly Dictionary<ShardId, ShardState> states;
     private readonly HashSet<string>[] stations;
 
@@ -39,9 +39,9 @@ internal sealed class Resharding
     private readonly Dictionary<(ShardId Shard, string Topic), EntityState> globals = [];
     private readonly SortedDictionary<string, EntityState> common = new(StringComparer.Ordinal);
 
-    private Resharding(StoredShards stored, PipelineConfiguration pipeline, int count, IReadOnlyCollection<string> passedOver)
+    private Resharding(StoredShards stored, PipelineConfiguration pipeline, int count, IReadOnlyCollection<string> skippedTopics)
     {
-        this.passedOver = passedOver;
+        this.skippedTopics = skippedTopics;
         this.stored = stored;
         this.pipeline = pipeline;
         this.count = count;
@@ -56,13 +56,13 @@ internal sealed class Resharding
 
     /// <summary>Changes the number of shards, or reports why the change is not possible yet.</summary>
     /// <param name="pipeline">The newest configuration version.</param>
-    /// <param name="passedOver">Unreadable topics to skip. If the shards are at different offsets in such a topic, all resume at the highest
+    /// <param name="skippedTopics">Unreadable topics to skip. If the shards are at different offsets in such a topic, all resume at the highest
     /// offset.</param>
     /// <returns>One line for each unmet precondition. Empty if the number of shards was changed.</returns>
-    public static IReadOnlyList<string> Run(IShardRows rows, PipelineConfiguration pipeline, int count, params IReadOnlyCollection<string> passedOver)
+    public static IReadOnlyList<string> Run(IShardRows rows, PipelineConfiguration pipeline, int count, params IReadOnlyCollection<string> skippedTopics)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
-        var resharding = new Resharding(rows.Read(), pipeline, count, passedOver);
+        var resharding = new Resharding(rows.Read(), pipeline, count, skippedTopics);
         resharding.RequireKeyedPartitions();
         var missing = resharding.FindMissing().ToList();
         if (missing.Count > 0) return missing;
@@ -114,7 +114,7 @@ internal sealed class Resharding
     {
         if (stored.Waiting > 0) yield return $"{stored.Waiting} output records and messages between shards have not been sent yet.";
         foreach (var positions in stored.Positions.Where(position => !IsPerShard(position.Position.Partition.Topic)
-            && !passedOver.Contains(position.Position.Partition.Topic)).GroupBy(position => position.Position.Partition).OrderBy(group => group.Key))
+            && !skippedTopics.Contains(position.Position.Partition.Topic)).GroupBy(position => position.Position.Partition).OrderBy(group => group.Key))
         {
             var places = positions.Select(position => (position.Position.Incarnation, position.Position.Next)).Distinct().ToList();
             if (places.Count > 1 || positions.Count() < stored.Count)
@@ -127,7 +127,7 @@ internal sealed class Resharding
 
             // In an upgraded store, a deduplication offset may be ahead of the shard's position.
             var source = $"p|{positions.Key.Topic}|{places[0].Incarnation}|{positions.Key.Partition}";
-            if (stored.Dedup.Any(mark => mark.Mark.Source == source && mark.Mark.Highest.Offset >= places[0].Next))
+            if (stored.Dedup.Any(dedup => dedup.State.Source == source && dedup.State.Highest.Offset >= places[0].Next))
                 yield return $"{positions.Key} has not been consumed up to the offset that an earlier release reached. "
                     + "Start the nodes, and stop them when they have caught up.";
         }
@@ -168,7 +168,7 @@ internal sealed class Resharding
     // The batch of a single-station record belongs to that station's shard.
     private int HomeOf(BatchState batch) =>
         BatchStateMessage.FromMessage(batch.Batch).ShardOf(batch.Module, count)
-        ?? Murmur2.Partition(batch.Expected.Concat(batch.Answers.Select(answer => answer.Station)).First(), count);
+        ?? Murmur2.Partition(batch.Expected.Concat(batch.Outcomes.Select(outcome => outcome.Station)).First(), count);
 
     private int HomeOf(HandlerCallState call) =>
         BatchStateMessage.FromMessage(call.Batch).ShardOf(call.Module, count) ?? Murmur2.Partition(call.Station, count);
@@ -207,41 +207,43 @@ internal sealed class Resharding
     {
         var epoch = new Epoch(stored.Shards.Max(shard => shard.Epoch.Value) + 1);
         var (rules, isReleased) = (stored.Shards.Max(shard => shard.Rules), Present.All(shard => shard.ReleasedGracefully));
-        var told = states.Values.Max(state => Math.Max(state.LastTold, state.ToldBefore));
+        var lastSequence = states.Values.Max(state => Math.Max(state.LastMessageSequence, state.ReshardedSequence));
         List<StoredShard> shards = [];
         for (var number = 0; number < Math.Max(count, stored.Shards.Count); number++)
         {
             var shard = new ShardId(number);
             var state = states.GetValueOrDefault(shard) ?? new ShardState();
             state = number < count
-                ? StateOf(shard, state, told)
-                : new ShardState { LastLetter = state.LastLetter, LastLetterMs = state.LastLetterMs, LastTold = told, Destinations = { state.Destinations } };
+                ? StateOf(shard, state, lastSequence)
+                : new ShardState { LastDeadLetter = state.LastDeadLetter, LastDeadLetterMs = state.LastDeadLetterMs, LastMessageSequence = lastSequence,
+                    Destinations = { state.Destinations } };
             // The checkpoint number must be at least 1, or the new owner would not scan for pending calls.
             var last = stored.Shards.FirstOrDefault(row => row.Shard == shard)?.CheckpointNumber ?? 0;
             shards.Add(new StoredShard(shard, epoch, Math.Max(1, last), isReleased, rules, state.ToByteArray()));
         }
 
-        return stored with { Count = count, Shards = shards, Positions = [.. MovePositions()], Dedup = [.. MoveMarks()] };
+        return stored with { Count = count, Shards = shards, Positions = [.. MovePositions()], Dedup = [.. MoveDedupOffsets()] };
     }
 
-    private ShardState StateOf(ShardId shard, ShardState own, long told)
+    private ShardState StateOf(ShardId shard, ShardState own, long lastSequence)
     {
         // Counters carry over to one successor shard. That shard also closes and eventually expires the dead letters of a removed shard.
         var predecessors = Present.Where(before => before.Shard.Value % count == shard.Value).Select(before => states[before.Shard]).ToList();
-        var letters = states.Where(before => before.Key.Value % count == shard.Value && before.Value.LastLetter > 0).Select(before => before.Value.LastLetterMs)
+        var lastDeadLetterMs = states.Where(before => before.Key.Value % count == shard.Value && before.Value.LastDeadLetter > 0)
+            .Select(before => before.Value.LastDeadLetterMs)
             .DefaultIfEmpty(-1).Max();
         var state = new ShardState
         {
             NextTrigger = nextTrigger,
             Destinations = { own.Destinations },
             MissingRecords = predecessors.Sum(before => before.MissingRecords),
-            LateAnswers = predecessors.Sum(before => before.LateAnswers),
+            LateOutcomes = predecessors.Sum(before => before.LateOutcomes),
             Scores = { new ShardScores(pipeline).Restore(predecessors.SelectMany(before => before.Scores)).Save() },
-            LastLetter = letters < 0 ? own.LastLetter : Math.Max(1, own.LastLetter),
-            LastLetterMs = Math.Max(letters, own.LastLetterMs),
+            LastDeadLetter = lastDeadLetterMs < 0 ? own.LastDeadLetter : Math.Max(1, own.LastDeadLetter),
+            LastDeadLetterMs = Math.Max(lastDeadLetterMs, own.LastDeadLetterMs),
             Stations = stations[shard.Value].Count,
-            LastTold = told,
-            ToldBefore = told,
+            LastMessageSequence = lastSequence,
+            ReshardedSequence = lastSequence,
             InternalTopicsRead = true,
             // A new owner keeps the highest offset of each partition.
             Rewound = { Present.SelectMany(before => states[before.Shard].Rewound).Distinct() },
@@ -277,28 +279,29 @@ internal sealed class Resharding
     }
 
     // Every shard has applied its share of the records below the common position, so the highest deduplication offset is valid for all shards.
-    private IEnumerable<ShardDedup> MoveMarks()
+    private IEnumerable<ShardDedup> MoveDedupOffsets()
     {
         // The channels between shards start empty.
-        foreach (var marks in stored.Dedup.Where(mark => !mark.Mark.Source.Contains('/', StringComparison.Ordinal))
-            .GroupBy(mark => (mark.Mark.Log.Topic, mark.Mark.Source)))
+        foreach (var offsets in stored.Dedup.Where(dedup => !dedup.State.Source.Contains('/', StringComparison.Ordinal))
+            .GroupBy(dedup => (dedup.State.Log.Topic, dedup.State.Source)))
         {
-            if (keyed.Contains(marks.Key.Topic))
+            if (keyed.Contains(offsets.Key.Topic))
             {
-                foreach (var own in marks.Where(mark => mark.Shard.Value < count)) yield return own;
+                foreach (var own in offsets.Where(dedup => dedup.Shard.Value < count)) yield return own;
                 continue;
             }
 
-            var highest = marks.Max(mark => mark.Mark.Highest);
-            var isGlobal = marks.Key.Source.Split('|') is ["p", var topic, ..] && pipeline.FindKafkaTopic(topic) is { Scope: TopicScope.Global };
+            var highest = offsets.Max(dedup => dedup.State.Highest);
+            var isGlobal = offsets.Key.Source.Split('|') is ["p", var topic, ..] && pipeline.FindKafkaTopic(topic) is { Scope: TopicScope.Global };
             for (var shard = 0; shard < count; shard++)
             {
                 // Every shard applies each global record. Other counts cannot be split by station, so only their total is preserved.
-                var applied = marks.Where(mark => isGlobal ? mark.Shard == marks.First().Shard : mark.Shard.Value % count == shard).Select(mark => mark.Mark)
+                var applied = offsets.Where(dedup => isGlobal ? dedup.Shard == offsets.First().Shard : dedup.Shard.Value % count == shard)
+                    .Select(dedup => dedup.State)
                     .ToList();
                 yield return new ShardDedup(new ShardId(shard), new DedupState(
-                    new TopicPartition(marks.Key.Topic, shard), marks.Key.Source, highest, applied.Sum(mark => mark.AppliedCount),
-                    applied.Aggregate(0UL, (hash, mark) => hash ^ mark.AppliedHash)));
+                    new TopicPartition(offsets.Key.Topic, shard), offsets.Key.Source, highest, applied.Sum(dedup => dedup.AppliedCount),
+                    applied.Aggregate(0UL, (hash, dedup) => hash ^ dedup.AppliedHash)));
             }
         }
     }

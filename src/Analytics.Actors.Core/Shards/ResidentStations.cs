@@ -8,9 +8,9 @@ namespace Analytics.Actors.Core.Shards;
 /// </summary>
 /// <remarks>Invariant: a station leaves memory only if a committed checkpoint holds all of its state, it has no pending work, and no record waits for
 /// it.</remarks>
-/// <param name="most">The maximum number of stations in memory.</param>
+/// <param name="capacity">The maximum number of stations in memory.</param>
 /// <param name="passivateAfterMs">The idle time after which a station is passivated, in ms.</param>
-internal sealed class ResidentStations(int most, long passivateAfterMs)
+internal sealed class ResidentStations(int capacity, long passivateAfterMs)
 {
     // Below the limit, a station moves in the LRU list at most this many times per idle timeout. Moving it for each record would also touch its
     // neighbours' memory.
@@ -54,7 +54,7 @@ internal sealed class ResidentStations(int most, long passivateAfterMs)
     public void Use(Station station, long nowMs)
     {
         station.Entry.LastUsedMs = nowMs;
-        if (stations.Count < most && nowMs - station.Entry.PlacedMs <= passivateAfterMs / MovesPerTimeout) return;
+        if (stations.Count < capacity && nowMs - station.Entry.PlacedMs <= passivateAfterMs / MovesPerTimeout) return;
         if (station != last)
         {
             Unlink(station);
@@ -110,19 +110,19 @@ internal sealed class ResidentStations(int most, long passivateAfterMs)
     /// <param name="removed">Receives each evicted station.</param>
     public int Passivate(long idleSinceMs, long committed, Action<Station>? removed = null)
     {
-        var gone = 0;
-        for (var next = first; next is not null && (stations.Count > most || next.Entry.PlacedMs < idleSinceMs);)
+        var evicted = 0;
+        for (var next = first; next is not null && (stations.Count > capacity || next.Entry.PlacedMs < idleSinceMs);)
         {
             var station = next;
             next = station.Entry.UsedAfter;
-            if (stations.Count <= most && station.Entry.LastUsedMs >= idleSinceMs) continue;
+            if (stations.Count <= capacity && station.Entry.LastUsedMs >= idleSinceMs) continue;
             if (station.Entry.SavedIn > committed || !station.CanPassivate || pins.ContainsKey(station.Id)) continue;
             Remove(station);
             removed?.Invoke(station);
-            gone++;
+            evicted++;
         }
 
-        return gone;
+        return evicted;
     }
 
     private void PlaceLast(Station station, long nowMs)

@@ -31,12 +31,12 @@ internal sealed class Shard
     private readonly ShardBacklog backlog;
     private readonly SourceProgress progress;
     private readonly ShardStations stations;
-    private readonly PartitionCursors logs;
-    private readonly EventDispatcher parts;
+    private readonly PartitionCursors cursors;
+    private readonly EventDispatcher dispatcher;
     private readonly Arrivals arrivals;
     private readonly ShardMessages messages;
     private readonly MessageReceiver receiver;
-    private readonly Deduplicator repeats;
+    private readonly Deduplicator deduplicator;
     private readonly ShardRecovery recovery;
     private long sweptMs;
 
@@ -54,15 +54,15 @@ internal sealed class Shard
         committedState = recovered.ShardState;
         sweptMs = nowMs;
         Outputs = new ShardOutputs(Id, Epoch, settings);
-        repeats = new Deduplicator(settings, Outputs, DedupOffsets);
+        deduplicator = new Deduplicator(settings, Outputs, DedupOffsets);
         Calls = new CallRegister(Outputs, recovered.ReleasedGracefully ? 0 : settings.WriteAheadCheckpoints);
-        logs = new PartitionCursors(settings, Outputs, recovered.MinVersion);
+        cursors = new PartitionCursors(settings, Outputs, recovered.MinVersion);
         Handlers = new BatchHandlers(settings, Outputs, Calls);
         backlog = new ShardBacklog(settings, Outputs, Calls, Handlers);
-        progress = new SourceProgress(settings, Id, logs, backlog, nowMs);
+        progress = new SourceProgress(settings, Id, cursors, backlog, nowMs);
 
         // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call handlers.
-        Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, repeats.BatchLog, otherShards, logs.IsAhead);
+        Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, otherShards, cursors.IsAhead);
         var outcomes = new OutcomeRouter(settings, Outputs, Batches);
 
         var pipeline = settings.Pipeline;
@@ -73,14 +73,14 @@ internal sealed class Shard
         stations = new ShardStations(settings, Outputs, Calls, windowContexts, stationContext, recovered.CheckpointNumber, nowMs);
         Commands = new StationCommandQueue(stations, Outputs);
 
-        parts = new EventDispatcher(settings, Outputs, outcomes, stations, globals, windowContexts, stationContext.Derived, repeats, logs, cursor);
-        receiver = new MessageReceiver(Id, DedupOffsets, repeats.BatchLog);
-        var batches = new BatchInbox(settings, Outputs, Batches, repeats);
-        arrivals = new Arrivals(settings, Outputs, stations, backlog, parts, batches, logs, receiver, repeats, cursor);
-        messages = new ShardMessages(settings, Outputs, Calls, logs, backlog, arrivals, batches, receiver);
+        dispatcher = new EventDispatcher(settings, Outputs, outcomes, stations, globals, windowContexts, stationContext.Derived, deduplicator, cursors, cursor);
+        receiver = new MessageReceiver(Id, DedupOffsets, deduplicator.BatchLog);
+        var batches = new BatchInbox(settings, Outputs, Batches, deduplicator);
+        arrivals = new Arrivals(settings, Outputs, stations, backlog, dispatcher, batches, cursors, receiver, deduplicator, cursor);
+        messages = new ShardMessages(settings, Outputs, Calls, cursors, backlog, arrivals, batches, receiver);
 
         Scores = stationContext.Scores;
-        recovery = new ShardRecovery(pipeline, Outputs, Calls, globals, stations, logs, Batches, DedupOffsets, receiver, repeats, Scores);
+        recovery = new ShardRecovery(pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores);
         recovery.Load(recovered);
         Handlers.Restore(recovered.Entities, nowMs);
         // The previous owner's clock may have been ahead of this one.
@@ -106,7 +106,7 @@ internal sealed class Shard
     public bool IsBusy { get; private set; }
 
     /// <summary>See <see cref="Deduplicator"/>.</summary>
-    public TopicPartition BatchLog => repeats.BatchLog;
+    public TopicPartition BatchLog => deduplicator.BatchLog;
 
     /// <summary>The stations in memory.</summary>
     public IReadOnlyDictionary<string, Station> Stations => stations.Residents.Stations;
@@ -123,21 +123,21 @@ internal sealed class Shard
     public long ConfigurationVersion => settings.ConfigurationVersion;
 
     /// <summary>See <see cref="PartitionCursors.AwaitedVersion"/>.</summary>
-    public long? AwaitedVersion => logs.AwaitedVersion;
+    public long? AwaitedVersion => cursors.AwaitedVersion;
 
-    public IReadOnlyDictionary<TopicPartition, PartitionPosition> Positions => logs.Positions;
+    public IReadOnlyDictionary<TopicPartition, PartitionPosition> Positions => cursors.Positions;
 
     /// <summary>The number of records that wait for stations to be loaded.</summary>
     public int ArrivalCount => backlog.Count;
 
     /// <summary>The number of records that a sender referred to but that never arrived.</summary>
-    public long MissingRecords => repeats.MissingRecords;
+    public long MissingRecords => deduplicator.MissingRecords;
 
     /// <summary>The number of station events dropped as duplicates.</summary>
-    public long DuplicateEvents => repeats.DuplicateCount;
+    public long DuplicateEvents => deduplicator.DuplicateCount;
 
     /// <summary>The number of station events applied since the takeover, by topic.</summary>
-    public IReadOnlyDictionary<string, long> AppliedByTopic => parts.AppliedByTopic;
+    public IReadOnlyDictionary<string, long> AppliedByTopic => dispatcher.AppliedByTopic;
 
     /// <summary>True if the shard has reached a backpressure limit, which pauses its reading.</summary>
     public bool IsFull => Fullness >= 1;
@@ -157,7 +157,7 @@ internal sealed class Shard
         get
         {
             var due = long.MaxValue;
-            if (logs.NextDueMs is { } moved) due = Math.Min(due, moved);
+            if (cursors.NextDueMs is { } moved) due = Math.Min(due, moved);
             if (stations.NextDueMs is { } station) due = Math.Min(due, station);
             if (Batches.NextDueMs is { } batch) due = Math.Min(due, batch);
             if (Handlers.NextDueMs is { } handler) due = Math.Min(due, handler);
@@ -177,7 +177,7 @@ internal sealed class Shard
 
     /// <summary>True if the shard has changes for a checkpoint.</summary>
     public bool IsDirty => !IsOutdated
-        && (IsUrgent || logs.IsDirty || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty || Outputs.DeadLetters.IsDirty);
+        && (IsUrgent || cursors.IsDirty || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty || Outputs.DeadLetters.IsDirty);
 
     /// <summary>
     /// True if outbox acknowledgements are unsaved. They are written with the next change, or alone after a delay. Otherwise a crash would resend
@@ -186,7 +186,7 @@ internal sealed class Shard
     public bool HasAcknowledged => !IsOutdated && Outputs.Outbox.HasAcknowledged;
 
     /// <summary>True if the shard has consumed records since its last checkpoint.</summary>
-    public bool HasUnsavedRecords => logs.IsDirty;
+    public bool HasUnsavedRecords => cursors.IsDirty;
 
     /// <summary>True if results, calls, another shard or an operator are waiting for the next checkpoint.</summary>
     public bool IsUrgent => Outputs.IsWaiting || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || receiver.IsAwaited;
@@ -208,21 +208,21 @@ internal sealed class Shard
     public void Open(SourceOpening opening)
     {
         IsBusy = true;
-        logs.Open(opening);
+        cursors.Open(opening);
         IsBusy = false;
     }
 
     /// <summary>See <see cref="PartitionCursors.Warming"/>.</summary>
-    public WarmingPartitions Warming => logs.Warming;
+    public WarmingPartitions Warming => cursors.Warming;
 
     /// <summary>See <see cref="PartitionCursors.FetchOffset"/>.</summary>
-    public long? FetchOffset(SourceOpening opening) => logs.FetchOffset(opening);
+    public long? FetchOffset(SourceOpening opening) => cursors.FetchOffset(opening);
 
     /// <summary>See <see cref="PartitionCursors.MayRead"/>.</summary>
-    public bool MayRead(SourceOpening opening) => logs.MayRead(opening);
+    public bool MayRead(SourceOpening opening) => cursors.MayRead(opening);
 
     /// <summary>Returns the next offset to apply in a source partition; null if the shard has no position there.</summary>
-    public long? PositionOf(TopicPartition source) => logs.Of(source).Next;
+    public long? PositionOf(TopicPartition source) => cursors.Of(source).Next;
 
     /// <summary>See <see cref="SourceProgress.UpdateEndOffsets"/>.</summary>
     internal void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs, long nowMs) =>
@@ -275,14 +275,14 @@ internal sealed class Shard
     /// Replays or discards dead letters in number order. They must have been read from the store in this owner's epoch. Dead letters that are already
     /// closed are skipped.
     /// </summary>
-    public void CloseDeadLetters(IReadOnlyList<DeadLetter> letters, DeadLetterState state, string by, long nowMs)
+    public void CloseDeadLetters(IReadOnlyList<DeadLetter> deadLetters, DeadLetterState state, string by, long nowMs)
     {
-        foreach (var letter in letters.OrderBy(letter => letter.Id!.Value.Number))
+        foreach (var deadLetter in deadLetters.OrderBy(deadLetter => deadLetter.Id!.Value.Number))
         {
-            if (!Outputs.DeadLetters.Close(letter.Id!.Value, state, by, nowMs)) continue;
-            if (state == DeadLetterState.Replayed && letter.Reason.Code == DeadLetter.HandlerFailed) Handlers.Replay(letter, nowMs);
-            else if (state == DeadLetterState.Replayed) Outputs.Replay(letter, nowMs);
-            Outputs.Raise(new DeadLetterClosed(Id, letter.Id.Value, state, by));
+            if (!Outputs.DeadLetters.Close(deadLetter.Id!.Value, state, by, nowMs)) continue;
+            if (state == DeadLetterState.Replayed && deadLetter.Reason.Code == DeadLetter.HandlerFailed) Handlers.Replay(deadLetter, nowMs);
+            else if (state == DeadLetterState.Replayed) Outputs.Replay(deadLetter, nowMs);
+            Outputs.Raise(new DeadLetterClosed(Id, deadLetter.Id.Value, state, by));
         }
     }
 
@@ -290,7 +290,7 @@ internal sealed class Shard
     public void TimePassed(long nowMs)
     {
         stations.FireTimers(nowMs);
-        logs.TimePassed(nowMs);
+        cursors.TimePassed(nowMs);
         Batches.TimePassed(nowMs);
         Handlers.StartDue(nowMs);
         if (nowMs - sweptMs < SweepIntervalMs) return;
@@ -355,7 +355,7 @@ internal sealed class Shard
         {
             Handlers.Interrupt();
             stations.InterruptCalls();
-            logs.TouchMoved();
+            cursors.TouchMoved();
         }
 
         Outputs.Pack(nowMs);
@@ -374,7 +374,7 @@ internal sealed class Shard
             Number = CheckpointNumber,
             ShardState = settings.HasStore ? recovery.Save() : [],
             Entities = entities,
-            Positions = logs.TakeChanged(),
+            Positions = cursors.TakeChanged(),
             DedupOffsets = DedupOffsets.TakeChanged(),
             OutboxAdded = added,
             OutboxRemoved = Outputs.Outbox.TakeRemoved(),

@@ -9,7 +9,7 @@ namespace Analytics.Actors.Core.Shards;
 
 /// <summary>Exchanges messages with other shards: the station events of misplaced records, and the manifests and outcomes of batches.</summary>
 internal sealed class ShardMessages(
-    ShardSettings settings, ShardOutputs outputs, CallRegister calls, PartitionCursors logs, ShardBacklog backlog, Arrivals arrivals, BatchInbox batches,
+    ShardSettings settings, ShardOutputs outputs, CallRegister calls, PartitionCursors cursors, ShardBacklog backlog, Arrivals arrivals, BatchInbox batches,
     MessageReceiver receiver)
 {
     // The target size of one message to a shard.
@@ -21,8 +21,8 @@ internal sealed class ShardMessages(
     private readonly Outbox outbox = outputs.Outbox;
     private readonly int shard = outputs.Shard.Value;
     private readonly MessageSender sender = new();
-    private readonly List<(ShardId To, Told Told)> told = [];
-    private readonly List<(ShardId To, Heard Heard)> heard = [];
+    private readonly List<(ShardId To, MessageEntry Entry)> entries = [];
+    private readonly List<(ShardId To, MessageAck Ack)> acks = [];
 
     // The messages that are being assembled, by receiving shard.
     private readonly SortedList<int, (ShardMessage Message, long Bytes)> messages = [];
@@ -35,30 +35,30 @@ internal sealed class ShardMessages(
     public void Receive(ShardMessage message, long nowMs)
     {
         if (message.StoreId != settings.StoreId) return;
-        for (var index = 0; index < message.Heard.Count; index++)
+        for (var index = 0; index < message.Acks.Count; index++)
         {
-            var known = message.Heard[index];
-            var lane = new TopicPartition(known.Lane, message.From);
-            outbox.Acknowledged(lane, known.UpTo);
-            sender.Acknowledge(lane, known.UpTo);
+            var ack = message.Acks[index];
+            var channel = new TopicPartition(ack.Channel, message.From);
+            outbox.Acknowledged(channel, ack.UpTo);
+            sender.Acknowledge(channel, ack.UpTo);
         }
 
         if (message.Asks) sender.Resend(new ShardId(message.From));
         if (calls.IsClosed) return;
-        for (var index = 0; index < message.Told.Count; index++)
+        for (var index = 0; index < message.Entries.Count; index++)
         {
-            var entry = message.Told[index];
+            var entry = message.Entries[index];
             // Accepting a source's entry at this point would make entries that were sent earlier look like duplicates.
-            if (outbox.HasPriorityMessages && MessageChannel.SourceOf(entry.Lane) is not null)
+            if (outbox.HasPriorityMessages && MessageChannel.SourceOf(entry.Channel) is not null)
             {
                 backlog.HasRefusedMessages = true;
                 continue;
             }
 
-            if (logs.AwaitedVersion is not null) return;
-            if (receiver.Next(message.From, entry) is not { } lane) continue;
-            if (entry.Lane.StartsWith(MessageChannel.Events, StringComparison.Ordinal)) ReceiveEvents(lane, entry, nowMs);
-            else ReceiveBatches(lane, entry, nowMs);
+            if (cursors.AwaitedVersion is not null) return;
+            if (receiver.Next(message.From, entry) is not { } channel) continue;
+            if (entry.Channel.StartsWith(MessageChannel.Events, StringComparison.Ordinal)) ReceiveEvents(channel, entry, nowMs);
+            else ReceiveBatches(channel, entry, nowMs);
         }
     }
 
@@ -66,12 +66,12 @@ internal sealed class ShardMessages(
     public void Take(long nowMs, List<NodeEffect> effects)
     {
         outbox.TakeMessages(sender);
-        sender.Take(nowMs, told);
-        receiver.TakeAcks(heard);
+        sender.Take(nowMs, entries);
+        receiver.TakeAcks(acks);
         var asks = !calls.IsClosed
             && (askedMs is not { } before
                 || (backlog.HasRefusedMessages && Math.Abs(nowMs - before) >= ResendRequestMs && backlog.Fullness < 1 && batches.HasCapacity));
-        if (told.Count + heard.Count > 0 || asks) Send(asks, nowMs, effects);
+        if (entries.Count + acks.Count > 0 || asks) Send(asks, nowMs, effects);
     }
 
     private void Send(bool asks, long nowMs, List<NodeEffect> effects)
@@ -90,8 +90,8 @@ internal sealed class ShardMessages(
                 if (other != shard) MessageTo(other).Asks = true;
         }
 
-        foreach (var (to, known) in heard) MessageTo(to.Value).Heard.Add(known);
-        foreach (var (to, entry) in told)
+        foreach (var (to, ack) in acks) MessageTo(to.Value).Acks.Add(ack);
+        foreach (var (to, entry) in entries)
         {
             // A large entry is sent alone, because it may reach the message size limit by itself.
             if (messages.TryGetValue(to.Value, out var begun) && begun.Bytes + entry.Value.Length > MessageBytes)
@@ -100,22 +100,22 @@ internal sealed class ShardMessages(
                 messages.Remove(to.Value);
             }
 
-            MessageTo(to.Value, entry.Value.Length).Told.Add(entry);
+            MessageTo(to.Value, entry.Value.Length).Entries.Add(entry);
         }
 
         for (var index = 0; index < messages.Count; index++) effects.Add(new SendMessage(messages.GetValueAtIndex(index).Message));
         messages.Clear();
-        told.Clear();
-        heard.Clear();
+        entries.Clear();
+        acks.Clear();
     }
 
-    private void ReceiveEvents(InboundChannel lane, Told entry, long nowMs)
+    private void ReceiveEvents(InboundChannel channel, MessageEntry entry, long nowMs)
     {
         if (backlog.Fullness >= 1) backlog.HasRefusedMessages = true;
-        else if (arrivals.Take(lane, entry, nowMs)) lane.Next = entry.Sequence + 1;
+        else if (arrivals.Take(channel, entry, nowMs)) channel.Next = entry.Sequence + 1;
     }
 
-    private void ReceiveBatches(InboundChannel lane, Told entry, long nowMs)
+    private void ReceiveBatches(InboundChannel channel, MessageEntry entry, long nowMs)
     {
         var record = new LogRecord(batches.Log, entry.Sequence, 0, entry.Value.Memory);
         if (WireMessages.Read(BatchEnvelope.Parser, entry.Value.Span, out var failure) is not { } envelope)
@@ -129,11 +129,11 @@ internal sealed class ShardMessages(
         }
         else
         {
-            if (envelope.Manifests.Count > 0 && !logs.MayTake(envelope.Manifests.Max(manifest => manifest.Rules))) return;
+            if (envelope.Manifests.Count > 0 && !cursors.MayTake(envelope.Manifests.Max(manifest => manifest.Rules))) return;
             batches.Take(envelope, record, nowMs);
         }
 
-        lane.Next = entry.Sequence + 1;
-        receiver.Applied(lane, entry.Sequence);
+        channel.Next = entry.Sequence + 1;
+        receiver.Applied(channel, entry.Sequence);
     }
 }

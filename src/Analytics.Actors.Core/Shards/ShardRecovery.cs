@@ -14,8 +14,8 @@ namespace Analytics.Actors.Core.Shards;
 /// Saves a shard's own state and restores it at takeover. Stations have separate rows (<see cref="StationRows"/>) and are loaded on demand.
 /// </summary>
 internal sealed class ShardRecovery(
-    PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations, PartitionCursors logs,
-    BatchRegister batches, DedupOffsets marks, MessageReceiver receiver, Deduplicator repeats, ShardScores scores)
+    PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations, PartitionCursors cursors,
+    BatchRegister batches, DedupOffsets offsets, MessageReceiver receiver, Deduplicator deduplicator, ShardScores scores)
 {
     private readonly StateWriter writer = new();
 
@@ -24,9 +24,9 @@ internal sealed class ShardRecovery(
     {
         var state = ShardState.Parser.ParseFrom(recovered.ShardState);
         calls.NextTriggerId = Math.Max(1, state.NextTrigger);
-        repeats.MissingRecords = state.MissingRecords;
-        batches.LateOutcomes = state.LateAnswers;
-        outputs.DeadLetters.Restore(state.LastLetter, state.LastLetterMs);
+        deduplicator.MissingRecords = state.MissingRecords;
+        batches.LateOutcomes = state.LateOutcomes;
+        outputs.DeadLetters.Restore(state.LastDeadLetter, state.LastDeadLetterMs);
         foreach (var clock in state.WindowClocks) batches.Restore(clock);
         stations.Count = state.Stations;
         scores.Restore(state.Scores);
@@ -35,11 +35,11 @@ internal sealed class ShardRecovery(
             outputs.Outbox.Restore(new TopicPartition(destination.Topic, destination.Partition), destination.NextSequence);
         }
 
-        outputs.Outbox.Restore(state.LastTold);
-        receiver.ReshardSequence = state.ToldBefore;
-        foreach (var position in recovered.Positions) logs.Restore(position);
-        foreach (var rewound in state.Rewound) logs.Restore(new TopicPartition(rewound.Topic, rewound.Partition), rewound.ReadUntil);
-        foreach (var mark in recovered.DedupOffsets) marks.Restore(mark);
+        outputs.Outbox.Restore(state.LastMessageSequence);
+        receiver.ReshardSequence = state.ReshardedSequence;
+        foreach (var position in recovered.Positions) cursors.Restore(position);
+        foreach (var rewound in state.Rewound) cursors.Restore(new TopicPartition(rewound.Topic, rewound.Partition), rewound.ReadUntil);
+        foreach (var dedup in recovered.DedupOffsets) offsets.Restore(dedup);
         foreach (var entry in recovered.Outbox) outputs.Outbox.Restore(entry);
         foreach (var entity in recovered.Entities)
         {
@@ -53,22 +53,22 @@ internal sealed class ShardRecovery(
     public byte[] Save()
     {
         Write(ShardState.ScoresFieldNumber, scores.Save());
-        Write(ShardState.RewoundFieldNumber, logs.SaveRewound());
-        writer.Number(ShardState.ToldBeforeFieldNumber, receiver.ReshardSequence);
-        writer.Number(ShardState.LastToldFieldNumber, outputs.Outbox.LastMessageSequence);
-        writer.Number(ShardState.LastLetterMsFieldNumber, outputs.DeadLetters.LastTimeMs);
-        writer.Number(ShardState.LastLetterFieldNumber, outputs.DeadLetters.LastNumber);
+        Write(ShardState.RewoundFieldNumber, cursors.SaveRewound());
+        writer.Number(ShardState.ReshardedSequenceFieldNumber, receiver.ReshardSequence);
+        writer.Number(ShardState.LastMessageSequenceFieldNumber, outputs.Outbox.LastMessageSequence);
+        writer.Number(ShardState.LastDeadLetterMsFieldNumber, outputs.DeadLetters.LastTimeMs);
+        writer.Number(ShardState.LastDeadLetterFieldNumber, outputs.DeadLetters.LastNumber);
         Write(ShardState.WindowClocksFieldNumber, batches.SaveClocks());
         writer.Number(ShardState.StationsFieldNumber, stations.Count);
-        writer.Number(ShardState.LateAnswersFieldNumber, batches.LateOutcomes);
-        writer.Number(ShardState.MissingRecordsFieldNumber, repeats.MissingRecords);
+        writer.Number(ShardState.LateOutcomesFieldNumber, batches.LateOutcomes);
+        writer.Number(ShardState.MissingRecordsFieldNumber, deduplicator.MissingRecords);
         for (var index = outputs.Outbox.PartitionCount - 1; index >= 0; index--)
         {
-            var (mark, (destination, next)) = (writer.Length, outputs.Outbox.NextSequenceAt(index));
+            var (start, (destination, next)) = (writer.Length, outputs.Outbox.NextSequenceAt(index));
             writer.Number(DestinationState.NextSequenceFieldNumber, next);
             writer.Number(DestinationState.PartitionFieldNumber, destination.Partition);
             writer.Text(DestinationState.TopicFieldNumber, destination.Topic);
-            writer.Close(ShardState.DestinationsFieldNumber, mark);
+            writer.Close(ShardState.DestinationsFieldNumber, start);
         }
 
         writer.Number(ShardState.NextTriggerFieldNumber, calls.NextTriggerId);

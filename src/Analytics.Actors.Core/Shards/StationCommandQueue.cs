@@ -10,7 +10,7 @@ namespace Analytics.Actors.Core.Shards;
 internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs outputs)
 {
     private readonly Dictionary<string, List<StationRequest>> waiting = new(StringComparer.Ordinal);
-    private readonly List<(StationRequest Order, long? Checkpoint)> executed = [];
+    private readonly List<(StationRequest Request, long? Checkpoint)> executed = [];
     private readonly List<StationCommandEnded> ended = [];
 
     // The forget commands that wait for the lookup of window rows, and the row keys that were found, by command number.
@@ -20,34 +20,34 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
     /// <summary>True if the effect of a command waits for the next checkpoint.</summary>
     public bool IsUnsaved { get; private set; }
 
-    public void Take(StationRequest order, long nowMs)
+    public void Take(StationRequest request, long nowMs)
     {
-        if (order.Order != StationCommand.Forget)
+        if (request.Command != StationCommand.Forget)
         {
-            Begin(order, nowMs);
+            Begin(request, nowMs);
             return;
         }
 
         // Rows of topics and modules that this configuration lacks are never loaded, but they must be deleted with the station.
-        searched.Add(order);
-        stations.Search(order.Station);
+        searched.Add(request);
+        stations.Search(request.Station);
     }
 
     /// <summary>Continues the forget commands of a station after its window rows have been read.</summary>
     /// <param name="keys">The keys of the rows that have no window in memory.</param>
     public void WindowsFound(string station, IReadOnlyList<string> keys, long nowMs)
     {
-        List<StationRequest> orders = [.. searched.Where(order => order.Station == station)];
-        searched.RemoveAll(order => order.Station == station);
-        foreach (var order in orders) found[order.Number] = keys;
-        foreach (var order in orders) Begin(order, nowMs);
+        List<StationRequest> requests = [.. searched.Where(request => request.Station == station)];
+        searched.RemoveAll(request => request.Station == station);
+        foreach (var request in requests) found[request.Number] = keys;
+        foreach (var request in requests) Begin(request, nowMs);
     }
 
     /// <summary>Executes the commands that waited for this station to load.</summary>
     public void Loaded(Station station, long nowMs)
     {
-        if (!waiting.Remove(station.Id, out var orders)) return;
-        foreach (var order in orders) Execute(station, order, nowMs);
+        if (!waiting.Remove(station.Id, out var requests)) return;
+        foreach (var request in requests) Execute(station, request, nowMs);
     }
 
     public void CheckpointTaken(long number)
@@ -55,7 +55,7 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
         IsUnsaved = false;
         for (var index = 0; index < executed.Count; index++)
         {
-            if (executed[index].Checkpoint is null) executed[index] = (executed[index].Order, number);
+            if (executed[index].Checkpoint is null) executed[index] = (executed[index].Request, number);
         }
     }
 
@@ -67,9 +67,9 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
     // A separate method, because the closure would otherwise be allocated by every checkpoint.
     private void EndCommitted(long number)
     {
-        foreach (var (order, checkpoint) in executed)
+        foreach (var (request, checkpoint) in executed)
         {
-            if (checkpoint <= number) ended.Add(new StationCommandEnded(order.Number, StationCommandOutcome.Done));
+            if (checkpoint <= number) ended.Add(new StationCommandEnded(request.Number, StationCommandOutcome.Done));
         }
 
         executed.RemoveAll(item => item.Checkpoint <= number);
@@ -86,48 +86,48 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
     public void Close(List<NodeEffect> effects)
     {
         TakeEnded(effects);
-        foreach (var order in waiting.Values.SelectMany(orders => orders).Concat(searched))
-            effects.Add(new StationCommandEnded(order.Number, StationCommandOutcome.NotCarriedOut));
-        foreach (var (order, _) in executed) effects.Add(new StationCommandEnded(order.Number, StationCommandOutcome.Unknown));
+        foreach (var request in waiting.Values.SelectMany(requests => requests).Concat(searched))
+            effects.Add(new StationCommandEnded(request.Number, StationCommandOutcome.NotCarriedOut));
+        foreach (var (request, _) in executed) effects.Add(new StationCommandEnded(request.Number, StationCommandOutcome.Unknown));
         waiting.Clear();
         searched.Clear();
         found.Clear();
         executed.Clear();
     }
 
-    private void Begin(StationRequest order, long nowMs)
+    private void Begin(StationRequest request, long nowMs)
     {
-        if (stations.Residents.Find(order.Station) is { } station)
+        if (stations.Residents.Find(request.Station) is { } station)
         {
-            Execute(station, order, nowMs);
+            Execute(station, request, nowMs);
             return;
         }
 
-        if (!waiting.TryGetValue(order.Station, out var orders)) waiting.Add(order.Station, orders = []);
-        orders.Add(order);
-        stations.Residents.Load(order.Station);
+        if (!waiting.TryGetValue(request.Station, out var requests)) waiting.Add(request.Station, requests = []);
+        requests.Add(request);
+        stations.Residents.Load(request.Station);
     }
 
-    private void Execute(Station station, StationRequest order, long nowMs)
+    private void Execute(Station station, StationRequest request, long nowMs)
     {
-        found.Remove(order.Number, out var keys);
-        if (!station.Entry.IsCounted && !(order.Order == StationCommand.Forget && station is { IsDeviceOnly: true, IsEmpty: false }))
+        found.Remove(request.Number, out var keys);
+        if (!station.Entry.IsCounted && !(request.Command == StationCommand.Forget && station is { IsDeviceOnly: true, IsEmpty: false }))
         {
-            ended.Add(new StationCommandEnded(order.Number, StationCommandOutcome.UnknownStation));
+            ended.Add(new StationCommandEnded(request.Number, StationCommandOutcome.UnknownStation));
             return;
         }
 
         stations.Residents.Use(station, nowMs);
-        station.Execute(order.Order, nowMs);
-        if (order.Order == StationCommand.Forget) stations.Forget(station, keys ?? []);
+        station.Execute(request.Command, nowMs);
+        if (request.Command == StationCommand.Forget) stations.Forget(station, keys ?? []);
         stations.Track(station);
-        executed.Add((order, null));
+        executed.Add((request, null));
         IsUnsaved = true;
-        outputs.Raise(new StationCommandExecuted(outputs.Shard, order.Number, order.Station, order.Order, order.By));
+        outputs.Raise(new StationCommandExecuted(outputs.Shard, request.Number, request.Station, request.Command, request.By));
     }
 }
 
 /// <summary>An operator's request to pause, resume or forget a station.</summary>
 /// <param name="Number">Identifies the request in <see cref="StationCommandEnded"/>.</param>
 /// <param name="By">The name of the operator.</param>
-internal readonly record struct StationRequest(long Number, string Station, StationCommand Order, string By);
+internal readonly record struct StationRequest(long Number, string Station, StationCommand Command, string By);

@@ -174,12 +174,12 @@ internal static class StationRows
                 Attempts = station.Context.Calls.IsWriteAhead ? saved.Attempts : saved.Failures,
                 Failures = saved.Failures,
                 Span = SpanOf(saved),
-                IsRequested = !saved.Unasked,
-                IsPlanned = saved.OfWave,
+                IsRequested = !saved.Unrequested,
+                IsPlanned = saved.Planned,
                 RecordMs = saved.RecordMs,
             };
             trigger.Awaits.AddRange(saved.Awaits);
-            foreach (var debt in saved.Batches) trigger.AddBatch(BatchStateMessage.FromMessage(debt));
+            foreach (var batch in saved.Batches) trigger.AddBatch(BatchStateMessage.FromMessage(batch));
             station.Context.Calls.Add(trigger, station);
             var queue = station.Calls.Of(saved.Module);
             var topics = saved.Topics.Select(topic => LoadCaptured(station, topic, saved.CapturedMs)).ToArray();

@@ -24,10 +24,10 @@ internal static class StationStateWriter
         state.Number(StationState.WakeMsFieldNumber, station.Entry.SavedWakeMs ?? 0);
         for (var index = station.Intervals.All.Count - 1; index >= 0; index--)
         {
-            var (mark, (module, dueMs)) = (state.Length, station.Intervals.All.At(index));
+            var (start, (module, dueMs)) = (state.Length, station.Intervals.All.At(index));
             state.Number(IntervalState.DueMsFieldNumber, dueMs);
             state.Text(IntervalState.ModuleFieldNumber, module);
-            state.Close(StationState.IntervalsFieldNumber, mark);
+            state.Close(StationState.IntervalsFieldNumber, start);
         }
 
         for (var index = station.Slots.All.Count - 1; index >= 0; index--) Write(station.Slots.All.At(index), state);
@@ -46,32 +46,32 @@ internal static class StationStateWriter
     {
         for (var index = seconds.Count - 1; index >= 0; index--)
         {
-            var (mark, waiting) = (state.Length, seconds.GetValueAtIndex(index));
+            var (start, waiting) = (state.Length, seconds.GetValueAtIndex(index));
             for (var position = waiting.Count - 1; position >= 0; position--)
             {
-                var batchMark = state.Length;
+                var batchStart = state.Length;
                 BatchStateMessage.Write(WaitingBatch.BatchFieldNumber, waiting[position].Batch, state);
                 state.Text(WaitingBatch.ModuleFieldNumber, waiting[position].Module);
-                state.Close(WaitingSecond.BatchesFieldNumber, batchMark);
+                state.Close(WaitingSecond.BatchesFieldNumber, batchStart);
             }
 
             state.Number(WaitingSecond.SecondFieldNumber, seconds.GetKeyAtIndex(index));
             state.Text(WaitingSecond.TopicFieldNumber, seconds.Name);
-            state.Close(StationState.WaitingFieldNumber, mark);
+            state.Close(StationState.WaitingFieldNumber, start);
         }
     }
 
     private static void Write(Trigger trigger, ForecastConfiguration? forecast, StateWriter state)
     {
-        var mark = state.Length;
+        var start = state.Length;
         state.Number(TriggerState.RecordMsFieldNumber, trigger.Batches.Count == 0 ? Math.Max(0, trigger.RecordMs) : 0);
-        state.Flag(TriggerState.OfWaveFieldNumber, trigger.IsPlanned);
-        state.Flag(TriggerState.UnaskedFieldNumber, !trigger.IsRequested);
+        state.Flag(TriggerState.PlannedFieldNumber, trigger.IsPlanned);
+        state.Flag(TriggerState.UnrequestedFieldNumber, !trigger.IsRequested);
         if (trigger.IsAwaiting)
         {
-            var listMark = state.Length;
+            var listStart = state.Length;
             for (var index = trigger.Awaits.Count - 1; index >= 0; index--) state.Varint((ulong)trigger.Awaits[index]);
-            state.Close(TriggerState.AwaitsFieldNumber, listMark);
+            state.Close(TriggerState.AwaitsFieldNumber, listStart);
         }
 
         if (trigger.Span is { } span)
@@ -91,7 +91,7 @@ internal static class StationStateWriter
             BatchStateMessage.Write(TriggerState.BatchesFieldNumber, trigger.Batches[index], state);
         state.Text(TriggerState.ModuleFieldNumber, trigger.Module);
         state.Number(TriggerState.IdFieldNumber, trigger.Id);
-        state.Close(StationState.TriggersFieldNumber, mark);
+        state.Close(StationState.TriggersFieldNumber, start);
     }
 
     private static void Write(in Stations.CapturedTopic captured, ForecastConfiguration? forecast, StateWriter state)
@@ -115,7 +115,7 @@ internal static class StationStateWriter
             (status, reason) = (TopicStatus.Faulted, $"Cannot build the module input from the window of {captured.Topic}: {RecordFault.Describe(cause)}");
         }
 
-        var mark = state.Length;
+        var start = state.Length;
         if (measured is not null) state.Message(SavedTopic.MeasuredFieldNumber, measured);
         if (filled is { } periods) state.OptionalNumber(SavedTopic.FilledPeriodsFieldNumber, periods);
         state.Number(SavedTopic.AsOfMsFieldNumber, captured.IsSuperseded ? 0 : captured.Window?.AsOfMs ?? 0);
@@ -126,6 +126,6 @@ internal static class StationStateWriter
         state.Text(SavedTopic.ReasonFieldNumber, reason);
         state.Number(SavedTopic.StatusFieldNumber, (int)status);
         state.Text(SavedTopic.TopicFieldNumber, captured.Topic);
-        state.Close(TriggerState.TopicsFieldNumber, mark);
+        state.Close(TriggerState.TopicsFieldNumber, start);
     }
 }

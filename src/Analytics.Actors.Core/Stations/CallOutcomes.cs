@@ -42,8 +42,8 @@ internal static class CallOutcomes
         Report(station, trigger, Outcome.Nothing, default, reason, nowMs, 0);
 
     /// <summary>Reports to a batch that the station has no result, with the reason.</summary>
-    public static void ReportNoResult(Station station, string module, in PendingBatch debt, string reason, long nowMs) =>
-        station.Context.Outcomes.Route(station.Id, module, debt, Outcome.Nothing, default, reason, 0, nowMs);
+    public static void ReportNoResult(Station station, string module, in PendingBatch pending, string reason, long nowMs) =>
+        station.Context.Outcomes.Route(station.Id, module, pending, Outcome.Nothing, default, reason, 0, nowMs);
 
     /// <summary>Reports no result to every batch of a station event.</summary>
     public static void ReportNoResult(OutcomeRouter outcomes, string station, in StationEvent stationEvent, string reason, long nowMs)
@@ -53,11 +53,11 @@ internal static class CallOutcomes
     }
 
     /// <summary>Writes a dead letter for a failed call. If a batch waits for the call, the source is the record that triggered the call.</summary>
-    public static void Reject(Station station, ModuleConfiguration module, Trigger trigger, string why, long nowMs)
+    public static void Reject(Station station, ModuleConfiguration module, Trigger trigger, string message, long nowMs)
     {
-        var reason = new Rejection("call-failed", $"{module.Name}: {why}");
-        var debt = trigger.Batches.Count > 0 ? trigger.Batches[0] : new PendingBatch("", new SourcePartition(module.OutputTopic, 0, 0), -1);
-        station.Context.Outputs.Reject(DeadLetter.Of(debt.Source, debt.Offset, 0, station.Id, reason, default, nowMs) with
+        var reason = new Rejection("call-failed", $"{module.Name}: {message}");
+        var pending = trigger.Batches.Count > 0 ? trigger.Batches[0] : new PendingBatch("", new SourcePartition(module.OutputTopic, 0, 0), -1);
+        station.Context.Outputs.Reject(DeadLetter.Of(pending.Source, pending.Offset, 0, station.Id, reason, default, nowMs) with
         {
             TraceParent = trigger.Traces.Newest,
         });
@@ -69,8 +69,8 @@ internal static class CallOutcomes
     {
         var (outputs, outcomes) = (station.Context.Outputs, station.Context.Outcomes);
         CompletedCall? call = trigger is { Attempts: > 0, Captured: { } input } ? new CompletedCall(trigger.BeganMs, tookUs, input.Without) : null;
-        foreach (var debt in trigger.Batches)
-            outcomes.Route(station.Id, trigger.Module, debt, outcome, result, reason, trigger.Attempts, nowMs, call, version, forecastStartMs);
+        foreach (var pending in trigger.Batches)
+            outcomes.Route(station.Id, trigger.Module, pending, outcome, result, reason, trigger.Attempts, nowMs, call, version, forecastStartMs);
         if (trigger.Batches.Count == 0) outputs.Recent.Add(new RecentOutcome(nowMs, station.Id, trigger.Module, "", outcome, reason, trigger.Attempts, call));
     }
 }

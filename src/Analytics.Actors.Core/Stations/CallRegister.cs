@@ -8,12 +8,12 @@ namespace Analytics.Actors.Core.Stations;
 /// Tracks the calls of one shard's stations and batch handlers: pending calls (from trigger to outcome), running calls, and timed-out calls whose
 /// code is still running.
 /// </summary>
-/// <param name="carefulCheckpoints">A value above 0 enables write-ahead attempts, because the previous owner may have crashed during calls. A call
+/// <param name="writeAheadCheckpoints">A value above 0 enables write-ahead attempts, because the previous owner may have crashed during calls. A call
 /// then starts only after the checkpoint that records its attempt has committed. Otherwise a module that kills the process would do so forever
 /// without being counted. This applies to new triggers until all timers are known and this many further checkpoints have committed. By then the shard
 /// has passed the crash point, or the next owner starts closer to it. For event-time windows it applies permanently, because each owner restarts
 /// their idle timeout. With 0, a call that had started counts as interrupted and not as an attempt.</param>
-internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints = 0)
+internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoints = 0)
 {
     private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger, TopicLoad? Cause)> pending = [];
     private readonly HashSet<CallId> running = [];
@@ -26,7 +26,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     private int committing;
 
     // Triggers with this id or a higher one need no write-ahead attempt, unless they belong to an event-time window.
-    private long firstTrusted = carefulCheckpoints > 0 ? long.MaxValue : 0;
+    private long firstTrusted = writeAheadCheckpoints > 0 ? long.MaxValue : 0;
     private long committed;
 
     // The triggers whose last attempt waits for isolation, and the trigger that may run alone now.
@@ -38,7 +38,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     private enum IsolatedOutcome { None, Unsaved, Committing }
 
     /// <summary>True if attempts are persisted before calls start, because the previous owner may have crashed during calls.</summary>
-    public bool IsWriteAhead => carefulCheckpoints > 0;
+    public bool IsWriteAhead => writeAheadCheckpoints > 0;
 
     public long NextTriggerId { get; set; } = 1;
 
@@ -72,7 +72,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     /// <summary>True until the isolated call has ended and its outcome is committed. Until then, a crash would count against that call.</summary>
     public bool IsIsolating => isolated is not null && (running.Contains(IdOf(isolated)) || isolatedOutcome != IsolatedOutcome.None);
 
-    public IEnumerable<(string Station, string Module)> Stuck => stuck.Values.Select(place => (place.Owner.Id, place.Module));
+    public IEnumerable<(string Station, string Module)> Stuck => stuck.Values.Select(blocked => (blocked.Owner.Id, blocked.Module));
 
     /// <summary>True if the shard is being released, so no further call starts.</summary>
     public bool IsClosed { get; private set; }
@@ -153,9 +153,9 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
     /// <summary>Unblocks the queue of a stuck call whose code has returned. Returns the call's owner, or null if the call was not stuck.</summary>
     public ICallOwner? Released(CallId call, long nowMs)
     {
-        if (!stuck.Remove(call, out var place)) return null;
-        place.Owner.CallReleased(place.Module, nowMs);
-        return place.Owner;
+        if (!stuck.Remove(call, out var blocked)) return null;
+        blocked.Owner.CallReleased(blocked.Module, nowMs);
+        return blocked.Owner;
     }
 
     /// <summary>Abandons a running call. If the call was dispatched, it blocks its queue until its code returns.</summary>
@@ -208,7 +208,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int carefulCheckpoints 
         withheld.RemoveRange(0, committing);
         committing = 0;
         if (isolatedOutcome == IsolatedOutcome.Committing) (isolated, isolatedOutcome) = (null, IsolatedOutcome.None);
-        if (isScanned && ++committed == carefulCheckpoints) firstTrusted = NextTriggerId;
+        if (isScanned && ++committed == writeAheadCheckpoints) firstTrusted = NextTriggerId;
     }
 
     private CallId IdOf(Trigger trigger) => new(outputs.Shard, outputs.Epoch, trigger.Id, trigger.Attempts);

@@ -16,10 +16,10 @@ internal static class Inputs
         for (var index = 0; index < module.RequiredTopics.Count; index++)
         {
             var topic = module.RequiredTopics[index];
-            var isThere = Find(pinned, topic) is { MayStillArrive: false } brought
-                ? brought.Status != TopicStatus.Missing
+            var isAvailable = Find(pinned, topic) is { MayStillArrive: false } pinnedTopic
+                ? pinnedTopic.Status != TopicStatus.Missing
                 : HasData(WindowOf(station, topic), nowMs);
-            if (isThere)
+            if (isAvailable)
             {
                 if (module.RequiresAny) return [];
             }
@@ -40,7 +40,7 @@ internal static class Inputs
         {
             var topic = module.Topics[index];
             var pinned = Find(trigger.Pinned, topic);
-            topics[index] = pinned is { MayStillArrive: false } brought ? brought
+            topics[index] = pinned is { MayStillArrive: false } pinnedTopic ? pinnedTopic
                 : Capture(topic, WindowOf(station, topic), nowMs) with { IsStale = pinned is not null };
         }
 
@@ -67,7 +67,7 @@ internal static class Inputs
         {
             var topic = module.Topics[index];
             if (IsOutputOf(awaited, station.Context.Pipeline.Topics[topic])) continue;
-            if (Find(pinned, topic) is { } brought) all[count++] = brought;
+            if (Find(pinned, topic) is { } pinnedTopic) all[count++] = pinnedTopic;
             // A missing topic is not pinned, because its data may still arrive.
             else if (Capture(topic, WindowOf(station, topic), nowMs) is { Status: not TopicStatus.Missing } captured) all[count++] = captured;
         }

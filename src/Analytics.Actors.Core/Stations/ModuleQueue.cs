@@ -52,15 +52,15 @@ internal sealed class ModuleQueue(string module) : INamed
     private int ReadyCount => ready?.Count ?? 0;
 
     /// <summary>Returns when the queue's next timer is due, in ms; null if there is none.</summary>
-    /// <param name="begins">True if calls are allowed to start.</param>
-    public long? NextDueMs(bool begins)
+    /// <param name="canStart">True if calls are allowed to start.</param>
+    public long? NextDueMs(bool canStart)
     {
         long? due = null;
         for (var index = 0; index < WaitingCount; index++)
             due = due is null ? waiting![index].IncompleteDueMs : Math.Min(due.Value, waiting![index].IncompleteDueMs ?? long.MaxValue);
         if (ReadyCount == 0) return due;
         if (IsStuck && WaitUntilMs != GivenUp) due = due is null ? WaitUntilMs : Math.Min(due.Value, WaitUntilMs);
-        if (begins && Running is null && !IsStuck && ready![0] is { Captured: not null, AwaitsIsolation: false })
+        if (canStart && Running is null && !IsStuck && ready![0] is { Captured: not null, AwaitsIsolation: false })
             due = due is null ? ready![0].RetryDueMs : Math.Min(due.Value, ready![0].RetryDueMs);
         return due;
     }

@@ -22,6 +22,6 @@ internal sealed record OpenCall(string Module, string State, int Attempts, long?
                    : trigger.Captured is null ? "incomplete" : trigger.RetryDueMs > 0 ? "retry" : "queued",
                trigger.Attempts, trigger.Captured?.TimeMs,
                trigger.Captured is null ? trigger.IncompleteDueMs : trigger != queue.Value.Running && trigger.RetryDueMs > 0 ? trigger.RetryDueMs : null,
-               [.. trigger.Batches.Select(debt => debt.BatchId)]),
+               [.. trigger.Batches.Select(batch => batch.BatchId)]),
     ];
 }

@@ -51,11 +51,11 @@ internal struct StationCalls
     }
 
     /// <summary>Returns when the next timer is due, in ms; null if there is none.</summary>
-    /// <param name="begins">True if calls are allowed to start.</param>
-    public readonly long? NextDueMs(bool begins)
+    /// <param name="canStart">True if calls are allowed to start.</param>
+    public readonly long? NextDueMs(bool canStart)
     {
         long? due = null;
-        foreach (var queue in queues.All) due = DueTimes.Earlier(due, queue.NextDueMs(begins));
+        foreach (var queue in queues.All) due = DueTimes.Earlier(due, queue.NextDueMs(canStart));
         return due;
     }
 
@@ -66,38 +66,39 @@ internal struct StationCalls
     }
 
     /// <summary>Creates the triggers of an execution plan for one cause.</summary>
-    /// <param name="owed">The batches that wait for outcomes, with their modules.</param>
+    /// <param name="pending">The batches that wait for outcomes, with their modules.</param>
     /// <param name="pinned">The topic data that the cause itself supplies.</param>
     /// <param name="recordMs">The timestamp of the record that is the cause, or the time of the timer.</param>
     /// <param name="traceParent">The trace context of the record that is the cause.</param>
     public void Begin(
-        Station station, ExecutionPlan wave, ReadOnlySpan<(string Module, PendingBatch Batch)> owed, CapturedTopic[] pinned, long recordMs, long nowMs,
+        Station station, ExecutionPlan plan, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, CapturedTopic[] pinned, long recordMs, long nowMs,
         EventSpan? span = null, string? traceParent = null)
     {
-        if (wave.IsEmpty && owed.Length == 0) return;
-        var members = wave.Steps;
-        var begun = members.Length > 1 ? new Trigger?[members.Length] : [];
-        for (var index = 0; index < members.Length; index++)
+        if (plan.IsEmpty && pending.Length == 0) return;
+        var steps = plan.Steps;
+        var begun = steps.Length > 1 ? new Trigger?[steps.Length] : [];
+        for (var index = 0; index < steps.Length; index++)
         {
-            var member = members[index];
+            var step = steps[index];
             // An event-time window applies only to the module that it triggers, not to that module's dependents.
-            var (own, ownSpan) = span is null || member.IsDirect ? (pinned, span) : ([], null);
+            var (own, ownSpan) = span is null || step.IsDirect ? (pinned, span) : ([], null);
             SmallList<Trigger> awaited = default;
-            foreach (var place in member.WaitsFor)
+            foreach (var dependency in step.WaitsFor)
             {
-                if (begun[place] is { } before && !IsGivenUp(before, nowMs)) awaited.Add(before);
-                else own = Inputs.WithStaleOutput(station, own, members[place].Module.OutputTopic, nowMs);
+                if (begun[dependency] is { } before && !IsGivenUp(before, nowMs)) awaited.Add(before);
+                else own = Inputs.WithStaleOutput(station, own, steps[dependency].Module.OutputTopic, nowMs);
             }
 
-            var trigger = Fire(station, member, awaited, owed, own, nowMs, ownSpan, traceParent);
+            var trigger = Fire(station, step, awaited, pending, own, nowMs, ownSpan, traceParent);
             trigger?.RecordMs = recordMs;
             if (begun.Length > 0) begun[index] = trigger;
         }
 
-        for (var index = 0; index < owed.Length; index++)
+        for (var index = 0; index < pending.Length; index++)
         {
-            if (wave.Find(owed[index].Module) is null)
-                CallOutcomes.ReportNoResult(station, owed[index].Module, owed[index].Batch, "the module was removed or is not triggered by this topic", nowMs);
+            if (plan.Find(pending[index].Module) is null)
+                CallOutcomes.ReportNoResult(
+                    station, pending[index].Module, pending[index].Batch, "the module was removed or is not triggered by this topic", nowMs);
         }
     }
 
@@ -290,15 +291,15 @@ internal struct StationCalls
 
     // Returns null if the module is skipped, in which case its batches immediately receive no result.
     private Trigger? Fire(
-        Station station, PlanStep member, in SmallList<Trigger> awaited, ReadOnlySpan<(string Module, PendingBatch Batch)> owed, CapturedTopic[] pinned,
+        Station station, PlanStep step, in SmallList<Trigger> awaited, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, CapturedTopic[] pinned,
         long nowMs, EventSpan? span, string? traceParent)
     {
-        var (module, context) = (member.Module, station.Context);
-        if (station.IsPaused) return Skip(station, module, owed, PausedReason, nowMs);
-        if (awaited.Count == 0 && !member.IsDirect) return Skip(station, module, owed, NoOutputReason, nowMs);
+        var (module, context) = (step.Module, station.Context);
+        if (station.IsPaused) return Skip(station, module, pending, PausedReason, nowMs);
+        if (awaited.Count == 0 && !step.IsDirect) return Skip(station, module, pending, NoOutputReason, nowMs);
         // If outputs are awaited, the check for missing topics runs after they arrive.
         IReadOnlyList<string> missing = awaited.Count > 0 ? [] : Inputs.Missing(station, module, pinned, nowMs);
-        if (missing.Count > 0 && module.OnIncomplete == IncompletePolicy.Wait) return Skip(station, module, owed, NotReady(missing), nowMs);
+        if (missing.Count > 0 && module.OnIncomplete == IncompletePolicy.Wait) return Skip(station, module, pending, NotReady(missing), nowMs);
 
         station.CoreIsDirty = true;
         var queue = Of(module.Name);
@@ -315,10 +316,10 @@ internal struct StationCalls
             queue.Remove(trigger);
         }
 
-        foreach (ref readonly var one in owed)
-            if (one.Module == module.Name) trigger.AddBatch(one.Batch);
+        foreach (ref readonly var entry in pending)
+            if (entry.Module == module.Name) trigger.AddBatch(entry.Batch);
         trigger.AddTrace(traceParent);
-        trigger.IsRequested |= member.IsDirect;
+        trigger.IsRequested |= step.IsDirect;
         trigger.Pinned = pinned;
         trigger.Captured = null;
         trigger.IncompleteDueMs = missing.Count > 0 ? trigger.IncompleteDueMs ?? nowMs + module.IncompleteDelayMs : null;
@@ -348,10 +349,10 @@ internal struct StationCalls
     }
 
     private static Trigger? Skip(
-        Station station, ModuleConfiguration module, ReadOnlySpan<(string Module, PendingBatch Batch)> owed, string reason, long nowMs)
+        Station station, ModuleConfiguration module, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, string reason, long nowMs)
     {
-        foreach (ref readonly var one in owed)
-            if (one.Module == module.Name) CallOutcomes.ReportNoResult(station, module.Name, one.Batch, reason, nowMs);
+        foreach (ref readonly var entry in pending)
+            if (entry.Module == module.Name) CallOutcomes.ReportNoResult(station, module.Name, entry.Batch, reason, nowMs);
         return null;
     }
 
@@ -412,16 +413,16 @@ internal struct StationCalls
     /// <summary>Notifies the triggers that wait for a module's output.</summary>
     /// <param name="isNew">True if this call produced the output; false if it produced none and the previous output is used.</param>
     /// <param name="alone">The origin of the output record, if the result was produced without a batch.</param>
-    private void NotifyDependents(Station station, TopicConfiguration output, Trigger answered, bool isNew, Origin? alone, long nowMs)
+    private void NotifyDependents(Station station, TopicConfiguration output, Trigger finished, bool isNew, Origin? alone, long nowMs)
     {
         var context = station.Context;
-        foreach (var trigger in answered.Dependents)
+        foreach (var trigger in finished.Dependents)
         {
-            if (!trigger.Awaits.Remove(answered.Id)) continue;
+            if (!trigger.Awaits.Remove(finished.Id)) continue;
             var reader = context.Modules[trigger.Module];
             trigger.IsRequested |= isNew && context.Pipeline.Triggers(output.Name, reader);
             Inputs.PinOutput(station, trigger, output.Name, isNew, nowMs);
-            if (trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, answered, alone) is { } batch)
+            if (trigger.Batches.Count == 0 && reader.Batch.Kind == BatchKind.Record && BatchAfter(output, finished, alone) is { } batch)
             {
                 context.Outcomes.OpenLocalBatch(reader.Name, batch, station.Id, false, nowMs);
                 trigger.AddBatch(batch);
@@ -469,11 +470,11 @@ internal struct StationCalls
     }
 
     // A call that no record triggered has no batch. Its dependents use the batch of the output that triggered them first.
-    private static PendingBatch? BatchAfter(TopicConfiguration output, Trigger answered, Origin? alone) =>
+    private static PendingBatch? BatchAfter(TopicConfiguration output, Trigger finished, Origin? alone) =>
         alone is { } origin ? new PendingBatch($"{output.Name}:{origin}", new SourcePartition(output.Name, 0, origin.Partition), origin.Sequence, null, true)
         {
-            TraceParent = answered.Traces.Newest,
-            RecordMs = answered.RecordMs,
+            TraceParent = finished.Traces.Newest,
+            RecordMs = finished.RecordMs,
         }
-        : answered.Batches is [{ IsHome: true } debt] ? debt : null;
+        : finished.Batches is [{ IsHome: true } pending] ? pending : null;
 }

@@ -75,8 +75,8 @@ internal sealed class StationContext
     /// <summary>Returns the execution plan that starts with a call triggered by an interval or an event-time window.</summary>
     public ExecutionPlan PlanOf(ModuleConfiguration module)
     {
-        if (!plansByModule.TryGetValue(module.Name, out var wave)) plansByModule.Add(module.Name, wave = Pipeline.Plans.Of([module]));
-        return wave;
+        if (!plansByModule.TryGetValue(module.Name, out var plan)) plansByModule.Add(module.Name, plan = Pipeline.Plans.Of([module]));
+        return plan;
     }
 
     /// <summary>Returns the execution plan for a change of several topics at once.</summary>
@@ -93,7 +93,7 @@ internal sealed class StationContext
 
     internal FieldOwnersCache OwnersOf(ModuleConfiguration module)
     {
-        if (!owners.TryGetValue(module.Name, out var last)) owners.Add(module.Name, last = new FieldOwnersCache());
-        return last;
+        if (!owners.TryGetValue(module.Name, out var cache)) owners.Add(module.Name, cache = new FieldOwnersCache());
+        return cache;
     }
 }

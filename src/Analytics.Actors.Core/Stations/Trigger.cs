@@ -91,10 +91,10 @@ internal sealed class Trigger(long id, string module)
     public TraceParents Traces => traces;
 
     /// <summary>Adds a batch that waits for the outcome.</summary>
-    public void AddBatch(in PendingBatch debt)
+    public void AddBatch(in PendingBatch batch)
     {
-        batches.Add(debt);
-        traces.Add(debt.TraceParent);
+        batches.Add(batch);
+        traces.Add(batch.TraceParent);
     }
 
     /// <summary>Adds the trace context of a record that triggered the call.</summary>

@@ -97,16 +97,16 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     public long ToLocalMs(long utcMs) => utcMs + OffsetAt(utcMs);
 
     /// <summary>Converts local time to Unix milliseconds. An ambiguous local time maps to its first occurrence.</summary>
-    public long ToUtcMs(long shownMs) => offsetsMs.Length == 1 ? shownMs - offsetsMs[0] : ToUtcCandidates(shownMs).FirstMs;
+    public long ToUtcMs(long localMs) => offsetsMs.Length == 1 ? localMs - offsetsMs[0] : ToUtcCandidates(localMs).FirstMs;
 
     /// <summary>
     /// Returns both occurrences of a local time, in Unix milliseconds. They differ only when the clock is set back. A local time that is skipped when
     /// the clock is set forward uses the offset from before the change.
     /// </summary>
-    public (long FirstMs, long SecondMs) ToUtcCandidates(long shownMs)
+    public (long FirstMs, long SecondMs) ToUtcCandidates(long localMs)
     {
-        var (before, after) = (OffsetAt(shownMs - DayMs), OffsetAt(shownMs + DayMs));
-        var (first, second) = (shownMs - before, shownMs - after);
+        var (before, after) = (OffsetAt(localMs - DayMs), OffsetAt(localMs + DayMs));
+        var (first, second) = (localMs - before, localMs - after);
         if (OffsetAt(first) != before) first = OffsetAt(second) == after ? second : first;
         return OffsetAt(second) == after ? (first, second) : (first, first);
     }
@@ -118,8 +118,8 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     public long StartOfPeriod(long utcMs, long lengthMs)
     {
         var offset = OffsetAt(utcMs);
-        var shown = Floor(utcMs + offset, lengthMs);
-        return offsetsMs.Length == 1 ? shown - offset : shown - OffsetAt(shown - offset);
+        var localStart = Floor(utcMs + offset, lengthMs);
+        return offsetsMs.Length == 1 ? localStart - offset : localStart - OffsetAt(localStart - offset);
     }
 
     /// <summary>Returns the end of the period that starts at this time, which is also the start of the next period.</summary>

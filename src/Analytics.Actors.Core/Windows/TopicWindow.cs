@@ -171,8 +171,8 @@ internal abstract class TopicWindow : INamed
     protected abstract InputFragment? ShapeCore();
 
     /// <summary>Returns the string value of a field in the newest entry, or null if there is none.</summary>
-    /// <param name="member">A locator for only that field.</param>
-    internal virtual string? NewestText(FieldLocator member) => null;
+    /// <param name="locator">A locator for only that field.</param>
+    internal virtual string? NewestText(FieldLocator locator) => null;
 
     /// <summary>Serializes the window for a checkpoint as a protobuf <see cref="Protocol.WindowState"/>. The array is immutable.</summary>
     public virtual byte[] Save()
@@ -193,7 +193,7 @@ internal abstract class TopicWindow : INamed
     private protected abstract void Save(StateWriter state);
 
     /// <summary>Records that the window received a record.</summary>
-    internal void TrackRecord(long nowMs, bool isPassedOver) => (LastRecordMs, WasLastSkipped) = (nowMs, isPassedOver);
+    internal void TrackRecord(long nowMs, bool isSkipped) => (LastRecordMs, WasLastSkipped) = (nowMs, isSkipped);
 
     /// <summary>
     /// Invalidates the version when another window replaces this one. Inputs that were captured from this window must not be looked up in its

@@ -7,17 +7,17 @@ namespace Analytics.Actors.Core.Windows;
 internal struct WeakCache<T>
     where T : class
 {
-    private WeakReference<T>? made;
+    private WeakReference<T>? reference;
 
     public readonly bool TryGet(out T value)
     {
         value = null!;
-        return Volatile.Read(in made) is { } known && known.TryGetTarget(out value!);
+        return Volatile.Read(in reference) is { } known && known.TryGetTarget(out value!);
     }
 
     public T Set(T value)
     {
-        Volatile.Write(ref made, new WeakReference<T>(value));
+        Volatile.Write(ref reference, new WeakReference<T>(value));
         return value;
     }
 }

@@ -18,7 +18,7 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     private GridRows? rows;
     private PeriodAxis? axis;
     private WindowContext? spanEntries;
-    private byte[] shortened = [];
+    private byte[] projected = [];
     private double[]? largest;
     private OverwriteWarning? overwrites;
     private SampleReader? samples;
@@ -123,26 +123,26 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
         if (Plan.ProjectedFields.Length == 0) return item;
         var found = JsonSlice.Buffer(stackalloc JsonSlice[64], Plan.Locator.SlotCount);
         if (!TryLocate(item, found)) return item;
-        var most = item.Length + 2;
-        foreach (var (name, _) in Plan.ProjectedFields) most += name.Length + 2;
-        if (shortened.Length < most) shortened = new byte[most * 2];
+        var maxLength = item.Length + 2;
+        foreach (var (name, _) in Plan.ProjectedFields) maxLength += name.Length + 2;
+        if (projected.Length < maxLength) projected = new byte[maxLength * 2];
         var length = 0;
         foreach (var (name, slot) in Plan.ProjectedFields)
         {
             if (!found[slot].IsPresent) continue;
-            shortened[length] = length == 0 ? (byte)'{' : (byte)',';
+            projected[length] = length == 0 ? (byte)'{' : (byte)',';
             length++;
-            name.CopyTo(shortened, length);
+            name.CopyTo(projected, length);
             length += name.Length;
-            shortened[length++] = (byte)':';
+            projected[length++] = (byte)':';
             var value = found[slot].Of(item);
-            value.CopyTo(shortened.AsSpan(length));
+            value.CopyTo(projected.AsSpan(length));
             length += value.Length;
         }
 
         if (length == 0) return "{}"u8;
-        shortened[length++] = (byte)'}';
-        return shortened.AsSpan(0, length);
+        projected[length++] = (byte)'}';
+        return projected.AsSpan(0, length);
     }
 
     /// <summary>The field name of a fragment that consists of a single field.</summary>
@@ -150,9 +150,9 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
 }
 
 /// <summary>Creates and caches the window context of each topic on first use. Not thread-safe.</summary>
-/// <param name="wave">Returns the execution plan for the records of a topic. If null, records trigger no modules.</param>
+/// <param name="planOf">Returns the execution plan for the records of a topic. If null, records trigger no modules.</param>
 internal sealed class WindowContexts(
-    LocalClock timeZone, long aheadMaxMs, Func<TopicConfiguration, ExecutionPlan>? wave = null, IReadOnlyDictionary<string, TopicConfiguration>? spans = null)
+    LocalClock timeZone, long aheadMaxMs, Func<TopicConfiguration, ExecutionPlan>? planOf = null, IReadOnlyDictionary<string, TopicConfiguration>? spans = null)
 {
     private readonly Dictionary<TopicConfiguration, WindowContext> contexts = new(ReferenceEqualityComparer.Instance);
     private readonly ItemPool pool = new();
@@ -169,7 +169,7 @@ internal sealed class WindowContexts(
             contexts.Add(topic, context = new WindowContext(topic, topic.TimeZone ?? timeZone, topic.AheadMaxMs ?? aheadMaxMs, pool, Writer)
         {
             Cursor = Cursor,
-            ExecutionPlan = wave?.Invoke(topic) ?? ExecutionPlan.None,
+            ExecutionPlan = planOf?.Invoke(topic) ?? ExecutionPlan.None,
             Spans = spans?.Values.Where(span => PipelineRules.ParseSpanName(span.Name).Topic == topic.Name).ToArray() ?? [],
         });
         return context;

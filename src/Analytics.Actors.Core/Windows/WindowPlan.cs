@@ -27,8 +27,8 @@ internal sealed class WindowPlan
 {
     private static readonly ConditionalWeakTable<TopicConfiguration, WindowPlan> Plans = new();
 
-    private readonly (string Path, int Slot)[] heads;
-    private ValueSchema? due;
+    private readonly (string Path, int Slot)[] parents;
+    private ValueSchema? schema;
 
     private WindowPlan(TopicConfiguration topic)
     {
@@ -40,7 +40,7 @@ internal sealed class WindowPlan
         var columns = isColumns ? Add(paths, topic.ColumnsField) : -1;
         var fieldPaths = isColumns ? [] : paths;
         var fields = topic.Fields.Select(field => (Field: field, Path: Add(fieldPaths, field.IndexOf ?? field.Source))).ToList();
-        var run = Enumerable.Range(1, topic.Tariff?.Count ?? 0)
+        var positions = Enumerable.Range(1, topic.Tariff?.Count ?? 0)
             .Select(number => Add(paths, topic.Tariff!.Prefix + number.ToString(System.Globalization.CultureInfo.InvariantCulture))).ToList();
         var (from, until) = (Add(paths, topic.Tariff?.From), Add(paths, topic.Tariff?.Until));
         var keysPath = topic.Shape switch { ShapeKind.Grid => topic.Grid?.Keys, ShapeKind.Aligned => topic.Aligned?.Keys, _ => null };
@@ -52,9 +52,9 @@ internal sealed class WindowPlan
             .Select(field => (Field: field, Path: Add(paths, field.Source))).ToList();
 
         // The parent objects of keys and series. A parent of another type is an error and must not be treated as absent fields.
-        var headPaths = series.Concat(rowSeries).Select(pair => pair.Field.Source).Append(keysPath ?? "").SelectMany(HeadsOf).Distinct().ToList();
-        var headsFrom = paths.Count;
-        paths.AddRange(headPaths);
+        var parentPaths = series.Concat(rowSeries).Select(pair => pair.Field.Source).Append(keysPath ?? "").SelectMany(ParentsOf).Distinct().ToList();
+        var parentsFrom = paths.Count;
+        paths.AddRange(parentPaths);
 
         Locator = new FieldLocator(paths);
         Elements = isColumns ? new FieldLocator(fieldPaths) : Locator;
@@ -65,7 +65,7 @@ internal sealed class WindowPlan
         KeysSlot = SlotOf(Locator, keys);
         KeyPartSlots = [.. keyParts.Select(path => SlotOf(Locator, path))];
         Fields = fields.Select(pair => Plan(Elements, pair.Field, pair.Path)).ToArray();
-        TariffSlots = run.Select(path => Locator.Slots[path]).ToArray();
+        TariffSlots = positions.Select(path => Locator.Slots[path]).ToArray();
         var prefix = topic.Tariff?.Prefix ?? "";
         TariffPrefix = Encoding.UTF8.GetBytes(prefix[(prefix.LastIndexOf('.') + 1)..]);
         TariffParent = prefix.LastIndexOf('.') is > 0 and var dot ? new FieldLocator([prefix[..dot]]) : null;
@@ -79,7 +79,7 @@ internal sealed class WindowPlan
             ? [.. Fields.DistinctBy(field => field.Slot).Select(field => (JsonBuilder.Quote(field.Source), field.Slot))] : [];
         ChecksFields = Fields.Any(field => field.Type != FieldType.Any || field.IsIndex || field.Numbers is not null);
         LocalTimeSlots = [.. Fields.Where(field => field.Type == FieldType.LocalTime).Select(field => field.Slot).Distinct()];
-        heads = [.. headPaths.Select((path, place) => (path, Locator.Slots[headsFrom + place]))];
+        parents = [.. parentPaths.Select((path, place) => (path, Locator.Slots[parentsFrom + place]))];
         HasNestedFields = !isColumns && topic.Fields.Any(field => (field.IndexOf ?? field.Source).Contains('.'));
     }
 
@@ -158,7 +158,7 @@ internal sealed class WindowPlan
     public bool HasNestedFields { get; }
 
     /// <summary>The schema of an item, for lenient parsing.</summary>
-    public ValueSchema Schema => due ??= SchemaOf(Topic);
+    public ValueSchema Schema => schema ??= SchemaOf(Topic);
 
     public static WindowPlan For(TopicConfiguration topic) => Plans.GetValue(topic, static topic => new WindowPlan(topic));
 
@@ -174,9 +174,9 @@ internal sealed class WindowPlan
         {
             var slice = found[field.Slot];
             if (!slice.HasValue) continue;
-            var due = field.IsIndex ? FieldType.List : field.Type;
-            if (!IsOfType(slice.Kind, due)) return WrongType(field.Source, slice.Kind, due, slice.Of(json));
-            if (due is not (FieldType.Time or FieldType.LocalTime) || ItemValidator.ReadTime(json, slice, out _) is not { } bad) continue;
+            var expected = field.IsIndex ? FieldType.List : field.Type;
+            if (!IsOfType(slice.Kind, expected)) return WrongType(field.Source, slice.Kind, expected, slice.Of(json));
+            if (expected is not (FieldType.Time or FieldType.LocalTime) || ItemValidator.ReadTime(json, slice, out _) is not { } bad) continue;
             if (!EventTime.TryRead(slice.Of(json), isDayFirst, out _)) return bad with { Detail = $"{field.Source}: {bad.Detail}" };
         }
 
@@ -189,7 +189,7 @@ internal sealed class WindowPlan
     /// </summary>
     public Rejection? CheckHasValues(ReadOnlySpan<JsonSlice> found, int keyCount)
     {
-        foreach (var (path, slot) in heads)
+        foreach (var (path, slot) in parents)
             if (found[slot].HasValue && found[slot].Kind != JsonTokenType.StartObject) return WrongType(path, found[slot].Kind, FieldType.Object);
         var (isPresent, hasValue) = (false, false);
         foreach (var series in Series.Concat(RowSeries))
@@ -213,22 +213,23 @@ internal sealed class WindowPlan
             if (found[slot].IsPresent) return null;
         foreach (var field in Fields)
             if (found[field.Slot].IsPresent && !Topic.StationPaths.Contains(field.Source)) return null;
-        var run = Topic.Tariff!.Count > 0 ? [Topic.Tariff.Prefix + "1"] : Array.Empty<string>();
-        return NoValues(true, [.. run, .. Fields.Select(field => field.Source).Except(Topic.StationPaths)]);
+        var positions = Topic.Tariff!.Count > 0 ? [Topic.Tariff.Prefix + "1"] : Array.Empty<string>();
+        return NoValues(true, [.. positions, .. Fields.Select(field => field.Source).Except(Topic.StationPaths)]);
     }
 
-    private Rejection NoValues(bool hasKeys, IEnumerable<string> members) =>
+    private Rejection NoValues(bool hasKeys, IEnumerable<string> fields) =>
         new("no-values", "The item has none of the expected fields: "
-            + $"{string.Join(", ", (hasKeys || KeysSlot < 0 ? [] : new[] { Topic.Grid?.Keys ?? Topic.Aligned!.Keys }).Concat(members))}.");
+            + $"{string.Join(", ", (hasKeys || KeysSlot < 0 ? [] : new[] { Topic.Grid?.Keys ?? Topic.Aligned!.Keys }).Concat(fields))}.");
 
     /// <param name="value">The JSON value to show in the message, or empty to omit it.</param>
-    public static Rejection WrongType(string member, JsonTokenType found, FieldType due, ReadOnlySpan<byte> value = default) =>
-        new("wrong-type", $"{member} is {JsonText.KindName(found)}, but {Name(due)} is expected.{(value.IsEmpty ? "" : " Value: ")}{JsonText.Display(value)}");
+    public static Rejection WrongType(string field, JsonTokenType found, FieldType expected, ReadOnlySpan<byte> value = default) =>
+        new("wrong-type",
+            $"{field} is {JsonText.KindName(found)}, but {Name(expected)} is expected.{(value.IsEmpty ? "" : " Value: ")}{JsonText.Display(value)}");
 
     /// <summary>Like <see cref="WrongType"/>, for a series of a grid. A word, such as a status, gets the advice to declare a state.</summary>
-    public static Rejection WrongSeriesType(string member, JsonTokenType found, FieldType due, ReadOnlySpan<byte> value)
+    public static Rejection WrongSeriesType(string field, JsonTokenType found, FieldType expected, ReadOnlySpan<byte> value)
     {
-        var rejection = WrongType(member, found, due, value);
+        var rejection = WrongType(field, found, expected, value);
         var isWord = found == JsonTokenType.String && value.Length > 2 && char.IsAsciiLetter((char)value[1]);
         return isWord ? rejection with { Detail = $"{rejection.Detail}. If the series holds states, set \"kind\": \"state\" and \"in\" on it." } : rejection;
     }
@@ -254,7 +255,7 @@ internal sealed class WindowPlan
         return null;
     }
 
-    private static bool IsOfType(JsonTokenType kind, FieldType due) => due switch
+    private static bool IsOfType(JsonTokenType kind, FieldType expected) => expected switch
     {
         FieldType.Text => kind == JsonTokenType.String,
         FieldType.Number => kind == JsonTokenType.Number,
@@ -264,7 +265,7 @@ internal sealed class WindowPlan
         _ => true,
     };
 
-    private static string Name(FieldType due) => due switch
+    private static string Name(FieldType expected) => expected switch
     {
         FieldType.Text => "a string",
         FieldType.Number => "a number",
@@ -274,7 +275,7 @@ internal sealed class WindowPlan
         _ => "any value",
     };
 
-    private static IEnumerable<string> HeadsOf(string path) =>
+    private static IEnumerable<string> ParentsOf(string path) =>
         path.Split('.') is var names ? Enumerable.Range(1, names.Length - 1).Select(count => string.Join('.', names.Take(count))) : [];
 
     private static ValueSchema SchemaOf(TopicConfiguration topic)

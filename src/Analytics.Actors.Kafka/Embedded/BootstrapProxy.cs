@@ -64,14 +64,15 @@ internal sealed class BootstrapProxy : IDisposable
     private async Task ForwardAsync(TcpClient client, CancellationToken cancellation)
     {
         using (client)
-        using (var onward = new TcpClient())
+        using (var upstream = new TcpClient())
         {
             try
             {
-                await onward.ConnectAsync(broker, cancellation).ConfigureAwait(false);
-                var (near, far) = (client.GetStream(), onward.GetStream());
+                await upstream.ConnectAsync(broker, cancellation).ConfigureAwait(false);
+                var (clientStream, brokerStream) = (client.GetStream(), upstream.GetStream());
                 // When either side closes its connection, both are closed.
-                await Task.WhenAny(near.CopyToAsync(far, cancellation), far.CopyToAsync(near, cancellation)).ConfigureAwait(false);
+                await Task.WhenAny(clientStream.CopyToAsync(brokerStream, cancellation), brokerStream.CopyToAsync(clientStream, cancellation))
+                    .ConfigureAwait(false);
             }
             catch (Exception end) when (end is OperationCanceledException or IOException or SocketException)
             {

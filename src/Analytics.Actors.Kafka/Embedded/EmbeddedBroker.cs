@@ -185,7 +185,7 @@ internal sealed class EmbeddedBroker : IDisposable
         }
     }
 
-    private void OnBroker(int broker, Func<IntPtr, int> order, string what)
+    private void OnBroker(int broker, Func<IntPtr, int> command, string what)
     {
         if (broker < 1 || broker > BrokerCount)
             throw new ArgumentOutOfRangeException(nameof(broker), broker, $"The broker number must be from 1 to {BrokerCount}.");
@@ -193,7 +193,7 @@ internal sealed class EmbeddedBroker : IDisposable
         {
             ObjectDisposedException.ThrowIf(disposed, this);
             using var waking = KeepAwake();
-            Check(order(cluster), $"{what} broker {broker}");
+            Check(command(cluster), $"{what} broker {broker}");
         }
     }
 
@@ -204,8 +204,8 @@ internal sealed class EmbeddedBroker : IDisposable
         {
             try
             {
-                using var knocking = new TcpClient();
-                knocking.Connect(address);
+                using var connection = new TcpClient();
+                connection.Connect(address);
             }
             catch (SocketException)
             {

@@ -11,23 +11,23 @@ internal static class EmbeddedBrokerCommands
     /// Executes one command and writes a one-line response: the result, or <c>error:</c> with the correct usage. Returns true if the command succeeded or
     /// the line is empty.
     /// </summary>
-    public static bool Execute(EmbeddedBroker broker, string line, TextWriter answers)
+    public static bool Execute(EmbeddedBroker broker, string line, TextWriter output)
     {
         var words = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         if (words.Length == 0) return true;
         try
         {
-            answers.WriteLine(Execute(broker, words));
+            output.WriteLine(Execute(broker, words));
             return true;
         }
         catch (CommandException wrong)
         {
-            answers.WriteLine($"error: {wrong.Message}");
+            output.WriteLine($"error: {wrong.Message}");
             return false;
         }
         catch (InvalidOperationException failed)
         {
-            answers.WriteLine($"error: {failed.Message}");
+            output.WriteLine($"error: {failed.Message}");
             return false;
         }
     }

@@ -91,9 +91,9 @@ internal sealed record AccessOptions
         };
         cluster.Close();
         options = options with { Cors = OriginOptions.Read(http, options.IsOpen) };
-        if (HostOf(http) is { } api && options.CheckHost(api.Display, false) is { } notThere) api.Reject(notThere);
-        if (HostOf(metrics) is { } scraped && options.CheckHost(scraped.Display, options.IsMetricsOpen) is { } notOpen)
-            scraped.Reject($"{notOpen}. To allow unauthenticated access to the metrics, set \"metrics.open\": true");
+        if (HostOf(http) is { } api && options.CheckHost(api.Display, false) is { } apiProblem) api.Reject(apiProblem);
+        if (HostOf(metrics) is { } scraped && options.CheckHost(scraped.Display, options.IsMetricsOpen) is { } metricsProblem)
+            scraped.Reject($"{metricsProblem}. To allow unauthenticated access to the metrics, set \"metrics.open\": true");
         return options;
 
         // A host that is not an IP address has already been rejected.
@@ -136,14 +136,14 @@ internal sealed record AccessOptions
                 section.ReportMissing("token", $"must be {TokenForm}, or set \"tokenFile\" to a file that contains the token");
             var token = ReadToken(section);
             section.Close();
-            if (name?.Text("a name", lengthMax: 100) is not { } called || ReadRight(rights) is not { } right || token is null) continue;
-            var made = AccessToken.Of(called, right, token);
-            if (called.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '-' or '_')))
+            if (name?.Text("a name", lengthMax: 100) is not { } tokenName || ReadRight(rights) is not { } right || token is null) continue;
+            var accessToken = AccessToken.Of(tokenName, right, token);
+            if (tokenName.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('.' or '-' or '_')))
                 name.Reject("must contain only letters, digits, dots, hyphens and underscores");
-            else if (tokens.Any(other => other.Name == called)) name.Reject("is used twice. Token names must be unique, because the audit log records them");
-            else if (tokens.Any(other => other.Hash.Span.SequenceEqual(made.Hash.Span)))
+            else if (tokens.Any(other => other.Name == tokenName)) name.Reject("is used twice. Token names must be unique, because the audit log records them");
+            else if (tokens.Any(other => other.Hash.Span.SequenceEqual(accessToken.Hash.Span)))
                 entry.Reject("has the same token as another entry. Generate a separate token for each name");
-            else tokens.Add(made);
+            else tokens.Add(accessToken);
         }
 
         return tokens;

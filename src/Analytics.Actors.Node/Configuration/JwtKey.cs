@@ -16,29 +16,29 @@ internal static class JwtKey
     private const int SecretBytesMin = 32;
 
     /// <summary>Parses a key. Returns null and the reason if the text contains no valid key.</summary>
-    public static SecurityKey? Read(string text, out string wrong)
+    public static SecurityKey? Read(string text, out string problem)
     {
         // Environment files allow only one line per value.
         text = text.Replace("\\n", "\n", StringComparison.Ordinal).Trim();
-        wrong = "";
-        if (text.Contains("-----BEGIN", StringComparison.Ordinal)) return ReadPem(text, ref wrong);
+        problem = "";
+        if (text.Contains("-----BEGIN", StringComparison.Ordinal)) return ReadPem(text, ref problem);
         if (text.StartsWith('{'))
         {
-            wrong = "the value is JSON. Use \"jwks\" for a JWKS file";
+            problem = "the value is JSON. Use \"jwks\" for a JWKS file";
             return null;
         }
 
         // Some admin consoles show a public key without the PEM header and footer.
         if (ReadBare(text) is { } bare) return bare;
         if (Encoding.UTF8.GetByteCount(text) >= SecretBytesMin) return new SymmetricSecurityKey(Encoding.UTF8.GetBytes(text));
-        wrong = "the secret is too short";
+        problem = "the secret is too short";
         return null;
     }
 
     /// <summary>Returns the public signing keys of a JWKS. Returns no keys and the reason if the text is not a JWKS.</summary>
-    public static IReadOnlyList<SecurityKey> ReadSet(string text, out string wrong)
+    public static IReadOnlyList<SecurityKey> ReadSet(string text, out string problem)
     {
-        wrong = "no public key was found";
+        problem = "no public key was found";
         try
         {
             return [.. new JsonWebKeySet(text).GetSigningKeys()
@@ -46,7 +46,7 @@ internal static class JwtKey
         }
         catch (Exception failure) when (failure is ArgumentException or System.Text.Json.JsonException or FormatException or CryptographicException)
         {
-            wrong = "the content is not a valid JWKS";
+            problem = "the content is not a valid JWKS";
             return [];
         }
     }
@@ -62,11 +62,11 @@ internal static class JwtKey
             SecurityAlgorithms.EcdsaSha256, SecurityAlgorithms.EcdsaSha384, SecurityAlgorithms.EcdsaSha512,
         ];
 
-    private static SecurityKey? ReadPem(string text, ref string wrong)
+    private static SecurityKey? ReadPem(string text, ref string problem)
     {
         if (text.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
         {
-            wrong = "the value is a private key, which only the issuer may have";
+            problem = "the value is a private key, which only the issuer may have";
             return null;
         }
 
@@ -79,7 +79,7 @@ internal static class JwtKey
         }
         catch (Exception failure) when (failure is CryptographicException or ArgumentException)
         {
-            wrong = "the PEM data is invalid";
+            problem = "the PEM data is invalid";
             return null;
         }
     }

@@ -28,8 +28,8 @@ internal sealed record JwtOptions(
     internal static JwtOptions? Read(ConfigurationObject http)
     {
         var section = http.Section("jwt");
-        var isThere = http.Has("jwt") || Keys.Any(section.Has);
-        if (!isThere) return null;
+        var isConfigured = http.Has("jwt") || Keys.Any(section.Has);
+        if (!isConfigured) return null;
         var issuer = Required(section, "issuer", "the issuer of the tokens (the \"iss\" claim)");
         var audience = Required(section, "audience", "the audience of the tokens (the \"aud\" claim)");
         var key = ReadKey(section);
@@ -38,12 +38,12 @@ internal sealed record JwtOptions(
             section.ReportMissing("jwks", "must be the URL or file path of the issuer's JWKS, or set \"keyFile\" to a file that contains one key");
         var claim = section.Find("claim")?.Text("the name of the claim that grants rights");
         var read = Value(section, "read") ?? DefaultRead;
-        var steer = Value(section, "steer") ?? DefaultAdmin;
-        section.Forbid("steer", read == steer, "must differ from \"read\"");
+        var admin = Value(section, "steer") ?? DefaultAdmin;
+        section.Forbid("steer", read == admin, "must differ from \"read\"");
         section.Close();
         return issuer is null || audience is null || (key is null && jwks is null)
             ? null
-            : new JwtOptions(issuer, audience, key, jwks, claim is null ? DefaultClaims : [claim], read, steer);
+            : new JwtOptions(issuer, audience, key, jwks, claim is null ? DefaultClaims : [claim], read, admin);
     }
 
     internal IEnumerable<(string Path, string Value)> Describe() =>

@@ -130,8 +130,8 @@ internal sealed record NodeOptions
 
     /// <param name="directory">The base directory of a relative pipeline path in the file.</param>
     /// <param name="outside">The base directory of a relative path in an override. Empty means the current directory.</param>
-    /// <param name="place">The suffix of the default node id, which distinguishes nodes on one machine. If null, the HTTP port is used.</param>
-    internal static NodeOptions Read(ConfigurationObject root, string directory, string outside = "", string? place = null)
+    /// <param name="idSuffix">The suffix of the default node id, which distinguishes nodes on one machine. If null, the HTTP port is used.</param>
+    internal static NodeOptions Read(ConfigurationObject root, string directory, string outside = "", string? idSuffix = null)
     {
         var recordBytes = root.Find("maxRecordBytes");
         // The lower limit leaves room for a dead letter: 64 KB of the record in base64, and its detail.
@@ -145,7 +145,7 @@ internal sealed record NodeOptions
         var metrics = EndpointOptions.Read(metricsSection, 8001);
         var cluster = ClusterOptions.Read(clusterSection);
         var access = AccessOptions.Read(httpSection, metricsSection, clusterSection);
-        if (http.OrAnyPort && place is null && !root.Has("nodeId"))
+        if (http.OrAnyPort && idSuffix is null && !root.Has("nodeId"))
             httpSection.Forbid("orAnyPort", true, "requires \"nodeId\", because the default id is derived from the port and could duplicate another node's id");
         httpSection.Close();
         metricsSection.Close();
@@ -155,7 +155,7 @@ internal sealed record NodeOptions
         var options = new NodeOptions
         {
             Group = ReadName(root.Find("group"), 200) ?? "analytics",
-            NodeId = ReadName(root.Find("nodeId"), NodeIdLengthMax) ?? DefaultNodeId(place ?? Text(http.Port)),
+            NodeId = ReadName(root.Find("nodeId"), NodeIdLengthMax) ?? DefaultNodeId(idSuffix ?? Text(http.Port)),
             Pipeline = ReadPipeline(root.Find("pipeline"), directory, outside),
             Kafka = KafkaOptions.Read(root.Section("kafka")),
             Shards = (int)(root.Find("shards")?.Integer(1, ShardsMax) ?? 16),
@@ -193,9 +193,10 @@ internal sealed record NodeOptions
     internal static string Text(long value) => value.ToString(CultureInfo.InvariantCulture);
 
     // The id is stable across restarts. It differs between nodes on one machine, because they cannot share a port.
-    private static string DefaultNodeId(string place)
+    private static string DefaultNodeId(string idSuffix)
     {
-        var name = new string([.. $"{(Environment.MachineName.Length == 0 ? "node" : Environment.MachineName)}-{place}".Select(c => IsNamePart(c) ? c : '-')]);
+        var name = new string(
+            [.. $"{(Environment.MachineName.Length == 0 ? "node" : Environment.MachineName)}-{idSuffix}".Select(c => IsNamePart(c) ? c : '-')]);
         return name.Length <= NodeIdLengthMax ? name : name[..NodeIdLengthMax];
     }
 

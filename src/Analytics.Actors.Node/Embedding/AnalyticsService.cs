@@ -58,7 +58,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         NodePlan.Of(ApplicationConfiguration.Read(options, services.GetService<IConfiguration>(), services.GetRequiredService<IHostEnvironment>()));
 
     /// <summary>Changes the number of shards of this application's node. See <see cref="Resharder"/>.</summary>
-    public async Task<int> ReshardAsync(int shards, TimeSpan limit, IReadOnlyCollection<string> passedOver, CancellationToken cancellation)
+    public async Task<int> ReshardAsync(int shards, TimeSpan limit, IReadOnlyCollection<string> skippedTopics, CancellationToken cancellation)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(shards);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(shards, NodeOptions.ShardsMax);
@@ -66,7 +66,7 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         var resharder = new Resharder(plan.Options, () => plan.Dependencies(plan.Options.Store.Connect(), logging, modules), TimeProvider.System);
         try
         {
-            return await resharder.RunAsync(shards, limit, passedOver, waits => logger.Reshard(waits), cancellation)
+            return await resharder.RunAsync(shards, limit, skippedTopics, waits => logger.Reshard(waits), cancellation)
                 .ConfigureAwait(false);
         }
         catch (StoreRefusedException refused)

@@ -21,16 +21,16 @@ internal sealed class NodeConnections
     /// <param name="isRunning">Whether startup has finished. Only then do silent brokers make the node give up its shards.</param>
     public NodeConnections(NodeContext context, StoreIdentity store, NodeIdentity identity, Func<bool> isRunning)
     {
-        var (options, parts) = (context.Options, context.Dependencies);
+        var (options, dependencies) = (context.Options, context.Dependencies);
         logger = context.Logger;
         Store = store;
-        Registrar = new ClusterRegistrar(parts.Store, identity, parts.Time, logger);
+        Registrar = new ClusterRegistrar(dependencies.Store, identity, dependencies.Time, logger);
         var member = new ClusterSystemSettings(
             TransportSetup.Of(options, Registrar.IsTrustedAsync), options.Roles.Names, options.Shards, options.StopDeadline, Registrar.Store,
-            parts.Logging, parts.Akka, parts.MembershipTime);
+            dependencies.Logging, dependencies.Akka, dependencies.MembershipTime);
         // Created after the certificates have been read, so that an unreadable certificate does not leave a Kafka client open.
-        Lookup = new PositionLookup(parts.Kafka, ShardSettings.PositionsGroupOf(options.Group), context.KafkaLog);
-        Brokers = new BrokerProbe(Lookup, $"{options.Group}.dead-letters", parts.Time);
+        Lookup = new PositionLookup(dependencies.Kafka, ShardSettings.PositionsGroupOf(options.Group), context.KafkaLog);
+        Brokers = new BrokerProbe(Lookup, $"{options.Group}.dead-letters", dependencies.Time);
         Membership = new ClusterMembership(member, Registrar, options.Cluster.Seeds, () => isRunning() ? Brokers.SilentFor : null, logger);
         context.Observer.ClusterListener = Registrar.Report;
         Registrar.Start();

@@ -16,20 +16,20 @@ internal sealed class NodeContext
 {
     private volatile PipelineConfiguration pipeline;
 
-    public NodeContext(NodeOptions options, NodeDependencies parts)
+    public NodeContext(NodeOptions options, NodeDependencies dependencies)
     {
         Options = options;
-        Dependencies = parts;
-        pipeline = parts.Pipeline;
-        Log = new RecentLog(parts.Time);
-        parts.Logging.AddProvider(Log);
-        Logger = parts.Logging.CreateLogger("Analytics.Actors.Node");
-        Observer = new NodeObserver(Logger, parts.Pipeline, parts.Time, options.NodeId);
-        Modules = new NodeModules(new ModuleLoader(options.Code, options.WorkersOf, Logger, Observer.Warn, parts.Time), parts, Logger);
-        var kafkaLogger = parts.Logging.CreateLogger("Analytics.Actors.Kafka");
+        Dependencies = dependencies;
+        pipeline = dependencies.Pipeline;
+        Log = new RecentLog(dependencies.Time);
+        dependencies.Logging.AddProvider(Log);
+        Logger = dependencies.Logging.CreateLogger("Analytics.Actors.Node");
+        Observer = new NodeObserver(Logger, dependencies.Pipeline, dependencies.Time, options.NodeId);
+        Modules = new NodeModules(new ModuleLoader(options.Code, options.WorkersOf, Logger, Observer.Warn, dependencies.Time), dependencies, Logger);
+        var kafkaLogger = dependencies.Logging.CreateLogger("Analytics.Actors.Kafka");
         KafkaLog = kafkaLogger.ForwardKafkaEntry;
-        OutputTopics = new OutputTopics(options.Group, parts.Kafka, KafkaLog);
-        MissingTopics = new MissingTopics(Observer, Logger, parts.Time);
+        OutputTopics = new OutputTopics(options.Group, dependencies.Kafka, KafkaLog);
+        MissingTopics = new MissingTopics(Observer, Logger, dependencies.Time);
     }
 
     public NodeOptions Options { get; }

@@ -11,7 +11,6 @@ using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Hosting.Calls;
 using Analytics.Actors.Node.Hosting.Consuming;
-using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Hosting.Producing;
 using Analytics.Actors.Node.Hosting.Reconfiguration;
@@ -23,10 +22,10 @@ namespace Analytics.Actors.Node.Hosting;
 /// The second startup phase: loads the configuration, prepares the topics, and creates and starts the components that process records.
 /// Every component receives its dependencies in its constructor, so the compiler checks the order.
 /// </summary>
-internal sealed class NodeStartup(NodeContext context, NodeConnections connections, StartupSteps waits)
+internal sealed class NodeStartup(NodeContext context, NodeConnections connections, StartupSteps steps)
 {
     private readonly NodeOptions options = context.Options;
-    private readonly NodeDependencies parts = context.Dependencies;
+    private readonly NodeDependencies dependencies = context.Dependencies;
     private readonly ConfigurationVersions versions = new(context.Dependencies.Store, context.Options);
     private readonly ShardRouter router = new(
         context.Options.Shards,
@@ -37,17 +36,17 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     /// <summary>Returns the running node. If startup fails or is cancelled, this method releases the components that it has created.</summary>
     public async Task<RunningNode> RunAsync(DateTimeOffset startedAt, CancellationToken cancellation)
     {
-        var (version, pipeline) = await versions.BeginAsync(parts.Pipeline, startedAt, context.Logger, cancellation).ConfigureAwait(false);
+        var (version, pipeline) = await versions.BeginAsync(dependencies.Pipeline, startedAt, context.Logger, cancellation).ConfigureAwait(false);
         context.UsePipeline(pipeline);
         // A cluster that has read its sources before has work to do, so a topic that has gone missing must not block its startup.
-        var isRestart = (await parts.Store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Count > 0;
+        var isRestart = (await dependencies.Store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Count > 0;
         // On the first start the probed topic does not exist yet, and a metadata request could auto-create it.
         if (isRestart) connections.Brokers.Start();
-        var found = await waits.FindTopicsAsync(context.OutputTopics, pipeline, isRestart).ConfigureAwait(false);
+        var found = await steps.FindTopicsAsync(context.OutputTopics, pipeline, isRestart).ConfigureAwait(false);
         context.MissingTopics.Update(found.Missing);
         var initial = CreateShardSettings(version.Number, pipeline, found);
         if (!version.HasExecutionPlans)
-            initial = initial with { ConfigurationVersion = await waits.UpgradeAsync(initial, connections.Lookup, context.KafkaLog).ConfigureAwait(false) };
+            initial = initial with { ConfigurationVersion = await steps.UpgradeAsync(initial, connections.Lookup, context.KafkaLog).ConfigureAwait(false) };
         var settings = new CurrentSettings(initial);
         var outputs = CreateOutputs(settings);
         ModulePool? pool = null;
@@ -62,16 +61,16 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                 RequireCodeForResharding(pipeline);
             }
 
-            await waits.AwaitOtherStoresAsync(connections.Lookup, [.. TopicsToRead(pipeline).Select(topic => topic.Name)], initial).ConfigureAwait(false);
+            await steps.AwaitOtherStoresAsync(connections.Lookup, [.. TopicsToRead(pipeline).Select(topic => topic.Name)], initial).ConfigureAwait(false);
             if (!isRestart) connections.Brokers.Start();
             // This node can become ready before any node consumes.
             if (!isRestart && !options.Roles.Shard)
             {
-                await new TopicStarts(parts.Store, connections.Lookup, context.Observer.Warn, parts.Time)
+                await new TopicStarts(dependencies.Store, connections.Lookup, context.Observer.Warn, dependencies.Time)
                     .PinAsync([.. pipeline.SourceTopics.Select(topic => topic.Name)], cancellation).ConfigureAwait(false);
             }
 
-            var sources = options.Roles.Shard ? CreateSources(settings, found.IsEmbedded ? parts.Kafka.WithShortFetchWait() : parts.Kafka) : null;
+            var sources = options.Roles.Shard ? CreateSources(settings, found.IsEmbedded ? dependencies.Kafka.WithShortFetchWait() : dependencies.Kafka) : null;
             return Start(Assemble(settings, outputs, pool, sources));
         }
         catch
@@ -86,28 +85,28 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     private RunningNode Assemble(CurrentSettings settings, OutputChannels outputs, ModulePool? pool, SourceReaders? sources)
     {
         var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead);
-        var watch = new ConfigurationWatcher(settings.Value, versions, parts.Store, router, updater, context.Observer);
+        var watcher = new ConfigurationWatcher(settings.Value, versions, dependencies.Store, router, updater, context.Observer);
         var isolation = new IsolationHub(router.ExecutorCount, (executor, message) => router.MailboxOf(executor).Post(message));
-        var targets = new EffectTargets(parts.Store, outputs, sources?.Hub, pool, isolation, connections.Membership, watch);
+        var targets = new EffectTargets(dependencies.Store, outputs, sources?.Hub, pool, isolation, connections.Membership, watcher);
         var executors = new ShardExecutors(
-            CreateNodeSettings(settings.Value), router, targets, context.Observer, options.NodeId, parts.RebalanceDelay, parts.Time);
+            CreateNodeSettings(settings.Value), router, targets, context.Observer, options.NodeId, dependencies.RebalanceDelay, dependencies.Time);
         context.Observer.Metrics.Executors.Loads = executors.ReadLoads;
-        return new RunningNode(settings, context.Observer, parts.Time)
+        return new RunningNode(settings, context.Observer, dependencies.Time)
         {
             Shards = router,
             Executors = executors,
             Watchdog = new LoopWatchdog(
-                [.. executors.Loops.Select(loop => (Func<long?>)(() => loop.Completion.IsCompleted ? null : loop.Turns))], parts.WatchdogTime),
+                [.. executors.Loops.Select(loop => (Func<long?>)(() => loop.Completion.IsCompleted ? null : loop.Turns))], dependencies.WatchdogTime),
             Outputs = outputs,
             Pool = pool,
             Sources = sources,
             Progress = sources is null ? ReadProgress.None : new ReadProgress(router, sources.Hub.Consumers, sources.Opener, () => settings.Value),
-            ConfigurationWatcher = watch,
+            ConfigurationWatcher = watcher,
             Admin = new AdminServices(
-                new ConfigurationService(context, connections, watch, versions),
-                new PositionSetter(settings, parts.Store, connections.Lookup, sources?.Opener, parts.Time),
-                new DeadLetterService(options.NodeId, connections.Store.ShardsEver, settings, router, parts.Store, parts.Time, context.Logger),
-                new StationService(options, router, parts.Store, parts.Time)),
+                new ConfigurationService(context, connections, watcher, versions),
+                new PositionSetter(settings, dependencies.Store, connections.Lookup, sources?.Opener, dependencies.Time),
+                new DeadLetterService(options.NodeId, connections.Store.ShardsEver, settings, router, dependencies.Store, dependencies.Time, context.Logger),
+                new StationService(options, router, dependencies.Store, dependencies.Time)),
             History = CreateHistory(),
             Failure = sources is null ? executors.Completion : Task.WhenAny(executors.Completion, sources.Hub.Completion).Unwrap(),
         };
@@ -119,7 +118,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         node.Watchdog.Start();
         node.Sources?.Opener.Start(node.Sources.Hub);
         node.ConfigurationWatcher.Start();
-        if (!parts.AlignsShards) connections.Membership.Extend(node.History);
+        if (!dependencies.AlignsShards) connections.Membership.Extend(node.History);
         // Last, because the cluster assigns shards from here on.
         connections.Membership.Attach(node.Executors);
         return node;
@@ -127,18 +126,19 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
 
     private NodeHistory CreateHistory()
     {
-        var status = new FeedStatus(context.Observer.Metrics.History, context.Logger, parts.Time);
+        var status = new FeedStatus(context.Observer.Metrics.History, context.Logger, dependencies.Time);
         context.Observer.Metrics.History.Lag = status.Lag;
-        return new NodeHistory(new HistoryContext(options, () => context.Pipeline, parts.Kafka, context.KafkaLog, status, context.Logger, parts.Time)
+        return new NodeHistory(
+            new HistoryContext(options, () => context.Pipeline, dependencies.Kafka, context.KafkaLog, status, context.Logger, dependencies.Time)
         {
-            MinTimeout = parts.MinQueryTimeout,
+            MinTimeout = dependencies.MinQueryTimeout,
         });
     }
 
     private void RequireCodeForResharding(PipelineConfiguration pipeline)
     {
         var callable = pipeline.Modules.Values.Concat(pipeline.Handlers);
-        if (parts.AlignsShards && callable.FirstOrDefault(module => module.Enabled && !context.Modules.IsInstalled(module.Name)) is { } absent)
+        if (dependencies.AlignsShards && callable.FirstOrDefault(module => module.Enabled && !context.Modules.IsInstalled(module.Name)) is { } absent)
             throw new ReshardRefusedException(
                 $"Module {absent.Name} may have pending calls, but its code is not installed here. Run this command on a machine that runs a node.");
     }
@@ -165,7 +165,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         PassivateAfterMs = (long)options.Limits.PassivateAfter.TotalMilliseconds,
         ArrivalsMax = options.Limits.MailboxMessages,
         ArrivalBytesMax = options.Limits.MailboxBytes,
-        ApplyTimes = parts.ApplyTimes,
+        ApplyTimes = dependencies.ApplyTimes,
         ReportsLogEnds = true,
     };
 
@@ -182,9 +182,9 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
 
     private OutputChannels CreateOutputs(CurrentSettings settings)
     {
-        var producers = new OutputProducers(parts.Kafka, () => [.. settings.Value.PartitionCounts.Keys.Where(IsWritable)], context.KafkaLog);
+        var producers = new OutputProducers(dependencies.Kafka, () => [.. settings.Value.PartitionCounts.Keys.Where(IsWritable)], context.KafkaLog);
         if (settings.Value.TopicBytesMax.Count > 0) producers.LimitBatchSize(settings.Value.TopicBytesMax.Values.Min());
-        var outputs = new OutputChannels(producers, context.Observer, router.Post, parts.Time);
+        var outputs = new OutputChannels(producers, context.Observer, router.Post, dependencies.Time);
         outputs.SetMissingTopics(context.MissingTopics.All.Keys.ToHashSet());
         return outputs;
 
@@ -195,10 +195,10 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     {
         var group = $"{options.Group}.sources";
         var traces = new RecordTraces(group, options.Telemetry.TraceRatio, router.Runs);
-        var schemas = SchemaDecoder.For(kafka, parts.Store as ISchemaVerdictStore, context.Observer.Warn, parts.Time);
-        var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), parts.Store, connections.Lookup, versions, router,
-            context.Observer, options.NodeId, options.Commit.Interval, parts.Time, parts.AlignsShards);
-        return new SourceReaders(opener, new SourceHub(router, CreateConsumers, parts.Time));
+        var schemas = SchemaDecoder.For(kafka, dependencies.Store as ISchemaVerdictStore, context.Observer.Warn, dependencies.Time);
+        var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), dependencies.Store, connections.Lookup, versions, router,
+            context.Observer, options.NodeId, options.Commit.Interval, dependencies.Time, dependencies.AlignsShards);
+        return new SourceReaders(opener, new SourceHub(router, CreateConsumers, dependencies.Time));
 
         bool IsReportedHere(TopicPartition partition) => router.Runs(settings.Value.ReporterOf(partition));
 
@@ -209,12 +209,12 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
                 take(fetched);
             },
             opener.Reopen, IsReportedHere, context.Observer, connections.Lookup.Denials, context.KafkaLog, schemas,
-            SourceConsumers.LanesFor(router.ExecutorCount));
+            SourceConsumers.ChannelsFor(router.ExecutorCount));
     }
 
     private IReadOnlyList<SourceTopic> TopicsToRead(PipelineConfiguration pipeline) =>
         // Resharding aligns only the topics that all shards read. Keyed topics stay unread until it has finished.
-        [.. pipeline.SourceTopics.Where(topic => !(parts.AlignsShards && topic.Keyed)).Select(
+        [.. pipeline.SourceTopics.Where(topic => !(dependencies.AlignsShards && topic.Keyed)).Select(
             topic => new SourceTopic(topic.Name, topic.Start, topic.OutOfRange, topic.WarmMs)),
         new SourceTopic($"{options.Group}.replays", new StartPosition(StartKind.Earliest), options.InternalOutOfRange)];
 }

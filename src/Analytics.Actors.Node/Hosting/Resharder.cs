@@ -17,8 +17,8 @@ internal sealed class ReshardRefusedException(string message) : InvalidOperation
 /// its shards.
 /// </summary>
 /// <param name="options">The options of the cluster's nodes.</param>
-/// <param name="makeParts">Creates the dependencies of the temporary node. Each call must return a new store, which this class disposes.</param>
-internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> makeParts, TimeProvider time)
+/// <param name="createDependencies">Creates the dependencies of the temporary node. Each call must return a new store, which this class disposes.</param>
+internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> createDependencies, TimeProvider time)
 {
     private const string NodeId = "reshard";
     private const int MaxListed = 5;
@@ -26,12 +26,12 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2);
 
-    /// <param name="passedOver">See <see cref="Resharding.Run"/>.</param>
-    /// <param name="tell">Receives progress messages that name what is being waited for.</param>
+    /// <param name="skippedTopics">See <see cref="Resharding.Run"/>.</param>
+    /// <param name="report">Receives progress messages that name what is being waited for.</param>
     /// <returns>The previous number of shards.</returns>
     /// <exception cref="ReshardRefusedException">Resharding is impossible or did not finish within the limit.</exception>
     /// <exception cref="StoreRefusedException">Nodes are connected, or the store does not exist.</exception>
-    public async Task<int> RunAsync(int shards, TimeSpan limit, IReadOnlyCollection<string> passedOver, Action<string> tell, CancellationToken stop)
+    public async Task<int> RunAsync(int shards, TimeSpan limit, IReadOnlyCollection<string> skippedTopics, Action<string> report, CancellationToken stop)
     {
         var begun = time.GetTimestamp();
         var before = await WithRowsAsync(rows => rows.Read().Count, stop).ConfigureAwait(false);
@@ -46,9 +46,9 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
 
         for (IReadOnlyList<string> last = []; ;)
         {
-            var pipeline = await AlignAsync(before, shards, RequireTime, tell, stop).ConfigureAwait(false);
+            var pipeline = await AlignAsync(before, shards, RequireTime, report, stop).ConfigureAwait(false);
             // Work may have become due at the last moment, or the node may not have had enough time to stop.
-            var missing = await WithRowsAsync(rows => Resharding.Run(rows, pipeline, shards, passedOver), stop).ConfigureAwait(false);
+            var missing = await WithRowsAsync(rows => Resharding.Run(rows, pipeline, shards, skippedTopics), stop).ConfigureAwait(false);
             if (missing.Count == 0) return before;
             if (missing.SequenceEqual(last))
             {
@@ -56,7 +56,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
                 throw new ReshardRefusedException($"{string.Join("\n", missing.Take(MaxListed))}\n{more}The store still has {before} shards.");
             }
 
-            tell("Retrying: " + missing[0]);
+            report("Retrying: " + missing[0]);
             RequireTime("all shards to reach the same offsets");
             last = missing;
         }
@@ -64,12 +64,12 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
 
     private async Task<T> WithRowsAsync<T>(Func<IShardRows, T> work, CancellationToken stop)
     {
-        var store = makeParts().Store;
+        var store = createDependencies().Store;
         await using (store.ConfigureAwait(false)) return await store.ReshardAsync(work, stop).ConfigureAwait(false);
     }
 
     private async Task<Core.Pipeline.PipelineConfiguration> AlignAsync(
-        int before, int shards, Action<string> requireTime, Action<string> tell, CancellationToken stop)
+        int before, int shards, Action<string> requireTime, Action<string> report, CancellationToken stop)
     {
         // The temporary node runs alone. No other node may discover it, and it waits for no other node.
         var alone = options with
@@ -77,15 +77,15 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
             NodeId = NodeId, Shards = before, Roles = NodeRoles.All, Advertise = null,
             Cluster = options.Cluster with { Host = "127.0.0.1", Port = 0, Seeds = [] },
         };
-        var parts = makeParts() with { AlignsShards = true };
-        await using var store = parts.Store.ConfigureAwait(false);
-        var node = new NodeHost(alone, parts);
+        var dependencies = createDependencies() with { AlignsShards = true };
+        await using var store = dependencies.Store.ConfigureAwait(false);
+        var node = new NodeHost(alone, dependencies);
         await using (node.ConfigureAwait(false))
         {
             var running = await node.StartAsync(stop).ConfigureAwait(false);
-            await RequireKeyedPartitionsAsync(running.Settings, parts.Kafka, shards).ConfigureAwait(false);
+            await RequireKeyedPartitionsAsync(running.Settings, dependencies.Kafka, shards).ConfigureAwait(false);
             var isHolding = false;
-            var (told, toldAt) = ("", 0L);
+            var (reported, reportedAt) = ("", 0L);
             while (true)
             {
                 stop.ThrowIfCancellationRequested();
@@ -103,10 +103,10 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
                 if (isHolding && waits.IsDone) break;
                 var what = Describe(waits, running.HasOpenedSources);
                 requireTime(what);
-                if (what != told && (toldAt == 0 || time.GetElapsedTime(toldAt) >= ReportInterval))
+                if (what != reported && (reportedAt == 0 || time.GetElapsedTime(reportedAt) >= ReportInterval))
                 {
-                    tell($"Waiting for {what}.");
-                    (told, toldAt) = (what, time.GetTimestamp());
+                    report($"Waiting for {what}.");
+                    (reported, reportedAt) = (what, time.GetTimestamp());
                 }
 
                 await Task.Delay(PollInterval, time, stop).ConfigureAwait(false);
@@ -114,7 +114,7 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> make
 
             await node.StopAsync().ConfigureAwait(false);
             // Remove the temporary node, so that it is not reported as missing.
-            await parts.Store.ForgetNodeAsync(NodeId, stop).ConfigureAwait(false);
+            await dependencies.Store.ForgetNodeAsync(NodeId, stop).ConfigureAwait(false);
             return node.Pipeline;
         }
     }

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Node.Hosting;
 
 /// <summary>Runs the startup steps that may have to wait for conflicting nodes to stop or for the brokers to respond, and logs each wait.</summary>
-internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, ILogger logger, CancellationToken cancellation)
+internal sealed class StartupSteps(NodeOptions options, NodeDependencies dependencies, ILogger logger, CancellationToken cancellation)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
@@ -26,7 +26,7 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
         {
             try
             {
-                identity = await parts.Store.OpenAsync(options.Group, options.Shards, cancellation).ConfigureAwait(false);
+                identity = await dependencies.Store.OpenAsync(options.Group, options.Shards, cancellation).ConfigureAwait(false);
                 return null;
             }
             catch (EarlierNodesException running)
@@ -41,24 +41,24 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
     /// Prepares the output topics of a pipeline. It waits for the brokers, because a node may start before them after a reboot. On the first start it fails
     /// immediately, because the broker address may be wrong.
     /// </summary>
-    public async Task<FoundTopics> FindTopicsAsync(OutputTopics topics, PipelineConfiguration pipeline, bool hasWorked)
+    public async Task<FoundTopics> FindTopicsAsync(OutputTopics topics, PipelineConfiguration pipeline, bool isRestart)
     {
-        for (var isTold = false; ; isTold = true)
+        for (var isLogged = false; ; isLogged = true)
         {
             try
             {
-                return await topics.PrepareAsync(pipeline, NoCounts, isAgain: false, cancellation).ConfigureAwait(false);
+                return await topics.PrepareAsync(pipeline, NoCounts, isRefresh: false, cancellation).ConfigureAwait(false);
             }
-            catch (BrokerUnavailableException away) when (!hasWorked)
+            catch (BrokerUnavailableException unavailable) when (!isRestart)
             {
                 throw new BrokerUnavailableException(
-                    $"{away.Message.TrimEnd('.')}. Set the brokers in kafka.bootstrapServers or KAFKA_BOOTSTRAP_SERVERS, or start a development broker with "
-                    + "\"analytics broker\".", away);
+                    $"{unavailable.Message.TrimEnd('.')}. Set the brokers in kafka.bootstrapServers or KAFKA_BOOTSTRAP_SERVERS, "
+                    + "or start a development broker with \"analytics broker\".", unavailable);
             }
-            catch (BrokerUnavailableException away)
+            catch (BrokerUnavailableException unavailable)
             {
-                if (!isTold) LogBrokerWait(away);
-                await Task.Delay(RetryDelay, parts.Time, cancellation).ConfigureAwait(false);
+                if (!isLogged) LogBrokerWait(unavailable);
+                await Task.Delay(RetryDelay, dependencies.Time, cancellation).ConfigureAwait(false);
             }
         }
     }
@@ -68,19 +68,19 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
     public async Task<long> UpgradeAsync(ShardSettings settings, PositionLookup lookup, ClientLog log)
     {
         logger.StoreUpgraded();
-        var upgrade = new StoreUpgrade(parts.Store, settings, lookup, parts.Kafka, log, text => logger.StoreUpgradedWithLoss(text));
+        var upgrade = new StoreUpgrade(dependencies.Store, settings, lookup, dependencies.Kafka, log, text => logger.StoreUpgradedWithLoss(text));
         while (true)
         {
             try
             {
-                if (await upgrade.RunAsync(options.NodeId, parts.Time.GetUtcNow(), cancellation).ConfigureAwait(false) is { } version) return version;
+                if (await upgrade.RunAsync(options.NodeId, dependencies.Time.GetUtcNow(), cancellation).ConfigureAwait(false) is { } version) return version;
             }
-            catch (BrokerUnavailableException away)
+            catch (BrokerUnavailableException unavailable)
             {
-                LogBrokerWait(away);
+                LogBrokerWait(unavailable);
             }
 
-            await Task.Delay(RetryDelay, parts.Time, cancellation).ConfigureAwait(false);
+            await Task.Delay(RetryDelay, dependencies.Time, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -91,7 +91,7 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
         try
         {
             var others = await GroupClaim.OthersAsync(
-                lookup, topics, store => store == settings.StoreId || settings.EarlierStores.Contains(store), parts.Time).ConfigureAwait(false);
+                lookup, topics, store => store == settings.StoreId || settings.EarlierStores.Contains(store), dependencies.Time).ConfigureAwait(false);
             return others.Count == 0 ? null
                 : $"Node {string.Join(", ", others.Select(other => other.Node).Distinct().Order(StringComparer.Ordinal))} of group \"{options.Group}\" uses a "
                     + "different database than this node. Configure the same store or a different group. "
@@ -107,13 +107,13 @@ internal sealed class StartupSteps(NodeOptions options, NodeDependencies parts, 
     /// <param name="findAsync">Returns a message that names the conflicting nodes and the remedy, or null if there are none.</param>
     private async Task AwaitOthersAsync(Func<Task<string?>> findAsync)
     {
-        for (var told = ""; await findAsync().ConfigureAwait(false) is { } reason; told = reason)
+        for (var logged = ""; await findAsync().ConfigureAwait(false) is { } reason; logged = reason)
         {
-            if (reason != told) logger.NodeWaits(reason);
-            await Task.Delay(RetryDelay, parts.Time, cancellation).ConfigureAwait(false);
+            if (reason != logged) logger.NodeWaits(reason);
+            await Task.Delay(RetryDelay, dependencies.Time, cancellation).ConfigureAwait(false);
         }
     }
 
-    private void LogBrokerWait(BrokerUnavailableException away) =>
-        logger.NodeWaitsForKafka(options.Kafka.BootstrapServers, away.Message);
+    private void LogBrokerWait(BrokerUnavailableException unavailable) =>
+        logger.NodeWaitsForKafka(options.Kafka.BootstrapServers, unavailable.Message);
 }

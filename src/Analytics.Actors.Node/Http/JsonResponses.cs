@@ -30,7 +30,7 @@ internal static class JsonResponses
     // Ids and payloads contain user text, which should stay readable. Relaxed escaping is safe, because the content type is not HTML.
     private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public static IResult Json(JsonNode answer, int status = StatusCodes.Status200OK) => Text(answer.ToJsonString(Readable), status);
+    public static IResult Json(JsonNode body, int status = StatusCodes.Status200OK) => Text(body.ToJsonString(Readable), status);
 
     /// <summary>Returns a response with JSON that is already serialized.</summary>
     public static IResult Text(string json, int status = StatusCodes.Status200OK) => Results.Text(json, ContentType, statusCode: status);
@@ -38,9 +38,9 @@ internal static class JsonResponses
     public static IResult Error(int status, string message) => Json(new JsonObject { ["error"] = message }, status);
 
     /// <summary>Returns the number of items that a request asks for.</summary>
-    public static int Limit(HttpRequest request, int unlessGiven, int most = MaxItems)
+    public static int Limit(HttpRequest request, int defaultLimit, int most = MaxItems)
     {
-        if (!request.Query.TryGetValue("limit", out var given)) return unlessGiven;
+        if (!request.Query.TryGetValue("limit", out var given)) return defaultLimit;
         return int.TryParse(given.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var limit) && limit >= 1 && limit <= most
             ? limit
             : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"limit: value \"{given}\": must be a number from 1 to {most}");
@@ -51,7 +51,7 @@ internal static class JsonResponses
     {
         RequestRefusedException refused => (refused.Status, refused.Message),
         BadHttpRequestException wrong => (wrong.StatusCode, wrong.Message),
-        StoreUnavailableException away => (StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {away.Message}"),
+        StoreUnavailableException unavailable => (StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {unavailable.Message}"),
         OperationCanceledException or ObjectDisposedException => (StatusCodes.Status503ServiceUnavailable, "The node has stopped."),
         _ => (StatusCodes.Status500InternalServerError, "The request failed with an internal error. See the node's log for the cause."),
     };

@@ -40,21 +40,21 @@ internal static class NodeApi
         health.MapStatus(routes);
         ApiDocument.Map(routes, Root);
         cluster.Get($"{Root}/cluster", async _ => ClusterViews.Cluster(node, await AskAsync(node, shards => shards.PhasesAsync())),
-            (picture, _) => ClusterViews.Merged(picture, peers.Rows));
+            (responses, _) => ClusterViews.Merged(responses, peers.Rows));
         cluster.Get($"{Root}/shards", async _ => await ShardsAsync(node),
-            async (picture, _) => ClusterViews.WithOwners(node, picture, await OwnersAsync(node, node)));
+            async (responses, _) => ClusterViews.WithOwners(node, responses, await OwnersAsync(node, node)));
         OverviewApi.MapCluster(routes, node);
         OverviewApi.MapNode(cluster, node, node, health);
         PositionApi.Map(routes, cluster, node, node, Root);
-        cluster.Get($"{Root}/marks", request => DedupOffsetsAsync(node, Limit(request)), (picture, request) =>
-            ClusterMerge.First(ClusterMerge.List(picture, "shard", "topic", "partition"), Limit(request)));
+        cluster.Get($"{Root}/marks", request => DedupOffsetsAsync(node, Limit(request)), (responses, request) =>
+            ClusterMerge.First(ClusterMerge.List(responses, "shard", "topic", "partition"), Limit(request)));
         cluster.Get($"{Root}/batches", request => BatchesAsync(node, Limit(request)),
-            (picture, request) => ClusterMerge.Batches(picture, Limit(request)));
-        cluster.Get($"{Root}/modules", _ => ModulesAsync(node), (picture, _) => ClusterMerge.Modules(picture));
+            (responses, request) => ClusterMerge.Batches(responses, Limit(request)));
+        cluster.Get($"{Root}/modules", _ => ModulesAsync(node), (responses, _) => ClusterMerge.Modules(responses));
         cluster.Get($"{Root}/counters", async _ => WorkViews.Counters(node, await AskAsync(node, shards => shards.AppliedByTopicAsync())),
-            (picture, _) => ClusterMerge.Counters(picture));
+            (responses, _) => ClusterMerge.Counters(responses));
         cluster.Get($"{Root}/problems", request => Task.FromResult<JsonNode>(WorkViews.Problems(node, ProblemLimit(request))),
-            (picture, request) => ClusterMerge.Problems(picture, ProblemLimit(request)));
+            (responses, request) => ClusterMerge.Problems(responses, ProblemLimit(request)));
         OutcomeViews.Map(cluster, node);
         DeadLetterApi.Map(routes, node, peers);
         new StationRoutes(cluster, node, node, node, StationFinder.Of(node, peers)).Map(routes);
@@ -68,10 +68,10 @@ internal static class NodeApi
         var own = await health.DescribeAsync();
         if (ClusterRoutes.IsForNode(context.Request)) return NodeHealth.Respond(own);
         // An unhealthy node's response also counts, whatever its HTTP status.
-        var (answers, silent) = await peers.AskAllAsync("/health", answer => answer.Body["status"] is not null, context.RequestAborted);
+        var (responses, silent) = await peers.AskAllAsync("/health", response => response.Body["status"] is not null, context.RequestAborted);
         ClusterRoutes.SetUnreachable(context, silent.Select(row => row.Entry.Node));
         return NodeHealth.Respond(
-            NodeHealth.Merged(new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. answers], silent)));
+            NodeHealth.Merged(new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent)));
     }
 
     private static int Limit(HttpRequest request) => JsonResponses.Limit(request, 1_000);
@@ -115,34 +115,34 @@ internal static class NodeApi
     internal static Task<long> CountStationsAsync(IShardAccess node) => AskAsync(node, shards => shards.SumAsync(shard => shard.StationCount));
 
     /// <summary>Queries the running shards one after the other, so that records are processed in between.</summary>
-    internal static async Task<IReadOnlyList<T>> AskShardsAsync<T>(IShardAccess node, Func<Shard, IEnumerable<T>> question)
+    internal static async Task<IReadOnlyList<T>> AskShardsAsync<T>(IShardAccess node, Func<Shard, IEnumerable<T>> query)
     {
-        List<T> answers = [];
+        List<T> results = [];
         foreach (var shard in await AskAsync(node, shards => shards.SelectAsync(shard => shard.Id)))
-            answers.AddRange(await AskShardAsync(node, shard, running => running is null ? [] : question(running).ToList()));
-        return answers;
+            results.AddRange(await AskShardAsync(node, shard, running => running is null ? [] : query(running).ToList()));
+        return results;
     }
 
-    internal static ModuleConfiguration ModuleOf(INodeInfo node, string name, int unlessThere = StatusCodes.Status400BadRequest) =>
-        node.Pipeline.Modules.GetValueOrDefault(name) ?? throw new RequestRefusedException(unlessThere,
+    internal static ModuleConfiguration ModuleOf(INodeInfo node, string name, int statusIfMissing = StatusCodes.Status400BadRequest) =>
+        node.Pipeline.Modules.GetValueOrDefault(name) ?? throw new RequestRefusedException(statusIfMissing,
             $"module: value \"{name}\": is not in the pipeline (\"analytics config apply FILE\" adds a module while the nodes run)"
             + NearestName.Suggest(name, node.Pipeline.Modules.Keys));
 
-    internal static async Task<T> QueryAsync<T>(IShardAccess node, Func<Task<T>> question)
+    internal static async Task<T> QueryAsync<T>(IShardAccess node, Func<Task<T>> query)
     {
         if (node.Shards is null) throw RequestRefusedException.NodeIsStarting();
         var limit = node.QueryTimeout(QueryTimeout);
         try
         {
-            return await question().WaitAsync(limit);
+            return await query().WaitAsync(limit);
         }
         catch (TimeoutException)
         {
             throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"The node did not respond within {limit.TotalSeconds:0} s.");
         }
-        catch (StoreUnavailableException away)
+        catch (StoreUnavailableException failure)
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {away.Message}");
+            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {failure.Message}");
         }
         catch (Exception ended) when (ended is OperationCanceledException or ObjectDisposedException)
         {

@@ -81,15 +81,15 @@ internal sealed class NodeServer : IAsyncDisposable
     public async Task StartAsync(CancellationToken cancellation)
     {
         var access = node.Options.Access;
-        if (access.CheckHost(node.Options.Http.Host, false) is { } notThere)
-            throw new EndpointUnavailableException($"http.host: value \"{node.Options.Http.Host}\": {notThere}");
-        if (access.CheckHost(node.Options.Metrics.Host, access.IsMetricsOpen) is { } notOpen)
-            throw new EndpointUnavailableException($"metrics.host: value \"{node.Options.Metrics.Host}\": {notOpen}");
+        if (access.CheckHost(node.Options.Http.Host, false) is { } problem)
+            throw new EndpointUnavailableException($"http.host: value \"{node.Options.Http.Host}\": {problem}");
+        if (access.CheckHost(node.Options.Metrics.Host, access.IsMetricsOpen) is { } metricsProblem)
+            throw new EndpointUnavailableException($"metrics.host: value \"{node.Options.Metrics.Host}\": {metricsProblem}");
         if (access.Tls is { } certificates) tls = new ServerTls(certificates);
         peers = new NodePeers(node.Options.NodeId, access, () => node.Cluster?.Rows ?? [], logger, node.QueryTimeout(NodePeers.DefaultTimeout));
         authorizer = new Authorizer(access, logger, TimeProvider.System);
         api = Build(node.Options.Http, new AccessGate(access, authorizer, false));
-        api.Use(new AuditLog(steered => node.Cluster?.Report(steered), node.Options.NodeId, logger).InvokeAsync);
+        api.Use(new AuditLog(auditEvent => node.Cluster?.Report(auditEvent), node.Options.NodeId, logger).InvokeAsync);
         RoleGate.Use(api, node);
         NodeApi.Map(api, node, peers);
         if (node.Options.Roles.Api) DashboardPage.Map(api);
@@ -147,7 +147,7 @@ internal sealed class NodeServer : IAsyncDisposable
     private async Task StartEngineAsync(EndpointOptions endpoint, CancellationToken cancellation)
     {
         var access = node.Options.Access;
-        if (access.CheckHost(endpoint.Host, false) is { } notThere) throw new EndpointUnavailableException($"grpc.host: value \"{endpoint.Host}\": {notThere}");
+        if (access.CheckHost(endpoint.Host, false) is { } problem) throw new EndpointUnavailableException($"grpc.host: value \"{endpoint.Host}\": {problem}");
         invoker = new ModuleInvoker(node, StationFinder.Of(node, peers!), node.Options.Grpc.CallsAtOnce);
         // With TLS, the protocol is negotiated.
         var shared = tls is null ? new SharedPort() : null;

@@ -11,7 +11,7 @@ internal static partial class BatchLogEvents
     [LoggerMessage(2, LogLevel.Debug,
         "BatchAnswer: The outcome for station {StationId} was added to batch {BatchId} of module {Module}.",
         EventName = "BatchAnswer")]
-    public static partial void BatchAnswer(this ILogger logger, string stationId, string batchId, string module);
+    public static partial void BatchOutcomeAdded(this ILogger logger, string stationId, string batchId, string module);
 
     [LoggerMessage(3, LogLevel.Information,
         "BatchTimedOut: Batch {BatchId} of module {Module} timed out with results from {Results} of {Expected} stations.",
@@ -21,7 +21,7 @@ internal static partial class BatchLogEvents
     [LoggerMessage(10, LogLevel.Debug,
         "AnswerLate: The outcome for station {StationId} arrived too late for batch {BatchId} of module {Module}, which is no longer retained.",
         EventName = "AnswerLate")]
-    public static partial void AnswerLate(this ILogger logger, string stationId, string batchId, string module);
+    public static partial void OutcomeLate(this ILogger logger, string stationId, string batchId, string module);
 
     [LoggerMessage(20, LogLevel.Debug,
         "BatchRevised: Batch {BatchId} of module {Module} has a new revision {Revision} with results from {Results} stations.",

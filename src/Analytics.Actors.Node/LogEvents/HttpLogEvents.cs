@@ -36,7 +36,7 @@ internal static partial class HttpLogEvents
     public static partial void PeerRefused(this ILogger logger, string node, string address);
 
     [LoggerMessage(606, LogLevel.Information, "Steered: {Who} requested the administrative command {Order}{Passed}", EventName = "Steered")]
-    public static partial void Steered(this ILogger logger, string who, string order, string passed);
+    public static partial void CommandRequested(this ILogger logger, string who, string order, string passed);
 
     [LoggerMessage(607, LogLevel.Error, "The HTTP request {Method} {Path} failed with an internal error.", EventName = "RequestFailed")]
     public static partial void RequestFailed(this ILogger logger, Exception exception, string method, PathString path);

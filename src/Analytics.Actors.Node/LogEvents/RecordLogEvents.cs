@@ -63,18 +63,18 @@ internal static partial class RecordLogEvents
     [LoggerMessage(25, LogLevel.Information,
         "StationSteered: Station {StationId} executed the command {Order}, requested by {By}.",
         EventName = "StationSteered")]
-    public static partial void StationSteered(this ILogger logger, string stationId, StationCommand order, string by);
+    public static partial void StationCommandExecuted(this ILogger logger, string stationId, StationCommand order, string by);
 
     [LoggerMessage(26, LogLevel.Warning, "RecordMisplaced: Records are not partitioned by station. {Text}", EventName = "RecordMisplaced")]
     public static partial void RecordMisplaced(this ILogger logger, string text);
 
     [LoggerMessage(34, LogLevel.Warning, "EntriesNoticed: Some entries caused warnings. {Text}", EventName = "EntriesNoticed")]
-    public static partial void EntriesNoticed(this ILogger logger, string text);
+    public static partial void EntryWarnings(this ILogger logger, string text);
 
     [LoggerMessage(200, LogLevel.Information,
         "DeadLettersOrdered: {By} requested the state {State} for these dead letters: {What}",
         EventName = "DeadLettersOrdered")]
-    public static partial void DeadLettersOrdered(this ILogger logger, string by, DeadLetterState state, string what);
+    public static partial void DeadLetterChangeRequested(this ILogger logger, string by, DeadLetterState state, string what);
 
     [LoggerMessage(201, LogLevel.Information, "TopicFound: Output topic {Topic} is available, and outputs to it resume.", EventName = "TopicFound")]
     public static partial void TopicFound(this ILogger logger, string topic);

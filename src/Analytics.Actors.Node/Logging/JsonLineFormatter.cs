@@ -60,7 +60,7 @@ internal sealed class JsonLineFormatter : ITextFormatter
 
     private static string? EventNameOf(LogEvent logEvent) =>
         logEvent.Properties.GetValueOrDefault("EventId") is StructureValue id
-        && id.Properties.FirstOrDefault(part => part.Name == "Name")?.Value is ScalarValue { Value: string { Length: > 0 } name } ? name : null;
+        && id.Properties.FirstOrDefault(property => property.Name == "Name")?.Value is ScalarValue { Value: string { Length: > 0 } name } ? name : null;
 }
 
 /// <summary>Reads property values from a log event's structured state.</summary>

@@ -50,7 +50,7 @@ internal sealed class RecentLog(TimeProvider time) : ILoggerProvider
     {
     }
 
-    private void Add(LogLevel severity, string name, string message, string happened, string station)
+    private void Add(LogLevel severity, string name, string message, string eventName, string station)
     {
         var now = time.GetUtcNow();
         lock (gate)
@@ -63,7 +63,7 @@ internal sealed class RecentLog(TimeProvider time) : ILoggerProvider
             }
 
             lines.Enqueue(
-                new LogLine(number, now, severity, NameOf(severity), name, message.Length > MessageMax ? message[..MessageMax] + "..." : message, happened,
+                new LogLine(number, now, severity, NameOf(severity), name, message.Length > MessageMax ? message[..MessageMax] + "..." : message, eventName,
                     station));
         }
     }

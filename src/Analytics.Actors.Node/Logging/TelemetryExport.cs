@@ -109,7 +109,7 @@ internal sealed class TelemetryExport : IDisposable
     /// <summary>Logs export failures, which the OpenTelemetry library reports only through its event source.</summary>
     private sealed class FailureListener(ILogger logger, Uri endpoint) : EventListener
     {
-        private static readonly TimeSpan Again = TimeSpan.FromHours(1);
+        private static readonly TimeSpan LogInterval = TimeSpan.FromHours(1);
 
         private long loggedAt;
 
@@ -120,9 +120,9 @@ internal sealed class TelemetryExport : IDisposable
 
         protected override void OnEventWritten(EventWrittenEventArgs eventData)
         {
-            var told = Interlocked.Read(ref loggedAt);
-            if (told != 0 && Stopwatch.GetElapsedTime(told) < Again) return;
-            if (Interlocked.CompareExchange(ref loggedAt, Stopwatch.GetTimestamp(), told) != told) return;
+            var previous = Interlocked.Read(ref loggedAt);
+            if (previous != 0 && Stopwatch.GetElapsedTime(previous) < LogInterval) return;
+            if (Interlocked.CompareExchange(ref loggedAt, Stopwatch.GetTimestamp(), previous) != previous) return;
             // The last payload item is the exception or the server's response.
             var reason = eventData.Payload is [.., { } last] ? last.ToString()! : eventData.EventName ?? "";
             logger.TelemetryNotSent(endpoint.ToString(), reason.Split('\n')[0].TrimEnd());

@@ -110,7 +110,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         {
             return current is { } system && system.Cluster.State.Unreachable.IsEmpty && await system.RunsAsync(shard, AskTimeout).ConfigureAwait(false);
         }
-        catch (Exception unanswered) when (unanswered is AskTimeoutException or TaskCanceledException)
+        catch (Exception failure) when (failure is AskTimeoutException or TaskCanceledException)
         {
             return false;
         }
@@ -192,7 +192,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
     /// <summary>Completes when the node is a member, or returns the reason why this incarnation cannot join.</summary>
     private async Task<string?> JoinAsync(ClusterSystem system)
     {
-        var told = false;
+        var logged = false;
         long? strandedAt = null;
         var cluster = "";
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -216,7 +216,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
                     continue;
                 }
 
-                var patience = JoinLimit;
+                var timeout = JoinLimit;
                 cluster = await registrar.Store.FoundAsync(registrar.Session, system.Address, stopping.Token).ConfigureAwait(false);
                 registrar.Member = registrar.Member with { Cluster = cluster == system.Address ? cluster : "" };
                 if (cluster == system.Address)
@@ -227,8 +227,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
                 {
                     var members = registrar.Rows.Where(row => row.IsAlive && row.Entry.Member.Cluster == cluster && row.Entry.Session != registrar.Session)
                         .Select(row => row.Entry).ToList();
-                    if (!told) logger.NodeJoining(members.Count == 0 ? "a node that is starting" : string.Join(", ", members.Select(member => member.Node)));
-                    told = true;
+                    if (!logged) logger.NodeJoining(members.Count == 0 ? "a node that is starting" : string.Join(", ", members.Select(member => member.Node)));
+                    logged = true;
                     List<Address> addresses =
                     [
                         .. members.Select(member => ClusterSystem.AddressOf(member.Member.Address)),
@@ -238,15 +238,15 @@ internal sealed class ClusterMembership : IAsyncDisposable
                     // A node that lists itself as a seed would form a separate cluster.
                     addresses.Remove(system.Cluster.SelfAddress);
                     if (addresses.Count > 0) system.Cluster.JoinSeedNodes(addresses);
-                    else patience = FastPoll;
+                    else timeout = FastPoll;
                 }
 
-                await Task.WhenAny(up.Task, system.Terminated, Task.Delay(patience, time, stopping.Token)).ConfigureAwait(false);
+                await Task.WhenAny(up.Task, system.Terminated, Task.Delay(timeout, time, stopping.Token)).ConfigureAwait(false);
             }
-            catch (StoreUnavailableException away)
+            catch (StoreUnavailableException failure)
             {
-                Problem = $"the store is unreachable: {away.Message}";
-                logger.JoinWaitsForStore(away.Message);
+                Problem = $"the store is unreachable: {failure.Message}";
+                logger.JoinWaitsForStore(failure.Message);
                 await Task.Delay(PollInterval, time, stopping.Token).ConfigureAwait(false);
             }
         }
@@ -306,7 +306,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
         {
             return await system.RunningAsync(AskTimeout).ConfigureAwait(false);
         }
-        catch (Exception late) when (late is AskTimeoutException or TaskCanceledException)
+        catch (Exception failure) when (failure is AskTimeoutException or TaskCanceledException)
         {
             // The cluster temporarily has no shard coordinator.
             return NoShards;

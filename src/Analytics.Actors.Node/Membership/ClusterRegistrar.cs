@@ -117,7 +117,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     public async Task<bool> IsTrustedAsync(string fingerprint, CancellationToken cancellation)
     {
         // A heartbeat in progress may have read the rows before the new row was written, so wait for up to two heartbeats.
-        for (var looks = 0; looks < 2 && !IsKnown(fingerprint); looks++)
+        for (var attempt = 0; attempt < 2 && !IsKnown(fingerprint); attempt++)
         {
             var next = Volatile.Read(ref heartbeatDone).Task;
             Wake();
@@ -138,9 +138,9 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     }
 
     /// <summary>Queues a cluster event. The event is buffered while the store is unavailable.</summary>
-    public void Report(ClusterEvent happened)
+    public void Report(ClusterEvent entry)
     {
-        Enqueue([happened], first: false);
+        Enqueue([entry], first: false);
         Wake();
     }
 
@@ -189,7 +189,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         {
             return await HeartbeatAsync(limit.Token).WaitAsync(LeaveTimeout, time).ConfigureAwait(false);
         }
-        catch (Exception late) when (late is TimeoutException or OperationCanceledException)
+        catch (Exception failure) when (failure is TimeoutException or OperationCanceledException)
         {
             return false;
         }
@@ -256,21 +256,21 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
                 Member = Member,
             };
             var sent = time.GetTimestamp();
-            var answered = await Store.RegisterAsync(entry, cancellation).ConfigureAwait(false);
+            var fetched = await Store.RegisterAsync(entry, cancellation).ConfigureAwait(false);
             var silence = rowsAt is { } last ? time.GetElapsedTime(last) : (TimeSpan?)null;
-            (rows, rowsAt) = (answered, sent);
+            (rows, rowsAt) = (fetched, sent);
             storeFailure = null;
-            ReportJoin(answered, silence);
-            await CheckDismissalAsync(answered, cancellation).ConfigureAwait(false);
-            await ReportVanishedAsync(answered, cancellation).ConfigureAwait(false);
+            ReportJoin(fetched, silence);
+            await CheckDismissalAsync(fetched, cancellation).ConfigureAwait(false);
+            await ReportVanishedAsync(fetched, cancellation).ConfigureAwait(false);
             await FlushAsync(cancellation).ConfigureAwait(false);
             return true;
         }
-        catch (StoreUnavailableException away)
+        catch (StoreUnavailableException failure)
         {
             steadySince = null;
-            storeFailure = away.Message;
-            logger.HeartbeatNotStored(away.Message);
+            storeFailure = failure.Message;
+            logger.HeartbeatNotStored(failure.Message);
             return false;
         }
         finally
@@ -280,13 +280,13 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         }
     }
 
-    private void ReportJoin(IReadOnlyList<NodeRow> answered, TimeSpan? silence)
+    private void ReportJoin(IReadOnlyList<NodeRow> fetched, TimeSpan? silence)
     {
         // Report a join on the first heartbeat, and on the first heartbeat after a gap in which other nodes saw this node vanish.
         var isBack = silence?.TotalMilliseconds > NodeRow.VanishedAfterMs;
         if (isBack) steadySince = null;
         steadySince ??= time.GetTimestamp();
-        var own = answered.FirstOrDefault(row => row.Entry.Node == identity.Node)?.Entry;
+        var own = fetched.FirstOrDefault(row => row.Entry.Node == identity.Node)?.Entry;
         if (own?.Session != session || own.State == NodeState.Down) return;
         if (silence is not null && !isBack) return;
         var detail = silence is { } gone
@@ -302,7 +302,7 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         {
             waiting.InsertRange(first ? 0 : waiting.Count, events);
             // While the store is unavailable, other events are dropped before operator commands.
-            while (waiting.Count > EventsWaitingMax) waiting.RemoveAt(Math.Max(0, waiting.FindIndex(happened => !happened.IsCommand)));
+            while (waiting.Count > EventsWaitingMax) waiting.RemoveAt(Math.Max(0, waiting.FindIndex(queued => !queued.IsCommand)));
         }
     }
 
@@ -316,9 +316,9 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         }
     }
 
-    private async Task CheckDismissalAsync(IReadOnlyList<NodeRow> answered, CancellationToken cancellation)
+    private async Task CheckDismissalAsync(IReadOnlyList<NodeRow> fetched, CancellationToken cancellation)
     {
-        var own = answered.FirstOrDefault(row => row.Entry.Node == identity.Node)?.Entry;
+        var own = fetched.FirstOrDefault(row => row.Entry.Node == identity.Node)?.Entry;
         if (own is null || dismissed.Task.IsCompleted) return;
         if (own.Session != session)
         {
@@ -329,10 +329,11 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         {
             IsDown = true;
             var events = await Store.ReadEventsAsync(null, 1_000, cancellation).ConfigureAwait(false);
-            var order = events.LastOrDefault(happened => happened.Event.Kind == "down" && happened.Event.Node == identity.Node);
-            Dismiss(order is null
+            var downEvent = events.LastOrDefault(stored => stored.Event.Kind == "down" && stored.Event.Node == identity.Node);
+            Dismiss(downEvent is null
                 ? $"Node \"{identity.Node}\" was declared down."
-                : $"Node \"{identity.Node}\" was declared down by {(order.Event.By.Length > 0 ? order.Event.By : "an unknown user")} at {At(order.AtMs)}.");
+                : $"Node \"{identity.Node}\" was declared down by {(downEvent.Event.By.Length > 0 ? downEvent.Event.By : "an unknown user")} "
+                    + $"at {At(downEvent.AtMs)}.");
         }
     }
 
@@ -345,19 +346,19 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     }
 
     // Only one running node reports a vanished node, so that the event is written once. Its successor first checks whether the event exists.
-    private async Task ReportVanishedAsync(IReadOnlyList<NodeRow> answered, CancellationToken cancellation)
+    private async Task ReportVanishedAsync(IReadOnlyList<NodeRow> fetched, CancellationToken cancellation)
     {
-        foreach (var row in answered.Where(row => !row.IsVanished)) loggedVanished.Remove(row.Entry.Session);
-        var vanished = answered.Where(row => row.IsVanished && !loggedVanished.Contains(row.Entry.Session)).ToList();
+        foreach (var row in fetched.Where(row => !row.IsVanished)) loggedVanished.Remove(row.Entry.Session);
+        var vanished = fetched.Where(row => row.IsVanished && !loggedVanished.Contains(row.Entry.Session)).ToList();
         if (vanished.Count == 0 || SteadyFor.TotalMilliseconds < NodeRow.VanishedAfterMs) return;
-        var teller = answered.FirstOrDefault(row => !row.IsVanished && row.Entry.State == NodeState.Running)?.Entry;
-        if (teller?.Node != identity.Node) return;
+        var reporter = fetched.FirstOrDefault(row => !row.IsVanished && row.Entry.State == NodeState.Running)?.Entry;
+        if (reporter?.Node != identity.Node) return;
         var events = await Store.ReadEventsAsync(null, ClusterEvent.Kept, cancellation).ConfigureAwait(false);
         foreach (var row in vanished)
         {
             loggedVanished.Add(row.Entry.Session);
-            var last = events.LastOrDefault(happened => happened.Event.Node == row.Entry.Node
-                && happened.Event.Kind is "joined" or "vanished" or "left" or "down");
+            var last = events.LastOrDefault(stored => stored.Event.Node == row.Entry.Node
+                && stored.Event.Kind is "joined" or "vanished" or "left" or "down");
             if (last?.Event.Kind == "vanished") continue;
             logger.NodeVanished(row.Entry.Node, row.AgeMs / 1000.0);
             Enqueue([new ClusterEvent("vanished", row.Entry.Node, null, null, "", $"no heartbeat for {row.AgeMs / 1000} s, detected by {identity.Node}")],

@@ -38,7 +38,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
     public const string Name = "analytics";
     internal const string ShardRole = "shard";
     private const string Type = "shards";
-    private static readonly TimeSpan AskedWithin = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StopRequestTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ServiceProvider services;
     private readonly ActorSystem system;
@@ -216,7 +216,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await system.Terminate().ConfigureAwait(false);
-        await application.Asked.WaitAsync(AskedWithin, settings.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await application.StopRequested.WaitAsync(StopRequestTimeout, settings.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await services.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -224,10 +224,10 @@ internal sealed class ClusterSystem : IAsyncDisposable
     private sealed class DetachedLifetime : IHostApplicationLifetime
     {
         private readonly int exitCode = Environment.ExitCode;
-        private readonly TaskCompletionSource asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource stopRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         /// <summary>A task that completes when the terminated actor system requests that the application stop.</summary>
-        public Task Asked => asked.Task;
+        public Task StopRequested => stopRequested.Task;
 
         public CancellationToken ApplicationStarted => CancellationToken.None;
         public CancellationToken ApplicationStopping => CancellationToken.None;
@@ -237,7 +237,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
         {
             // Akka sets a failure exit code just before it calls this method, so restore the previous code.
             Environment.ExitCode = exitCode;
-            asked.TrySetResult();
+            stopRequested.TrySetResult();
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class NodeLink : AssociationHandle
     private const long WaitingMax = 32 << 20;
 
     // This grace period lets a disassociation message be sent, without letting a hung peer block this node.
-    private static readonly TimeSpan GoodbyeLimit = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Stream stream;
     private readonly int payloadMax;
@@ -49,7 +49,7 @@ internal sealed class NodeLink : AssociationHandle
         var (sending, receiving) = (SendAsync(), ReceiveAsync());
         await Task.WhenAny(sending, receiving).ConfigureAwait(false);
         outgoing.Writer.TryComplete();
-        await Task.WhenAny(sending, Task.Delay(GoodbyeLimit, time)).ConfigureAwait(false);
+        await Task.WhenAny(sending, Task.Delay(DrainTimeout, time)).ConfigureAwait(false);
         await closing.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(sending, receiving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await stream.DisposeAsync().ConfigureAwait(false);

@@ -151,15 +151,16 @@ internal sealed class NodeTransport : Transport
 /// <param name="publicHost">The address that is advertised to other nodes.</param>
 /// <param name="port">The preferred port. If it is in use, any free port is taken.</param>
 /// <param name="recordBytesMax">The maximum record size, which also bounds messages between shards.</param>
-/// <param name="knowsAsync">Returns whether the certificate with a given fingerprint belongs to a node of the cluster.</param>
+/// <param name="isTrustedAsync">Returns whether the certificate with a given fingerprint belongs to a node of the cluster.</param>
 internal sealed class TransportSetup(
-    string host, string publicHost, int port, X509Certificate2 certificate, int recordBytesMax, Func<string, CancellationToken, Task<bool>> knowsAsync) : Setup
+    string host, string publicHost, int port, X509Certificate2 certificate, int recordBytesMax, Func<string, CancellationToken, Task<bool>> isTrustedAsync)
+        : Setup
 {
     /// <summary>All IPv4 and IPv6 addresses of the machine.</summary>
     public const string AnyAddress = "*";
 
     /// <summary>Applies the node's options. By default, the node advertises its address on the network that leads to the database and the brokers.</summary>
-    public static TransportSetup Of(NodeOptions options, Func<string, CancellationToken, Task<bool>> knowsAsync)
+    public static TransportSetup Of(NodeOptions options, Func<string, CancellationToken, Task<bool>> isTrustedAsync)
     {
         // All nodes that share a SQLite file run on one machine.
         var isAlone = options.Store.Url is null;
@@ -167,7 +168,7 @@ internal sealed class TransportSetup(
         var publicHost = options.Cluster.Host
             ?? (isAlone ? host : NodeRoles.HostOf(options.Advertise) ?? LocalAddress.Toward([.. options.Store.Hosts, .. options.Kafka.Hosts]));
         var certificate = options.Cluster is { Certificate: { } file, Key: { } key } ? NodeCertificate.Load(file, key) : NodeCertificate.Create(options.NodeId);
-        return new TransportSetup(host, publicHost, options.Cluster.Port, certificate, options.MaxRecordBytes, knowsAsync);
+        return new TransportSetup(host, publicHost, options.Cluster.Port, certificate, options.MaxRecordBytes, isTrustedAsync);
     }
 
     public string Host => host;
@@ -181,5 +182,5 @@ internal sealed class TransportSetup(
     /// <summary>The maximum size of an Akka message, including Akka's envelope.</summary>
     public int PayloadMax => recordBytesMax + (64 << 10);
 
-    public NodeTls Tls { get; } = new(certificate, knowsAsync);
+    public NodeTls Tls { get; } = new(certificate, isTrustedAsync);
 }

@@ -52,7 +52,7 @@ internal sealed class ShardEntity : ReceiveActor
 /// <summary>The message extractor that maps each shard to one entity with the same number. Akka's own messages carry their ids themselves.</summary>
 internal sealed class ShardIdExtractor : IMessageExtractor
 {
-    public string? EntityId(object message) => message is ShardMessage told ? told.To.ToString(CultureInfo.InvariantCulture) : null;
+    public string? EntityId(object message) => message is ShardMessage shardMessage ? shardMessage.To.ToString(CultureInfo.InvariantCulture) : null;
 
     public object? EntityMessage(object message) => message;
 

@@ -19,7 +19,7 @@ internal sealed class StoreLease : Lease
     private readonly IMembershipStore store;
     private readonly TimeProvider time;
     private readonly Lazy<string> member;
-    private CancellationTokenSource? keeping;
+    private CancellationTokenSource? renewal;
     private volatile bool isHeld;
 
     public StoreLease(LeaseSettings settings, ExtendedActorSystem system) : base(settings)
@@ -27,7 +27,7 @@ internal sealed class StoreLease : Lease
         store = system.Settings.Setup.Get<StoreSetup>().Value.Store;
         time = TimeSetup.Of(system);
         // The lease's user ends with its actor system, so the renewal must stop too.
-        system.RegisterOnTermination(() => keeping?.Cancel());
+        system.RegisterOnTermination(() => renewal?.Cancel());
         member = new Lazy<string>(() => ClusterSystem.NameOf(Akka.Cluster.Cluster.Get(system).SelfUniqueAddress));
     }
 
@@ -39,14 +39,14 @@ internal sealed class StoreLease : Lease
     {
         using var limit = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout, time);
         isHeld = await TryAcquireAsync(limit.Token).ConfigureAwait(false);
-        if (isHeld && keeping is null) _ = RenewAsync((keeping = new CancellationTokenSource()).Token);
+        if (isHeld && renewal is null) _ = RenewAsync((renewal = new CancellationTokenSource()).Token);
         return isHeld;
     }
 
     public override async Task<bool> Release()
     {
         isHeld = false;
-        if (Interlocked.Exchange(ref keeping, null) is { } kept) await kept.CancelAsync().ConfigureAwait(false);
+        if (Interlocked.Exchange(ref renewal, null) is { } kept) await kept.CancelAsync().ConfigureAwait(false);
         await store.ReleaseLeaseAsync(member.Value, CancellationToken.None).ConfigureAwait(false);
         return true;
     }
@@ -89,7 +89,7 @@ internal sealed class StoreLease : Lease
             isHeld = false;
         }
 
-        Interlocked.Exchange(ref keeping, null)?.Dispose();
+        Interlocked.Exchange(ref renewal, null)?.Dispose();
     }
 
     /// <summary>Registers this lease implementation with Akka.</summary>

@@ -29,8 +29,8 @@ internal sealed class NodeMetrics : IDisposable
     public const string MeterName = "Analytics.Actors";
 
     private readonly Meter meter = new(MeterName);
-    private readonly Counter<long> processed, errors, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateAnswers, fetched,
-        records, results, deadLetters, gaps, gapRecords, missingRecords, lateItems, noticed, withoutValue, dependencyInputs, checkpointFailures,
+    private readonly Counter<long> processed, errors, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateOutcomes, fetched,
+        records, results, deadLetters, gaps, gapRecords, missingRecords, lateItems, warnings, withoutValue, dependencyInputs, checkpointFailures,
         skipped;
     private readonly Histogram<double> shardMoveSeconds, processingSeconds, availabilityRatio, callSeconds, produceSeconds, checkpointSeconds;
     private readonly Histogram<long> batchStations, checkpointBytes, checkpointShards;
@@ -70,7 +70,7 @@ internal sealed class NodeMetrics : IDisposable
         batchRevisions = meter.CreateCounter<long>("batch_revisions_total", null, "Batch revisions: additional uploads that carry a batch's late results.");
         batchForgotten = meter.CreateCounter<long>("batch_forgotten_total", null,
             "Ended batches that were evicted because too many batches were waiting for late outcomes.");
-        batchLateAnswers = meter.CreateCounter<long>("batch_late_answers_total", null, "Module outcomes that arrived too late to be included in their batch.");
+        batchLateOutcomes = meter.CreateCounter<long>("batch_late_answers_total", null, "Module outcomes that arrived too late to be included in their batch.");
         batchStations = Numbers("batch_station_count", "Number of stations with a result in each completed batch.", StationBuckets);
 
         availabilityRatio = meter.CreateHistogram("data_quality_availability_ratio", null,
@@ -95,7 +95,7 @@ internal sealed class NodeMetrics : IDisposable
             "Module inputs, by module, dependency and whether the output of that dependency was available.");
         lateItems = meter.CreateCounter<long>("data_analysis_late_items_total", null,
             "Charging orders that arrived after the second that they belong to had already been delivered to modules, by topic.");
-        noticed = meter.CreateCounter<long>("data_analysis_noticed_total", null,
+        warnings = meter.CreateCounter<long>("data_analysis_noticed_total", null,
             "Warnings about the timestamps, keys, values or ids of entries, by topic and reason: older-than-ttl, outdated, time-ahead, repeated-time, "
                 + "same-key, no-keys, null-key, no-series, beyond, other-unit, finer, partial, erased, tariff-positions, timestamp, unknown-time-zone, "
                 + "id-of-key, id-as-fraction, probable-counter, counter-glitch, counter-reset, counter-jump, unknown-device, wrong-clock.");
@@ -143,7 +143,7 @@ internal sealed class NodeMetrics : IDisposable
             "User and system CPU time of the process in seconds.");
 
         // Initialize counters without labels to zero, because a rate needs a sample before the first event.
-        foreach (var counter in new[] { processed, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateAnswers }) counter.Add(0);
+        foreach (var counter in new[] { processed, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateOutcomes }) counter.Add(0);
     }
 
     /// <summary>The renderer of the /metrics response.</summary>
@@ -187,7 +187,7 @@ internal sealed class NodeMetrics : IDisposable
     public long BatchesTimedOut => batches.Sum(ended => ended.Key.TimedOut ? ended.Value : 0);
     public long Missing => Count(missingRecords);
     public long Revisions => Count(batchRevisions);
-    public long LateOutcomes => Count(batchLateAnswers);
+    public long LateOutcomes => Count(batchLateOutcomes);
     public long LateOrders => Count(lateItems);
     public long Checkpoints => Count(checkpointSeconds);
     public long CheckpointBytes => (long)Text.Sums(checkpointBytes).Sum(series => series.Sum);
@@ -213,7 +213,7 @@ internal sealed class NodeMetrics : IDisposable
 
     public void LateItems(string topic, int count) => lateItems.Add(count, Topic(topic));
 
-    public void RecordWarning(string topic, string reason, int count) => noticed.Add(count, Topic(topic), new("reason", reason));
+    public void RecordWarning(string topic, string reason, int count) => warnings.Add(count, Topic(topic), new("reason", reason));
 
     public void RecordSkipped(string topic) => skipped.Add(1, Topic(topic));
 
@@ -290,7 +290,7 @@ internal sealed class NodeMetrics : IDisposable
     /// <summary>Counts a finished batch that was evicted because too many batches are retained.</summary>
     public void BatchForgotten() => batchForgotten.Add(1);
 
-    public void BatchOutcomesLate(int count) => batchLateAnswers.Add(count);
+    public void BatchOutcomesLate(int count) => batchLateOutcomes.Add(count);
 
     public void Produced(string topic, double seconds) => produceSeconds.Record(seconds, Topic(topic));
 

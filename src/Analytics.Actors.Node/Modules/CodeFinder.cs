@@ -112,8 +112,8 @@ internal static partial class CodeFinder
         {
             switch (node)
             {
-                case JsonObject members:
-                    return new JsonObject(members.Select(member => KeyValuePair.Create(member.Key, Fill(member.Value, $"{path}.{member.Key}"))));
+                case JsonObject fields:
+                    return new JsonObject(fields.Select(field => KeyValuePair.Create(field.Key, Fill(field.Value, $"{path}.{field.Key}"))));
                 case JsonArray list:
                     return new JsonArray([.. list.Select((entry, index) => Fill(entry, $"{path}[{index}]"))]);
                 case JsonValue value when value.GetValueKind() == JsonValueKind.String

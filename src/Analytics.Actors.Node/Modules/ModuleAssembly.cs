@@ -101,7 +101,7 @@ internal static class ModuleAssembly
             var given = JsonNode.Parse(settings)!.AsObject();
             var known = SettingsForm.GetTypeInfo(type).Properties.Select(property => property.Name).ToList();
             // A type without properties, such as a dictionary, accepts every key.
-            var unknown = given.Select(member => member.Key).Where(name => known.Count > 0 && !known.Contains(name, StringComparer.OrdinalIgnoreCase)).ToList();
+            var unknown = given.Select(field => field.Key).Where(name => known.Count > 0 && !known.Contains(name, StringComparer.OrdinalIgnoreCase)).ToList();
             if (unknown is [var first, ..] && unused is null)
                 throw new ModuleLoadException($"settings.{first}: unknown setting{NearestName.Suggest(first, known)}");
             unused?.AddRange(unknown);

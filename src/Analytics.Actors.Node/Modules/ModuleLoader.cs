@@ -171,11 +171,11 @@ internal sealed class ModuleLoader(
 
     // The caller owns the module, even if there is a problem.
     private async Task<(IModule? Module, string? Problem)> LoadAsync(
-        ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> tell)
+        ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> onWarning)
     {
         try
         {
-            var made = await CreateAsync(module, tables, tell).ConfigureAwait(false);
+            var made = await CreateAsync(module, tables, onWarning).ConfigureAwait(false);
             return (made, made is PythonModule python ? await python.Workers.LoadAsync().ConfigureAwait(false) : null);
         }
         catch (ModuleLoadException wrong)
@@ -232,7 +232,7 @@ internal sealed class ModuleLoader(
     }
 
     private async Task<IModule> CreateAsync(
-        ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> tell)
+        ModuleConfiguration module, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> tables, Action<string> onWarning)
     {
         var (folder, file) = CodeFinder.FindFile(module.Code!, code);
         var files = CodeFinder.FindDataFiles(module.Files, file, code);
@@ -243,7 +243,7 @@ internal sealed class ModuleLoader(
             {
                 Files = files, Declaration = ModuleVersions.Declaration(module),
             };
-            return new PythonModule(module, python, limitsOf(module.Pool), new WorkerLog(module.Name, logger, tell, time), time);
+            return new PythonModule(module, python, limitsOf(module.Pool), new WorkerLog(module.Name, logger, onWarning, time), time);
         }
 
         // A constructor that hangs cannot be stopped, so it gets a thread that can be abandoned.

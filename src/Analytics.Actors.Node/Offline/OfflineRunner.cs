@@ -177,7 +177,7 @@ internal sealed class OfflineRunner
 
     private void Execute(NodeEffect effect)
     {
-        if (NullStore.Respond(effect) is { } answer) Post(answer);
+        if (NullStore.Respond(effect) is { } response) Post(response);
         switch (effect)
         {
             case SendMessage send:

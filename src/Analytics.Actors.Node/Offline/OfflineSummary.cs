@@ -78,9 +78,9 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
             case OutputStored { Topic: var topic }:
                 applied.Add(topic);
                 break;
-            case DeadLettered { Letter: var letter }:
-                if (!deadLetters.TryGetValue(letter.Reason.Code, out var tally))
-                    deadLetters.Add(letter.Reason.Code, tally = new Tally($"{PlaceOf(letter)}: {OneLine(letter.Reason.Detail)}"));
+            case DeadLettered { DeadLetter: var deadLetter }:
+                if (!deadLetters.TryGetValue(deadLetter.Reason.Code, out var tally))
+                    deadLetters.Add(deadLetter.Reason.Code, tally = new Tally($"{PlaceOf(deadLetter)}: {OneLine(deadLetter.Reason.Detail)}"));
                 tally.Count++;
                 break;
             case CallEnded { IsFinal: true, Outcome: CallOutcomeKind.Error or CallOutcomeKind.Timeout } ended:
@@ -102,17 +102,18 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
         tally.Count++;
     }
 
-    private string PlaceOf(DeadLetter letter)
+    private string PlaceOf(DeadLetter deadLetter)
     {
-        if (letter.Reason.Code == DeadLetter.HandlerFailed) return $"for {letter.Source.Topic}";
-        if (letter.Offset < 0) return $"for station {OneLine(letter.Station)}";
-        var address = new RecordAddress(new TopicPartition(letter.Source.Topic, letter.Source.Partition), letter.Offset);
+        if (deadLetter.Reason.Code == DeadLetter.HandlerFailed) return $"for {deadLetter.Source.Topic}";
+        if (deadLetter.Offset < 0) return $"for station {OneLine(deadLetter.Station)}";
+        var address = new RecordAddress(new TopicPartition(deadLetter.Source.Topic, deadLetter.Source.Partition), deadLetter.Offset);
         return file is not null && Line > 0 && address == current ? string.Create(CultureInfo.InvariantCulture, $"at {file}:{Line}") : $"at {address}";
     }
 
     // The text comes from records and modules, and must not control the terminal.
     private static string OneLine(string text) =>
-        string.Concat(text.Take(ExampleLengthMax).Select(letter => char.IsControl(letter) ? ' ' : letter)) + (text.Length > ExampleLengthMax ? "..." : "");
+        string.Concat(text.Take(ExampleLengthMax).Select(character => char.IsControl(character) ? ' ' : character))
+            + (text.Length > ExampleLengthMax ? "..." : "");
 
     private sealed class Tally(string example)
     {

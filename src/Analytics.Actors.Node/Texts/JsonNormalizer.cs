@@ -56,17 +56,17 @@ internal static partial class JsonNormalizer
         var (depth, comma) = (0, -1);
         for (var index = 0; index < text.Length; index++)
         {
-            var letter = text[index];
-            if (letter is '"' || Curly.Contains(letter, StringComparison.Ordinal))
+            var character = text[index];
+            if (character is '"' || Curly.Contains(character, StringComparison.Ordinal))
             {
                 comma = -1;
-                var end = letter == '"' ? End(text, index) : CurlyEnd(text, index);
-                if (letter != '"') (Changed()[index], Changed()[end]) = ('"', '"');
+                var end = character == '"' ? End(text, index) : CurlyEnd(text, index);
+                if (character != '"') (Changed()[index], Changed()[end]) = ('"', '"');
                 index = end;
                 continue;
             }
 
-            if ((!isSequence || depth == 0) && letter == '/' && index + 1 < text.Length && text[index + 1] is '/' or '*')
+            if ((!isSequence || depth == 0) && character == '/' && index + 1 < text.Length && text[index + 1] is '/' or '*')
             {
                 var isLine = text[index + 1] == '/';
                 var end = text.IndexOf(isLine ? "\n" : "*/", index + 2, StringComparison.Ordinal);
@@ -78,19 +78,19 @@ internal static partial class JsonNormalizer
                 continue;
             }
 
-            var meant = ToAscii(letter);
-            if (meant != letter) Changed()[index] = meant;
-            if (meant == '\n' && depth == 0) wholeLength = index + 1;
-            if (meant is ' ' or '\n' or '\t' or '\r') continue;
-            if (meant is '{' or '[') depth++;
-            else if (meant is '}' or ']')
+            var ascii = ToAscii(character);
+            if (ascii != character) Changed()[index] = ascii;
+            if (ascii == '\n' && depth == 0) wholeLength = index + 1;
+            if (ascii is ' ' or '\n' or '\t' or '\r') continue;
+            if (ascii is '{' or '[') depth++;
+            else if (ascii is '}' or ']')
             {
                 depth = Math.Max(0, depth - 1);
                 if (isSequence && comma >= 0) Changed()[comma] = ' ';
             }
 
-            comma = meant == ',' ? index : -1;
-            if (isSequence && meant == ',' && depth <= 0) Changed()[index] = ' ';
+            comma = ascii == ',' ? index : -1;
+            if (isSequence && ascii == ',' && depth <= 0) Changed()[index] = ' ';
         }
 
         return plain is null ? text : new string(plain);
@@ -98,9 +98,9 @@ internal static partial class JsonNormalizer
         char[] Changed() => plain ??= text.ToCharArray();
     }
 
-    private static char ToAscii(char letter) => letter switch
+    private static char ToAscii(char character) => character switch
     {
-        < '\u0080' => letter,
+        < '\u0080' => character,
         '，' => ',',
         '：' => ':',
         '｛' => '{',
@@ -109,7 +109,7 @@ internal static partial class JsonNormalizer
         '］' => ']',
         // Byte order marks, direction marks and zero-width characters.
         '\uFEFF' or '\u2060' or '\u180E' or (>= '\u200B' and <= '\u200F') or (>= '\u202A' and <= '\u202E') => ' ',
-        _ => char.IsWhiteSpace(letter) ? ' ' : letter,
+        _ => char.IsWhiteSpace(character) ? ' ' : character,
     };
 
     // A string cannot span lines. The JSON reader reports an unterminated string.

@@ -32,9 +32,9 @@ internal static class TextChunks
             }
 
             if (isEnded) yield break;
-            var room = limit.BytesMax - (end - start);
-            if (room < 0) throw new NotReadableException(lines + 1, 1, limit.Problem);
-            var wanted = Math.Min(Math.Max(ChunkBytes, end), room + lineFeed.Length);
+            var remaining = limit.BytesMax - (end - start);
+            if (remaining < 0) throw new NotReadableException(lines + 1, 1, limit.Problem);
+            var wanted = Math.Min(Math.Max(ChunkBytes, end), remaining + lineFeed.Length);
             if (buffer.Length < end + wanted) Array.Resize(ref buffer, end + wanted);
             var read = input.ReadAtLeast(buffer.AsSpan(end, wanted), wanted, throwOnEndOfStream: false);
             (end, isEnded) = (end + read, read < wanted);

@@ -146,12 +146,12 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
         var read = input.Read(buffer, end, buffer.Length - end);
         end += read;
         isEnded = read == 0;
-        if (!isBegun && !isEnded) SkipMark();
+        if (!isBegun && !isEnded) SkipBom();
         return !isEnded;
     }
 
     // Windows editors start a file with a byte order mark.
-    private void SkipMark()
+    private void SkipBom()
     {
         isBegun = true;
         var text = buffer.AsSpan(begin, end - begin);

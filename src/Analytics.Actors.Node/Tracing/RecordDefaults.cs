@@ -120,9 +120,9 @@ internal static partial class RecordDefaults
     {
         var topics = pipeline.KafkaTopics.Where(topic => topic.OutputOf is null).ToList();
         if (topics.Count == 1) return topics[0].Name;
-        HashSet<string> members = new(StringComparer.Ordinal);
-        foreach (var line in lines) Collect(line.Value, members);
-        var fitting = topics.Select(topic => (topic.Name, Own: Declared(pipeline, topic).Where(members.Contains).ToHashSet(StringComparer.Ordinal)))
+        HashSet<string> fields = new(StringComparer.Ordinal);
+        foreach (var line in lines) Collect(line.Value, fields);
+        var fitting = topics.Select(topic => (topic.Name, Own: Declared(pipeline, topic).Where(fields.Contains).ToHashSet(StringComparer.Ordinal)))
             .OrderByDescending(topic => topic.Own.Count).ToList();
         return fitting is [{ Own.Count: > 0 } first, ..] && fitting.Skip(1).All(other => other.Own.IsProperSubsetOf(first.Own)) ? first.Name : null;
     }
@@ -148,13 +148,13 @@ internal static partial class RecordDefaults
             .Except(topic.StationPaths);
     }
 
-    private static void Collect(byte[]? value, HashSet<string> members)
+    private static void Collect(byte[]? value, HashSet<string> fields)
     {
         if (value is null) return;
         try
         {
             var reader = new Utf8JsonReader(value);
-            while (reader.Read()) if (reader.TokenType == JsonTokenType.PropertyName) members.Add(reader.GetString()!);
+            while (reader.Read()) if (reader.TokenType == JsonTokenType.PropertyName) fields.Add(reader.GetString()!);
         }
         catch (Exception none) when (none is JsonException or InvalidOperationException)
         {

@@ -66,9 +66,9 @@ internal sealed record RecordedLine(long Line, string? Topic, byte[]? Value)
     public long? PauseMs { get; init; }
 
     /// <summary>A directive that supplies the outcome of a module call in a trace.</summary>
-    public JsonElement? Answer { get; init; }
+    public JsonElement? Outcome { get; init; }
 
-    public bool IsRecord => AdvanceMs is null && PauseMs is null && Answer is null;
+    public bool IsRecord => AdvanceMs is null && PauseMs is null && Outcome is null;
 
     /// <summary>Applies this record or time step. A record must have its topic, partition, offset and timestamp.</summary>
     public void ApplyTo(OfflineRunner runner)

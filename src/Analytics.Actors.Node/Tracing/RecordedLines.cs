@@ -200,7 +200,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
     private RecordedLine? Line(FileValue value, JsonElement json)
     {
         var line = value.Line;
-        if (Directive(json, line) is { } order) return order;
+        if (Directive(json, line) is { } directive) return directive;
         var writer = WriterOf(json);
         if (writer != Writer.None && areRecorded == false)
             throw Error(line, $"this line is a recorded record, but earlier lines are plain values{(isSent ? ". Pass --as records or --as values" : "")}");
@@ -235,9 +235,9 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
             : Writer.None;
     }
 
-    private bool MayBe(JsonElement json, string[] members) => !isSent || HasOnly(json, members);
+    private bool MayBe(JsonElement json, string[] fields) => !isSent || HasOnly(json, fields);
 
-    private static bool HasOnly(JsonElement json, string[] members) => json.EnumerateObject().All(member => members.Contains(member.Name));
+    private static bool HasOnly(JsonElement json, string[] fields) => json.EnumerateObject().All(field => fields.Contains(field.Name));
 
     // Parses a directive between records. A plain value may have fields with the same names.
     private RecordedLine? Directive(JsonElement json, long line)
@@ -245,16 +245,16 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         if (json.ValueKind != JsonValueKind.Object || (areRecorded != true && (isSent || json.GetPropertyCount() != 1))) return null;
         return json.TryGetProperty("advance", out _) ? new RecordedLine(line, null, null) { AdvanceMs = Passing("advance") }
             : json.TryGetProperty("sleep", out _) ? new RecordedLine(line, null, null) { PauseMs = Passing("sleep") }
-            : json.TryGetProperty("answer", out var answer) ? new RecordedLine(line, null, null) { Answer = answer.Clone() }
+            : json.TryGetProperty("answer", out var outcome) ? new RecordedLine(line, null, null) { Outcome = outcome.Clone() }
             : null;
 
-        long Passing(string member) => Duration(json, member, line) ?? throw Error(line, $"\"{member}\" must be an integer number of milliseconds");
+        long Passing(string field) => Duration(json, field, line) ?? throw Error(line, $"\"{field}\" must be an integer number of milliseconds");
     }
 
     private RecordedLine OfOwn(JsonElement json, long line)
     {
         if (json.ValueKind != JsonValueKind.Object) throw Error(line, $"expected a JSON object. {Form}");
-        if (isSent && json.EnumerateObject().FirstOrDefault(member => !Own.Contains(member.Name)) is { Value.ValueKind: not JsonValueKind.Undefined } other)
+        if (isSent && json.EnumerateObject().FirstOrDefault(field => !Own.Contains(field.Name)) is { Value.ValueKind: not JsonValueKind.Undefined } other)
             throw Error(line, $"\"{other.Name}\" is not a field of a recorded record. Pass --as values to send each line as the record value");
         return new RecordedLine(line, Text(json, "topic", line) ?? topic ?? (isSent ? null : throw Error(line, $"\"topic\" must be a string. {Form}")),
             ValueOf(json, line))
@@ -291,9 +291,9 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
     };
 
     // Headers are either an object with one value or a list of values per name, or an array of alternating names and values.
-    private IEnumerable<RecordHeader> HeadersIn(JsonElement json, string member, long line)
+    private IEnumerable<RecordHeader> HeadersIn(JsonElement json, string field, long line)
     {
-        if (!json.TryGetProperty(member, out var headers) || headers.ValueKind == JsonValueKind.Null) return [];
+        if (!json.TryGetProperty(field, out var headers) || headers.ValueKind == JsonValueKind.Null) return [];
         if (headers.ValueKind == JsonValueKind.Object)
         {
             return headers.EnumerateObject().SelectMany(
@@ -304,14 +304,14 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         var pairs = headers.ValueKind == JsonValueKind.Array ? headers.EnumerateArray().Chunk(2).ToList() : null;
         return pairs?.TrueForAll(pair => pair is [{ ValueKind: JsonValueKind.String }, _]) == true
             ? pairs.Select(pair => HeaderOf(pair[0].GetString()!, pair[1], line))
-            : throw Error(line, $"\"{member}\" must be an object, or an array of alternating names and values");
+            : throw Error(line, $"\"{field}\" must be an object, or an array of alternating names and values");
     }
 
     private RecordHeader HeaderOf(string name, JsonElement value, long line) =>
         new(name, value.ValueKind == JsonValueKind.Object && value.TryGetProperty("raw", out _) ? Base64(value, "raw", line) : Content(value));
 
     // Tools write the content as a string, unless they have decoded it themselves.
-    private static byte[]? Content(JsonElement json, string member) => json.TryGetProperty(member, out var value) ? Content(value) : null;
+    private static byte[]? Content(JsonElement json, string field) => json.TryGetProperty(field, out var value) ? Content(value) : null;
 
     private static byte[]? Content(JsonElement value) =>
         value.ValueKind == JsonValueKind.Null ? null
@@ -326,31 +326,31 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
         return !hasValue ? Base64(json, "raw", line) : value.ValueKind == JsonValueKind.Null ? null : JsonMarshal.GetRawUtf8Value(value).ToArray();
     }
 
-    private byte[] Base64(JsonElement json, string member, long line) =>
-        json.GetProperty(member) is { ValueKind: JsonValueKind.String } text && text.TryGetBytesFromBase64(out var bytes)
+    private byte[] Base64(JsonElement json, string field, long line) =>
+        json.GetProperty(field) is { ValueKind: JsonValueKind.String } text && text.TryGetBytesFromBase64(out var bytes)
             ? bytes
-            : throw Error(line, $"\"{member}\" must be a base64 string");
+            : throw Error(line, $"\"{field}\" must be a base64 string");
 
-    private string? Text(JsonElement json, string member, long line) =>
-        !json.TryGetProperty(member, out var text) || text.ValueKind == JsonValueKind.Null ? null
+    private string? Text(JsonElement json, string field, long line) =>
+        !json.TryGetProperty(field, out var text) || text.ValueKind == JsonValueKind.Null ? null
         : text.ValueKind == JsonValueKind.String ? text.GetString()
-        : throw Error(line, $"\"{member}\" must be a string. {Form}");
+        : throw Error(line, $"\"{field}\" must be a string. {Form}");
 
-    private long? Duration(JsonElement json, string member, long line) =>
-        Number(json, member, line) is not { } ms ? null
+    private long? Duration(JsonElement json, string field, long line) =>
+        Number(json, field, line) is not { } ms ? null
         : ms <= RecordTimestamp.MaxMs ? ms
-        : throw Error(line, $"\"{member}\" must be at most {RecordTimestamp.MaxMs} milliseconds");
+        : throw Error(line, $"\"{field}\" must be at most {RecordTimestamp.MaxMs} milliseconds");
 
-    private long? Number(JsonElement json, string member, long line, long max = long.MaxValue) =>
-        !json.TryGetProperty(member, out var value) || value.ValueKind == JsonValueKind.Null ? null
+    private long? Number(JsonElement json, string field, long line, long max = long.MaxValue) =>
+        !json.TryGetProperty(field, out var value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) && number >= 0 && number <= max ? number
-        : throw Error(line, $"\"{member}\" must be a non-negative integer. {Form}");
+        : throw Error(line, $"\"{field}\" must be a non-negative integer. {Form}");
 
     // Accept any integer, because Kafka allows any timestamp and a trace should show its effect.
-    private long? Timestamp(JsonElement json, string member, long line) =>
-        !json.TryGetProperty(member, out var value) || value.ValueKind == JsonValueKind.Null ? null
+    private long? Timestamp(JsonElement json, string field, long line) =>
+        !json.TryGetProperty(field, out var value) || value.ValueKind == JsonValueKind.Null ? null
         : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) ? number
-        : throw Error(line, $"\"{member}\" must be an integer. {Form}");
+        : throw Error(line, $"\"{field}\" must be an integer. {Form}");
 
     private TraceInputException Error(long line, string what) => new($"{name}:{line}: {what}");
 }

@@ -33,13 +33,13 @@ internal sealed class SourceItems(PipelineConfiguration pipeline)
         }
 
         List<SourceItem> items = [];
-        foreach (var part in split.Events)
+        foreach (var stationEvent in split.Events)
         {
-            var indexes = split.ItemIndexesOf(part);
-            for (var item = 0; item < part.ItemCount; item++)
+            var indexes = split.ItemIndexesOf(stationEvent);
+            for (var item = 0; item < stationEvent.ItemCount; item++)
             {
-                var reader = pipeline.FindWindow(splitter.TopicAt(indexes.IsEmpty ? part.Index + item : indexes[item]))!;
-                items.Add(new SourceItem(reader, part.StationText, split.ItemsOf(part)[item]));
+                var reader = pipeline.FindWindow(splitter.TopicAt(indexes.IsEmpty ? stationEvent.Index + item : indexes[item]))!;
+                items.Add(new SourceItem(reader, stationEvent.StationText, split.ItemsOf(stationEvent)[item]));
             }
         }
 

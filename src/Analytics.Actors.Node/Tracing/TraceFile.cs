@@ -37,18 +37,18 @@ internal static class TraceFile
         int shards = 1, long settleMs = 0, OfflineSummary? summary = null, Action? before = null, Func<IOfflineObserver, IOfflineObserver>? decorate = null,
         CancellationToken cancellation = default)
     {
-        var byHand = lines.Where(line => line.Answer is not null).Select(line => Text(line.Answer!.Value, "module", Where(line)))
+        var byHand = lines.Where(line => line.Outcome is not null).Select(line => Text(line.Outcome!.Value, "module", Where(line)))
             .ToHashSet(StringComparer.Ordinal);
         var startMs = lines.Select(line => line.VirtualTimeMs).FirstOrDefault(time => time != RecordTimestamp.None);
         var buffer = new ArrayBufferWriter<byte>(4096);
-        var observer = new TraceObserver(pipeline, modules, byHand, members => Write(buffer, output, members), cancellation);
+        var observer = new TraceObserver(pipeline, modules, byHand, fields => Write(buffer, output, fields), cancellation);
         var runner = new OfflineRunner(pipeline, decorate?.Invoke(observer) ?? summary?.Watch(observer) ?? observer, startMs, shards);
         foreach (var line in lines)
         {
             before?.Invoke();
             summary?.Line = line.Line;
             runner.AdvanceTo(line.VirtualTimeMs);
-            if (line.Answer is { } answer) Answer(runner, observer, answer, Where(line));
+            if (line.Outcome is { } directive) ApplyOutcome(runner, observer, directive, Where(line));
             else line.ApplyTo(runner);
         }
 
@@ -57,14 +57,14 @@ internal static class TraceFile
         string Where(RecordedLine line) => $"{file}:{line.Line}";
     }
 
-    private static void Write(ArrayBufferWriter<byte> buffer, TextWriter output, IReadOnlyList<(string Name, object Value)> members)
+    private static void Write(ArrayBufferWriter<byte> buffer, TextWriter output, IReadOnlyList<(string Name, object Value)> fields)
     {
         buffer.Clear();
         using (var writer =
             new Utf8JsonWriter(buffer, new JsonWriterOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
         {
             writer.WriteStartObject();
-            foreach (var (name, value) in members)
+            foreach (var (name, value) in fields)
             {
                 writer.WritePropertyName(name);
                 if (value is ReadOnlyMemory<byte> json) writer.WriteRawValue(json.Span, skipInputValidation: true);
@@ -78,13 +78,13 @@ internal static class TraceFile
         output.Write('\n');
     }
 
-    private static void Answer(OfflineRunner runner, TraceObserver observer, JsonElement answer, string where)
+    private static void ApplyOutcome(OfflineRunner runner, TraceObserver observer, JsonElement directive, string where)
     {
-        var module = Text(answer, "module", where);
-        var station = Text(answer, "station", where);
-        var outcome = answer.TryGetProperty("error", out var error)
+        var module = Text(directive, "module", where);
+        var station = Text(directive, "station", where);
+        var outcome = directive.TryGetProperty("error", out var error)
             ? new CallOutcome(CallOutcomeKind.Error, default, error.ToString())
-            : !answer.TryGetProperty("result", out var result) ? throw new TraceInputException($"{where}: \"answer\" must contain \"result\" or \"error\"")
+            : !directive.TryGetProperty("result", out var result) ? throw new TraceInputException($"{where}: \"answer\" must contain \"result\" or \"error\"")
             : result.ValueKind == JsonValueKind.Null ? new CallOutcome(CallOutcomeKind.Nothing, default, "")
             : result.ValueKind != JsonValueKind.Object ? throw new TraceInputException($"{where}: \"result\" must be an object or null")
             : new CallOutcome(CallOutcomeKind.Result, Encoding.UTF8.GetBytes(result.GetRawText()), "");
@@ -94,9 +94,9 @@ internal static class TraceFile
             throw new TraceInputException($"{where}: module {module} has no pending call for station {station}");
     }
 
-    private static string Text(JsonElement answer, string name, string where) =>
-        answer.ValueKind != JsonValueKind.Object ? throw new TraceInputException($"{where}: \"answer\" must be an object. {RecordedLines.Form}")
-        : answer.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
+    private static string Text(JsonElement directive, string name, string where) =>
+        directive.ValueKind != JsonValueKind.Object ? throw new TraceInputException($"{where}: \"answer\" must be an object. {RecordedLines.Form}")
+        : directive.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
             ? value.GetString()!
             : throw new TraceInputException($"{where}: \"{name}\" must be a string. {RecordedLines.Form}");
 }

@@ -9,10 +9,10 @@ using Analytics.Actors.Node.Workers;
 namespace Analytics.Actors.Node.Tracing;
 
 /// <summary>Runs the module calls of an <see cref="OfflineRunner"/>, and reports every effect as a line of a trace.</summary>
-/// <param name="answeredByHand">The modules whose calls wait for an <c>answer</c> line among the records.</param>
+/// <param name="manualModules">The modules whose calls wait for an <c>answer</c> line among the records.</param>
 /// <param name="write">Receives one effect as the fields of its JSON object: strings, numbers, and JSON as bytes.</param>
 internal sealed class TraceObserver(
-    PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, IReadOnlySet<string> answeredByHand,
+    PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> modules, IReadOnlySet<string> manualModules,
     Action<IReadOnlyList<(string Name, object Value)>> write, CancellationToken cancellation = default) : IOfflineObserver
 {
     private static readonly string[] HandlerFields = ["revision", "results", "failed", "missing", "expected_count"];
@@ -51,7 +51,7 @@ internal sealed class TraceObserver(
                 ("input", (ReadOnlyMemory<byte>)call.Input.ToJson()), .. arrays]);
         }
 
-        if (answeredByHand.Contains(call.Module.Name))
+        if (manualModules.Contains(call.Module.Name))
         {
             var key = (call.Module.Name, call.Input.Station);
             if (!waiting.TryGetValue(key, out var calls)) waiting.Add(key, calls = new Queue<ModuleCall>());
@@ -69,15 +69,15 @@ internal sealed class TraceObserver(
         return outcome;
     }
 
-    void IOfflineObserver.OnEvent(OfflineRunner runner, ShardEvent happened)
+    void IOfflineObserver.OnEvent(OfflineRunner runner, ShardEvent shardEvent)
     {
-        switch (happened)
+        switch (shardEvent)
         {
             case EventApplied applied:
                 foreach (var (topic, isRemoval) in TargetsOf(applied)) Print(isRemoval ? "removed" : "applied", ("station", applied.Station), ("topic", topic));
                 break;
-            case OutputStored kept:
-                Print("applied", ("station", kept.Station), ("topic", kept.Topic));
+            case OutputStored stored:
+                Print("applied", ("station", stored.Station), ("topic", stored.Topic));
                 break;
             case TombstoneIgnored empty:
                 Print("no-value", ("topic", empty.Source.Topic), ("partition", empty.Source.Partition), ("offset", empty.Place.Offset));
@@ -91,16 +91,16 @@ internal sealed class TraceObserver(
             case Uploaded uploaded:
                 Print("upload", ("topic", uploaded.Topic), ("key", uploaded.Key), ("value", uploaded.Value));
                 break;
-            case DeadLettered { Letter: var letter }:
+            case DeadLettered { DeadLetter: var deadLetter }:
                 Print(
-                    "dead-letter", ("topic", letter.Source.Topic), ("partition", letter.Source.Partition), ("offset", letter.Offset),
-                    ("reason", letter.Reason.Code), ("index", letter.Index), ("detail", letter.Reason.Detail));
+                    "dead-letter", ("topic", deadLetter.Source.Topic), ("partition", deadLetter.Source.Partition), ("offset", deadLetter.Offset),
+                    ("reason", deadLetter.Reason.Code), ("index", deadLetter.Index), ("detail", deadLetter.Reason.Detail));
                 break;
-            case WarningsRaised noticed:
-                foreach (var (kind, what, count) in noticed.Notices.Describe(noticed.Station))
+            case WarningsRaised raised:
+                foreach (var (kind, what, count) in raised.Warnings.Describe(raised.Station))
                 {
-                    (string, object)[] station = noticed.Station.Length > 0 ? [("station", noticed.Station)] : [];
-                    Print("notice", [.. station, ("topic", noticed.Topic), ("reason", kind), ("count", count), ("detail", WindowWarnings.Format(count, what))]);
+                    (string, object)[] station = raised.Station.Length > 0 ? [("station", raised.Station)] : [];
+                    Print("notice", [.. station, ("topic", raised.Topic), ("reason", kind), ("count", count), ("detail", WindowWarnings.Format(count, what))]);
                 }
 
                 break;
@@ -137,5 +137,5 @@ internal sealed class TraceObserver(
         .Select(item => (item.Reader.IsDeviceWindow ? applied.Source.Topic : item.Reader.Name, item.Json.IsEmpty)).Distinct()
         .DefaultIfEmpty((applied.Source.Topic, applied.IsRemoval));
 
-    private void Print(string what, params (string Name, object Value)[] members) => write([("event", what), .. members]);
+    private void Print(string what, params (string Name, object Value)[] fields) => write([("event", what), .. fields]);
 }

@@ -26,7 +26,7 @@ internal sealed partial class HugePages
     private const ulong CallBytes = 8 * PageBytes;
 
     private readonly bool isAllowed = IsAllowed;
-    private long? gatheredAfter;
+    private long? collapsedAfter;
     private long roundAfter;
     private ulong next;
 
@@ -37,8 +37,8 @@ internal sealed partial class HugePages
         {
             try
             {
-                return OperatingSystem.IsLinux() && File.ReadAllText(Setting) is var said
-                    && (said.Contains("[madvise]", StringComparison.Ordinal) || said.Contains("[always]", StringComparison.Ordinal));
+                return OperatingSystem.IsLinux() && File.ReadAllText(Setting) is var mode
+                    && (mode.Contains("[madvise]", StringComparison.Ordinal) || mode.Contains("[always]", StringComparison.Ordinal));
             }
             catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException)
             {
@@ -47,24 +47,26 @@ internal sealed partial class HugePages
         }
     }
 
-    /// <summary>Returns true if the heap is large and no complete <see cref="Gather(TimeSpan, long)"/> pass has followed the last full collection.</summary>
+    /// <summary>
+    /// Returns true if the heap is large and no complete <see cref="CollapseHeap(TimeSpan, long)"/> pass has followed the last full collection.
+    /// </summary>
     /// <param name="heapBytes">The committed size of the heap.</param>
     /// <param name="fullCollections">The number of full collections so far.</param>
-    public bool IsDue(long heapBytes, long fullCollections) => heapBytes >= MinHeapBytes && gatheredAfter != fullCollections;
+    public bool IsDue(long heapBytes, long fullCollections) => heapBytes >= MinHeapBytes && collapsedAfter != fullCollections;
 
     /// <summary>Collapses the heap into huge pages, resuming where the previous call stopped.</summary>
     /// <param name="limit">The approximate time limit. The next call does the remaining work.</param>
     /// <param name="fullCollections">The number of full collections so far.</param>
-    public void Gather(TimeSpan limit, long fullCollections)
+    public void CollapseHeap(TimeSpan limit, long fullCollections)
     {
         // A collection in the middle of a pass changes the memory that the pass has already collapsed.
         if (next == 0) roundAfter = fullCollections;
-        if (isAllowed && !Gather(limit)) return;
-        (gatheredAfter, next) = (roundAfter, 0);
+        if (isAllowed && !CollapseHeap(limit)) return;
+        (collapsedAfter, next) = (roundAfter, 0);
     }
 
     // Returns false if the time ran out.
-    private bool Gather(TimeSpan limit)
+    private bool CollapseHeap(TimeSpan limit)
     {
         var begun = Stopwatch.GetTimestamp();
         try

@@ -16,7 +16,7 @@ internal sealed class MemoryTrimmer : IDisposable
     private const long Megabyte = 1024 * 1024;
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(5), SpikeEvery = TimeSpan.FromSeconds(30), IdleEvery = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan MaxDelay = TimeSpan.FromHours(1), GatherLimit = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromHours(1), CollapseLimit = TimeSpan.FromMilliseconds(100);
 
     private readonly ILogger logger;
     private readonly HugePages? hugePages;
@@ -95,7 +95,7 @@ internal sealed class MemoryTrimmer : IDisposable
 
             NativeHeap.Trim();
             if (GC.CollectionCount(GC.MaxGeneration) is var collections && hugePages?.IsDue(info.TotalCommittedBytes, collections) == true)
-                hugePages.Gather(GatherLimit, collections);
+                hugePages.CollapseHeap(CollapseLimit, collections);
             if (step == MemoryStep.None) return;
             logger.MemoryReturned(
                 info.TotalCommittedBytes / Megabyte, GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes / Megabyte,

@@ -27,20 +27,20 @@ internal sealed class LegacyOutputs(ShardSettings settings, IReadOnlyList<Legacy
         [.. AsLegacy(pipeline).SourceTopics.Where(topic => topic.OutputOf is not null && pipeline.IsLocalOutput(topic.Name))];
 
     /// <summary>Routes a record by the earlier release's rules to the shards that have not read it.</summary>
-    /// <param name="places">The position of each shard.</param>
-    public void Route(in LogRecord record, int incarnation, IReadOnlyList<long> places)
+    /// <param name="positions">The position of each shard.</param>
+    public void Route(in LogRecord record, int incarnation, IReadOnlyList<long> positions)
     {
         routed.Clear();
         rules.Route(record, incarnation, routed);
         foreach (ref readonly var row in routed.Events.Records.Span)
         {
-            if (places[row.Shard] > record.Offset) continue;
+            if (positions[row.Shard] > record.Offset) continue;
             foreach (var piece in RecordPieces.Split(EventMessages.Of(routed.Events, row), settings.EnvelopeBytesMax - ShardOutputs.PieceOverhead))
-                Route(row.Shard, true, new PartsEnvelope { Records = { piece } }, record.TimestampMs);
+                Route(row.Shard, true, new EventsEnvelope { Records = { piece } }, record.TimestampMs);
         }
 
         foreach (var (shard, manifest) in routed.Manifests)
-            if (places[shard] <= record.Offset) Route(shard, false, new BatchEnvelope { Manifests = { manifest } }, record.TimestampMs);
+            if (positions[shard] <= record.Offset) Route(shard, false, new BatchEnvelope { Manifests = { manifest } }, record.TimestampMs);
     }
 
     private void Route(int shard, bool isEvents, IMessage envelope, long timestampMs) =>

@@ -37,7 +37,7 @@ internal sealed class LegacyShard(RecoveredShard recovered)
     public void Enqueue(bool isEvents, byte[] value, long timestampMs)
     {
         var channel = new TopicPartition(isEvents ? MessageChannel.Events : MessageChannel.Batches, Id.Value);
-        queued.Add(new OutboxEntry(channel, ++state.LastTold, null, value, [], timestampMs));
+        queued.Add(new OutboxEntry(channel, ++state.LastMessageSequence, null, value, [], timestampMs));
         QueuedBytes += value.Length;
     }
 

@@ -36,8 +36,8 @@ internal sealed class StoreUpgrade(
         if ((await store.ListConfigurationsAsync(cancellation).ConfigureAwait(false)).MaxBy(version => version.Number) is { HasExecutionPlans: true } ended)
             return ended.Number;
         var counts = await lookup.PartitionCountsAsync().ConfigureAwait(false);
-        var returned = LegacyOutputs.TopicsOf(settings.Pipeline);
-        var topics = returned.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);
+        var outputTopics = LegacyOutputs.TopicsOf(settings.Pipeline);
+        var topics = outputTopics.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);
         List<LegacyShard> shards = [];
         for (var number = 0; number < settings.ShardCount; number++)
         {
@@ -50,7 +50,7 @@ internal sealed class StoreUpgrade(
 
         if (!await UnsentMessages.MoveAsync(store, settings.Group, shards, cancellation).ConfigureAwait(false)) return null;
         await TakePositionsAsync(cancellation).ConfigureAwait(false);
-        foreach (var topic in returned)
+        foreach (var topic in outputTopics)
             if (!await MigrateResultsAsync(shards, topic, counts.GetValueOrDefault(topic.Name), cancellation).ConfigureAwait(false)) return null;
         if (!await CommitAsync(shards, true, cancellation).ConfigureAwait(false)) return null;
         var change = new ConfigurationChange(settings.ConfigurationVersion, settings.Pipeline.Text, node, now.ToUnixTimeMilliseconds(),
@@ -66,8 +66,8 @@ internal sealed class StoreUpgrade(
     // Migrates the shard's unread incoming messages. The shard drops duplicates by its deduplication offsets.
     private async Task<bool> MigrateMessagesAsync(LegacyShard shard, IReadOnlyDictionary<string, int> counts, CancellationToken cancellation)
     {
-        var (parts, batches) = (settings.EventsTopic, settings.BatchTopic);
-        foreach (var topic in (string[])[parts, batches])
+        var (events, batches) = (settings.EventsTopic, settings.BatchTopic);
+        foreach (var topic in (string[])[events, batches])
         {
             var partition = new TopicPartition(topic, shard.Id.Value);
             var from = shard.PositionIn(partition);
@@ -83,7 +83,7 @@ internal sealed class StoreUpgrade(
             var range = await RangeOfAsync(partition).ConfigureAwait(false);
             foreach (var record in LogReader.Read(kafka, reader, partition, ClampOffset(range, partition, shard, from ?? 0), range.High, log))
             {
-                shard.Enqueue(topic == parts, record.Value.ToArray(), record.TimestampMs);
+                shard.Enqueue(topic == events, record.Value.ToArray(), record.TimestampMs);
                 if (shard.QueuedBytes < TransactionBytes) continue;
                 shard.Advance(new PartitionPosition(partition, record.Offset + 1, -1, 0));
                 if (!await CommitAsync([shard], false, cancellation).ConfigureAwait(false)) return false;
@@ -106,21 +106,21 @@ internal sealed class StoreUpgrade(
             var range = await RangeOfAsync(partition).ConfigureAwait(false);
             var (begin, incarnation) = rows.TryGetValue(partition, out var row) ? (row.Next, row.Incarnation)
                 : (await lookup.FindAsync(partition, topic.Start, range).ConfigureAwait(false), 0);
-            var places = shards.ConvertAll(shard => ClampOffset(range, partition, shard, shard.PositionIn(partition, incarnation) ?? begin));
-            void Pass(long next)
+            var offsets = shards.ConvertAll(shard => ClampOffset(range, partition, shard, shard.PositionIn(partition, incarnation) ?? begin));
+            void AdvanceAll(long next)
             {
-                foreach (var shard in shards) shard.Advance(new PartitionPosition(partition, Math.Max(places[shard.Id.Value], next), -1, 0, incarnation));
+                foreach (var shard in shards) shard.Advance(new PartitionPosition(partition, Math.Max(offsets[shard.Id.Value], next), -1, 0, incarnation));
             }
 
-            foreach (var record in LogReader.Read(kafka, reader, partition, places.Min(), range.High, log))
+            foreach (var record in LogReader.Read(kafka, reader, partition, offsets.Min(), range.High, log))
             {
-                outputs.Route(record, incarnation, places);
+                outputs.Route(record, incarnation, offsets);
                 if (shards.Sum(shard => shard.QueuedBytes) < TransactionBytes) continue;
-                Pass(record.Offset + 1);
+                AdvanceAll(record.Offset + 1);
                 if (!await CommitAsync(shards, false, cancellation).ConfigureAwait(false)) return false;
             }
 
-            Pass(range.High);
+            AdvanceAll(range.High);
         }
 
         return true;
@@ -168,12 +168,14 @@ internal sealed class StoreUpgrade(
     {
         var rows = (await store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Where(row => row.Next < 0).ToDictionary(row => row.Partition);
         if (rows.Count == 0) return;
-        var stood = (await store.ReadPositionsAsync(cancellation).ConfigureAwait(false)).Select(position => position.Position)
+        var positionsByPartition = (await store.ReadPositionsAsync(cancellation).ConfigureAwait(false)).Select(position => position.Position)
             .Where(position => rows.TryGetValue(position.Partition, out var row) && row.Incarnation == position.Incarnation)
             .GroupBy(position => position.Partition).ToDictionary(positions => positions.Key, positions => positions.Min(position => position.Next));
-        foreach (var (partition, next) in await lookup.CommittedAsync([.. rows.Keys.Where(partition => !stood.ContainsKey(partition))]).ConfigureAwait(false))
-            stood.Add(partition, next);
-        if (stood.Count > 0)
-            await store.UpdateSourcesAsync([.. stood.Select(place => rows[place.Key] with { Next = place.Value })], cancellation).ConfigureAwait(false);
+        foreach (var (partition, next) in await lookup.CommittedAsync([.. rows.Keys.Where(partition => !positionsByPartition.ContainsKey(partition))])
+            .ConfigureAwait(false))
+            positionsByPartition.Add(partition, next);
+        if (positionsByPartition.Count > 0)
+            await store.UpdateSourcesAsync([.. positionsByPartition.Select(place => rows[place.Key] with { Next = place.Value })], cancellation)
+                .ConfigureAwait(false);
     }
 }

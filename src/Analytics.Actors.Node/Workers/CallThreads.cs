@@ -28,14 +28,14 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     private readonly TimeProvider time;
     private readonly ITimer timer;
     private readonly object gate = new();
-    private readonly List<(string Module, Queue<(ModuleCall Order, Action<ModuleCall, CallReport> Answer)> Calls, GroupQueue Groups)> queues = [];
+    private readonly List<(string Module, Queue<(ModuleCall Call, Action<ModuleCall, CallReport> OnReport)> Calls, GroupQueue Groups)> queues = [];
     private readonly Dictionary<ScheduledCall, CancellationTokenSource> running = [];
     private readonly HashSet<ScheduledCall> blocked = [];
     private int next;
     private int waiting;
     private int readyGroups;
     private int idle;
-    private int coming;
+    private int waking;
     private long lastEndedAt;
     private bool isTimerRunning;
     private bool isClosed;
@@ -68,22 +68,22 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     // The calls that count toward the concurrency limit.
     private int Active => running.Count - blocked.Count;
 
-    public void Enqueue(IReadOnlyList<ModuleCall> orders, Action<ModuleCall, CallReport> answer)
+    public void Enqueue(IReadOnlyList<ModuleCall> ready, Action<ModuleCall, CallReport> onReport)
     {
         lock (gate)
         {
             if (isClosed) return;
             if (Backlog == 0 && Active == 0) lastEndedAt = time.GetTimestamp();
-            foreach (var order in orders)
+            foreach (var call in ready)
             {
-                var (calls, groups) = QueueOf(order.Module.Name);
-                if (order.Module.MaxStations > 0)
+                var (calls, groups) = QueueOf(call.Module.Name);
+                if (call.Module.MaxStations > 0)
                 {
-                    groups.Add(order, answer);
+                    groups.Add(call, onReport);
                     continue;
                 }
 
-                calls.Enqueue((order, answer));
+                calls.Enqueue((call, onReport));
                 waiting++;
                 Wake();
             }
@@ -103,7 +103,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
                 for (var count = calls.Count; count > 0; count--)
                 {
                     var call = calls.Dequeue();
-                    if (unwanted(call.Order)) waiting--;
+                    if (unwanted(call.Call)) waiting--;
                     else calls.Enqueue(call);
                 }
             }
@@ -129,7 +129,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         Drop(_ => true);
     }
 
-    private (Queue<(ModuleCall Order, Action<ModuleCall, CallReport> Answer)> Calls, GroupQueue Groups) QueueOf(string module)
+    private (Queue<(ModuleCall Call, Action<ModuleCall, CallReport> OnReport)> Calls, GroupQueue Groups) QueueOf(string module)
     {
         foreach (var queue in queues)
             if (queue.Module == module) return (queue.Calls, queue.Groups);
@@ -188,13 +188,13 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
 
     private async Task EndAsync(ScheduledCall call, ValueTask<CallOutcome> outcome) => End(call, await outcome.ConfigureAwait(false), false);
 
-    /// <param name="isBack">True if the thread that ran the call takes the next call.</param>
-    private void End(ScheduledCall call, in CallOutcome outcome, bool isBack)
+    /// <param name="takesNext">True if the thread that ran the call takes the next call.</param>
+    private void End(ScheduledCall call, in CallOutcome outcome, bool takesNext)
     {
         lock (gate)
         {
             Remove(call);
-            if (isBack) coming++;
+            if (takesNext) waking++;
             else Wake();
         }
 
@@ -249,8 +249,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     // counts, because otherwise two calls would wait for one thread.
     private void Wake()
     {
-        if (Backlog <= coming || Active + coming >= limit) return;
-        coming++;
+        if (Backlog <= waking || Active + waking >= limit) return;
+        waking++;
         if (idle > 0)
         {
             idle--;
@@ -263,7 +263,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
 
     private void Work()
     {
-        var isComing = true;
+        var isWaking = true;
         while (true)
         {
             ScheduledCall call;
@@ -272,8 +272,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             {
                 while (true)
                 {
-                    if (isComing) coming--;
-                    isComing = false;
+                    if (isWaking) waking--;
+                    isWaking = false;
                     if (TakeNext() is { } taken)
                     {
                         call = taken;
@@ -286,7 +286,7 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
                     if (isClosed || idle >= limit) return;
                     idle++;
                     Monitor.Wait(gate);
-                    isComing = !isClosed;
+                    isWaking = !isClosed;
                 }
             }
 
@@ -298,8 +298,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
 
             // If the module awaits something, this thread is free immediately and the outcome arrives asynchronously.
             var outcome = RunAsync(call, cancellation.Token);
-            isComing = outcome.IsCompletedSuccessfully;
-            if (isComing) End(call, outcome.Result, true);
+            isWaking = outcome.IsCompletedSuccessfully;
+            if (isWaking) End(call, outcome.Result, true);
             else _ = EndAsync(call, outcome);
         }
     }
@@ -323,8 +323,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
             }
 
             waiting--;
-            var (order, answer) = calls.Dequeue();
-            return new ScheduledCall(order, answer);
+            var (call, onReport) = calls.Dequeue();
+            return new ScheduledCall(call, onReport);
         }
 
         return null;

@@ -45,7 +45,7 @@ internal sealed class GroupQueue
     /// <summary>The calls that are not running.</summary>
     public IEnumerable<ScheduledCall> Waiting => waiting.Concat(parts.SelectMany(part => part.Calls)).Concat(held.SelectMany(calls => calls));
 
-    public void Add(ModuleCall call, Action<ModuleCall, CallReport> answer) => waiting.AddLast(new ScheduledCall(call, answer));
+    public void Add(ModuleCall call, Action<ModuleCall, CallReport> onReport) => waiting.AddLast(new ScheduledCall(call, onReport));
 
     /// <summary>Returns the next group to run, or null if there is none. New calls and parts alternate, so that neither can starve the other.</summary>
     public CallGroup? Take()

@@ -8,9 +8,9 @@ namespace Analytics.Actors.Node.Workers;
 internal interface ICallExecutor
 {
     /// <summary>Queues calls and runs them in turn. A closed executor ignores new calls.</summary>
-    /// <param name="orders">All calls that are ready, so that they share one wake-up. The caller reuses the list.</param>
-    /// <param name="answer">Called on a thread of the executor. It is called a second time if the call timed out before it ended.</param>
-    void Enqueue(IReadOnlyList<ModuleCall> orders, Action<ModuleCall, CallReport> answer);
+    /// <param name="ready">All calls that are ready, so that they share one wake-up. The caller reuses the list.</param>
+    /// <param name="onReport">Called on a thread of the executor. It is called a second time if the call timed out before it ended.</param>
+    void Enqueue(IReadOnlyList<ModuleCall> ready, Action<ModuleCall, CallReport> onReport);
 
     /// <summary>Drops the matching queued calls and cancels the matching running calls.</summary>
     void Drop(Predicate<ModuleCall> unwanted);

@@ -22,7 +22,7 @@ internal sealed class MachineMemory(string root = "/")
 
     private (long All, long Free)? TightestLimit()
     {
-        var limits = Groups().Select(group => group.IsFirst
+        var limits = Groups().Select(group => group.IsV1
             ? Limit($"{group.Folder}/memory.limit_in_bytes", $"{group.Folder}/memory.usage_in_bytes", $"{group.Folder}/memory.stat", "total_inactive_file ")
             : Limit($"{group.Folder}/memory.max", $"{group.Folder}/memory.current", $"{group.Folder}/memory.stat", "inactive_file "))
             .OfType<(long All, long Free)>();
@@ -32,7 +32,7 @@ internal sealed class MachineMemory(string root = "/")
     }
 
     // Returns the cgroups of this process, innermost first. Version 1 entries have controller names, and version 2 entries have none.
-    private IEnumerable<(string Folder, bool IsFirst)> Groups()
+    private IEnumerable<(string Folder, bool IsV1)> Groups()
     {
         foreach (var line in Lines("proc/self/cgroup"))
         {
@@ -47,8 +47,8 @@ internal sealed class MachineMemory(string root = "/")
     }
 
     // Inactive file cache counts as free, because the kernel reclaims it on demand.
-    private (long All, long Free)? Limit(string all, string used, string parts, string files) =>
-        Number(all, "") is { } most && Number(used, "") is { } now ? (most, most - now + (Number(parts, files) ?? 0)) : null;
+    private (long All, long Free)? Limit(string all, string used, string statFile, string cacheKey) =>
+        Number(all, "") is { } most && Number(used, "") is { } now ? (most, most - now + (Number(statFile, cacheKey) ?? 0)) : null;
 
     // Every Python module checks the memory once per second, so the files are not decoded into strings.
     private long? Number(string file, string name)

@@ -11,7 +11,7 @@ internal static class ModuleErrors
     private static string Describe(Exception failure) => failure switch
     {
         AggregateException { InnerException: { } inner } => Describe(inner),
-        ModuleCallException told => told.Message,
+        ModuleCallException callError => callError.Message,
         _ => $"{failure.GetType().Name}: {failure.Message}{Place(failure)}",
     };
 

@@ -81,14 +81,14 @@ internal static class Pickle
 
     public static void AppendText(string text, PooledBuffer to)
     {
-        var room = to.GetSpan(TextHeadBytes + Encoding.UTF8.GetMaxByteCount(text.Length));
-        EndText(room, Encoding.UTF8.GetBytes(text, room[TextHeadBytes..]), to);
+        var span = to.GetSpan(TextHeadBytes + Encoding.UTF8.GetMaxByteCount(text.Length));
+        EndText(span, Encoding.UTF8.GetBytes(text, span[TextHeadBytes..]), to);
     }
 
-    private static void EndText(Span<byte> room, int length, PooledBuffer to)
+    private static void EndText(Span<byte> span, int length, PooledBuffer to)
     {
-        room[0] = BinUnicode;
-        BinaryPrimitives.WriteInt32LittleEndian(room[1..], length);
+        span[0] = BinUnicode;
+        BinaryPrimitives.WriteInt32LittleEndian(span[1..], length);
         to.Advance(TextHeadBytes + length);
     }
 
@@ -105,12 +105,12 @@ internal static class Pickle
         var end = JsonScanner.SkipString(json, 0);
         if (end == JsonScanner.Failed) return end;
         var text = json[1..(end - 1)];
-        var room = to.GetSpan(TextHeadBytes + text.Length);
+        var span = to.GetSpan(TextHeadBytes + text.Length);
         var length = text.Length;
-        if (!text.Contains((byte)'\\')) text.CopyTo(room[TextHeadBytes..]);
-        else if (System.Text.Unicode.Utf8.IsValid(text)) length = Unescape(json[..end], room[TextHeadBytes..]);
+        if (!text.Contains((byte)'\\')) text.CopyTo(span[TextHeadBytes..]);
+        else if (System.Text.Unicode.Utf8.IsValid(text)) length = Unescape(json[..end], span[TextHeadBytes..]);
         else return JsonScanner.Failed;
-        EndText(room, length, to);
+        EndText(span, length, to);
         return end;
     }
 
@@ -131,9 +131,9 @@ internal static class Pickle
             return end;
         }
 
-        var room = to.GetSpan(ValueBytesMax);
-        room[0] = BinInt;
-        BinaryPrimitives.WriteInt32LittleEndian(room[1..], (int)number.Integer);
+        var span = to.GetSpan(ValueBytesMax);
+        span[0] = BinInt;
+        BinaryPrimitives.WriteInt32LittleEndian(span[1..], (int)number.Integer);
         to.Advance(1 + sizeof(int));
         return end;
     }
@@ -149,9 +149,9 @@ internal static class Pickle
 
     private static void Float(double value, PooledBuffer to)
     {
-        var room = to.GetSpan(ValueBytesMax);
-        room[0] = BinFloat;
-        BinaryPrimitives.WriteDoubleBigEndian(room[1..], value);
+        var span = to.GetSpan(ValueBytesMax);
+        span[0] = BinFloat;
+        BinaryPrimitives.WriteDoubleBigEndian(span[1..], value);
         to.Advance(ValueBytesMax);
     }
 }

@@ -45,15 +45,15 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
     public ValueTask<ModuleResult> CallAsync(ModuleCall call, CancellationToken cancellation)
     {
         var result = new TaskCompletionSource<ModuleResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Workers.Enqueue([call], (_, answer) =>
+        Workers.Enqueue([call], (_, report) =>
         {
-            if (answer.Outcome is not { } outcome) return;
+            if (report.Outcome is not { } outcome) return;
             if (outcome.Kind is CallOutcomeKind.Error or CallOutcomeKind.Timeout) result.TrySetException(new ModuleCallException(outcome.Reason));
             else result.TrySetResult(ResultOf(outcome));
         });
-        return new ValueTask<ModuleResult>(AnsweredAsync());
+        return new ValueTask<ModuleResult>(WaitForResultAsync());
 
-        async Task<ModuleResult> AnsweredAsync()
+        async Task<ModuleResult> WaitForResultAsync()
         {
             await using var dropping = cancellation.Register(() => Workers.Drop(other => ReferenceEquals(other, call))).ConfigureAwait(false);
             return await result.Task.WaitAsync(cancellation).ConfigureAwait(false);

@@ -35,8 +35,8 @@ internal static class PythonShims
             using var process = Process.Start(NodeVariables.WithoutNodeVariables(start))!;
             process.ErrorDataReceived += (_, _) => { };
             process.BeginErrorReadLine();
-            var answer = process.StandardOutput.ReadLineAsync();
-            if (answer.Wait(Limit) && process.WaitForExit(Limit) && process.ExitCode == 0) return answer.Result;
+            var output = process.StandardOutput.ReadLineAsync();
+            if (output.Wait(Limit) && process.WaitForExit(Limit) && process.ExitCode == 0) return output.Result;
             process.Kill(entireProcessTree: true);
             return null;
         }

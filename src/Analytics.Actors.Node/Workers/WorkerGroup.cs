@@ -169,15 +169,15 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         return loaded.Task;
     }
 
-    public void Enqueue(IReadOnlyList<ModuleCall> orders, Action<ModuleCall, CallReport> answer)
+    public void Enqueue(IReadOnlyList<ModuleCall> ready, Action<ModuleCall, CallReport> onReport)
     {
         lock (gate)
         {
             if (isClosed) return;
-            foreach (var order in orders)
+            foreach (var call in ready)
             {
-                if (groups is null) waiting.AddLast(new WorkerCall(order, answer));
-                else groups.Add(order, answer);
+                if (groups is null) waiting.AddLast(new WorkerCall(call, onReport));
+                else groups.Add(call, onReport);
             }
 
             Dispatch();
@@ -352,7 +352,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     // Decides whether the module can continue after a process has exited.
     private void HandleExit(Slot slot, int running, string how, bool isExpected)
     {
-        if (slot.IsHung || (running == 0 && (isRetired || (slot.IsReady && slot.LeavesSince is not null)))) return;
+        if (slot.IsHung || (running == 0 && (isRetired || (slot.IsReady && slot.DrainingSince is not null)))) return;
         if (slot.Reason is null)
         {
             log.Died(slot.Worker.ProcessId, how, running);
@@ -389,7 +389,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         else if (GroupMessages.Split(message.Payload, group.Calls.Count) is { } replies)
             group.Complete(OutcomesOf(replies, slot), message.Ran);
         else Fail(call, "the worker process sent an invalid reply");
-        if (slot is { LeavesSince: not null, Calls.Count: 0 }) End(slot);
+        if (slot is { DrainingSince: not null, Calls.Count: 0 }) End(slot);
     }
 
     private CallOutcome[] OutcomesOf(WorkerMessage[] replies, Slot slot) => Array.ConvertAll(replies, reply => OutcomeOf(reply, slot));
@@ -422,14 +422,14 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
 
         // One process receives no new calls, so that it becomes free for the suspects, which must run alone.
-        var kept = suspects.Count == 0 || slots.Exists(slot => slot.IsAlone) ? null : slots.Where(IsOpen).MinBy(slot => slot.Calls.Count);
-        foreach (var slot in slots) slot.Most = IsOpen(slot) && slot != kept && slot.Calls.Count < limits.Threads ? limits.Threads + Ahead(slot) : 0;
+        var draining = suspects.Count == 0 || slots.Exists(slot => slot.IsAlone) ? null : slots.Where(IsOpen).MinBy(slot => slot.Calls.Count);
+        foreach (var slot in slots) slot.MaxCalls = IsOpen(slot) && slot != draining && slot.Calls.Count < limits.Threads ? limits.Threads + Ahead(slot) : 0;
         while (waiting.Count > 0 || groups is { ReadyGroups: > 0 })
         {
             Slot? free = null;
             foreach (var slot in slots)
             {
-                if (slot.Calls.Count < slot.Most && !(free?.Calls.Count <= slot.Calls.Count)) free = slot;
+                if (slot.Calls.Count < slot.MaxCalls && !(free?.Calls.Count <= slot.Calls.Count)) free = slot;
             }
 
             if (free is null) break;
@@ -444,7 +444,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
         if (Backlog == 0) behindSince = null;
         else Grow();
-        if (Backlog == 0 && isRetired) slots.ForEach(Leave);
+        if (Backlog == 0 && isRetired) slots.ForEach(Drain);
         // The timer stays off for an idle module.
         if (Backlog > 0 || slots.Exists(NeedsTimer)) StartTimer();
     }
@@ -456,9 +456,9 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         timer.Change(CheckEvery, CheckEvery);
     }
 
-    private static bool IsOpen(Slot slot) => slot is { IsReady: true, IsAlone: false, IsHung: false, LeavesSince: null, EndsSince: null };
+    private static bool IsOpen(Slot slot) => slot is { IsReady: true, IsAlone: false, IsHung: false, DrainingSince: null, StoppingSince: null };
 
-    private static bool NeedsTimer(Slot slot) => !slot.IsReady || slot.Calls.Count > 0 || slot.LeavesSince is not null;
+    private static bool NeedsTimer(Slot slot) => !slot.IsReady || slot.Calls.Count > 0 || slot.DrainingSince is not null;
 
     private IEnumerable<WorkerCall> RunningIn(Slot slot) => slot.Calls.Take(limits.Threads);
 
@@ -483,7 +483,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         foreach (var slot in slots)
         {
             if (!slot.IsReady) return;
-            if (slot.LeavesSince is null) staying++;
+            if (slot.DrainingSince is null) staying++;
         }
 
         if (staying >= limits.Processes) return;
@@ -507,15 +507,15 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         slot.Worker = start(this);
     }
 
-    private void Leave(Slot slot)
+    private void Drain(Slot slot)
     {
-        slot.LeavesSince ??= time.GetTimestamp();
+        slot.DrainingSince ??= time.GetTimestamp();
         if (slot.Calls.Count == 0) End(slot);
     }
 
     private void End(Slot slot)
     {
-        slot.EndsSince ??= time.GetTimestamp();
+        slot.StoppingSince ??= time.GetTimestamp();
         slot.Worker.End();
     }
 
@@ -529,7 +529,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
             {
                 if (!slot.IsReady && slot.Reason is null && Since(slot.BegunAt) >= StartLimit)
                     Kill(slot, $"the module did not load within {StartLimit.TotalSeconds:0} s");
-                if (slot.EndsSince is { } since && Since(since) >= EndLimit) slot.Worker.Kill();
+                if (slot.StoppingSince is { } since && Since(since) >= EndLimit) slot.Worker.Kill();
                 var areAllSlow = true;
                 for (var index = 0; index < Math.Min(slot.Calls.Count, limits.Threads); index++)
                 {
@@ -567,15 +567,15 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     private void CheckMemory()
     {
         memorySeenAt = time.GetTimestamp();
-        if ((limits.MemoryBytes ?? shareOfMemory()) is not { } most) return;
+        if ((limits.MemoryBytes ?? shareOfMemory()) is not { } limit) return;
         foreach (var slot in slots.Where(slot => slot.IsReady))
         {
-            var held = slot.Worker.MemoryBytes;
-            if (held <= most) continue;
-            if (slot.LeavesSince is null) log.TooLarge(slot.Worker.ProcessId, held, most);
-            Leave(slot);
+            var used = slot.Worker.MemoryBytes;
+            if (used <= limit) continue;
+            if (slot.DrainingSince is null) log.TooLarge(slot.Worker.ProcessId, used, limit);
+            Drain(slot);
             // Far above the limit, kill the process without waiting for its calls, which would only use more memory.
-            if (held <= 2 * most) continue;
+            if (used <= 2 * limit) continue;
             slot.IsTooLarge = true;
             slot.Worker.Kill();
         }
@@ -596,7 +596,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     private TimeSpan Since(long? timestamp) => timestamp is { } then ? time.GetElapsedTime(then) : TimeSpan.Zero;
 
-    private sealed class WorkerCall(ModuleCall order, Action<ModuleCall, CallReport> answer, CallGroup? group = null) : ScheduledCall(order, answer, group)
+    private sealed class WorkerCall(ModuleCall moduleCall, Action<ModuleCall, CallReport> onReport, CallGroup? group = null)
+        : ScheduledCall(moduleCall, onReport, group)
     {
         /// <summary>The call's number in the pipe protocol. It changes each time the call is sent.</summary>
         public uint Number { get; set; }
@@ -618,7 +619,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         public List<WorkerCall> Calls { get; } = [];
 
         /// <summary>The maximum number of calls that the process may hold in the current dispatch.</summary>
-        public int Most { get; set; }
+        public int MaxCalls { get; set; }
         public bool IsReady { get; set; }
 
         /// <summary>The version that the process has loaded, or null while it is loading.</summary>
@@ -640,9 +641,9 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         public bool IsRecalled { get; set; }
 
         /// <summary>The time since which the process receives no new calls. It exits when its calls have completed.</summary>
-        public long? LeavesSince { get; set; }
+        public long? DrainingSince { get; set; }
 
         /// <summary>The time at which the process was asked to exit.</summary>
-        public long? EndsSince { get; set; }
+        public long? StoppingSince { get; set; }
     }
 }

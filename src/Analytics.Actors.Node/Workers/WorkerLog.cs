@@ -70,9 +70,9 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
             $"Worker process {process} of module {module} was killed because its call for {stations} was still running after "
             + $"{after.TotalSeconds:0.0} s. Its other calls are retried.");
 
-    public void TooLarge(int process, long held, long most) =>
+    public void TooLarge(int process, long used, long limit) =>
         Note("large", true,
-            $"Worker process {process} of module {module} is being replaced. It uses {held / 1_048_576} MB, which exceeds the {most / 1_048_576} MB that "
+            $"Worker process {process} of module {module} is being replaced. It uses {used / 1_048_576} MB, which exceeds the {limit / 1_048_576} MB that "
             + "its pool limit or the available memory allows.");
 
     public void Unavailable(string reason, TimeSpan pause) =>

@@ -141,7 +141,7 @@ internal sealed partial class WorkerProcess : IWorker
             WorkerMessages.Read(begun.StandardOutput.BaseStream, messages =>
             {
                 // Waking up for each outcome would cost more than a short call.
-                if (listener.OnMessages(this, messages) is { Ticks: > 0 } busy) _ = Rest((uint)busy.TotalMicroseconds);
+                if (listener.OnMessages(this, messages) is { Ticks: > 0 } busy) _ = SleepMicroseconds((uint)busy.TotalMicroseconds);
             });
             begun.WaitForExit();
             // The last output often explains a crash.
@@ -272,5 +272,5 @@ internal sealed partial class WorkerProcess : IWorker
 
     // Thread.Sleep supports only whole milliseconds.
     [LibraryImport("libc", EntryPoint = "usleep")]
-    private static partial int Rest(uint microseconds);
+    private static partial int SleepMicroseconds(uint microseconds);
 }

@@ -96,11 +96,11 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
         if (HasEarlierNodes || checkpoint.Release) return false;
         if (checkpoint.Entities.Count > limits.CheckpointEntities || ShardChanges.BytesOf(checkpoint) > limits.CheckpointBytes) return false;
         var changedBytesMax = Math.Max(limits.ChangedBytes, ChangedPerCheckpoint * log.Changes.LargestBytes);
-        var hasRoom = log.Encoder is { } encoder
+        var hasCapacity = log.Encoder is { } encoder
             ? log.Changes.Count < factor * limits.Checkpoints && log.Changes.Bytes < factor * changedBytesMax
                 && encoder.InputBytes < factor * limits.InputBytes
             : log.Changes.Count == 0 && (logs.Count <= limits.OpenLogs || logs.Count(other => other.Value.Encoder is not null) < limits.OpenLogs);
-        return hasRoom && log.Accepts(checkpoint);
+        return hasCapacity && log.Accepts(checkpoint);
     }
 
     private PlannedWrite[] Plan(IReadOnlyList<ShardCheckpoint> checkpoints)

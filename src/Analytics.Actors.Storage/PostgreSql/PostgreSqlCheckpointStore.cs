@@ -102,17 +102,17 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         cancellation);
 
     protected override async Task<T> WriteAsync<T>(
-        WriteKind turn, Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation, Func<T, bool>? commits = null)
+        WriteKind kind, Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation, Func<T, bool>? commits = null)
     {
         try
         {
-            var places = turn switch { WriteKind.Checkpoints => committing, WriteKind.Nodes => registering, _ => others };
+            var slots = kind switch { WriteKind.Checkpoints => committing, WriteKind.Nodes => registering, _ => others };
             // A parallel checkpoint borrows an idle connection, but never queues behind reads.
-            var isBorrowed = turn == WriteKind.Checkpoints && committing.CurrentCount == 0 && others.Wait(0, CancellationToken.None);
-            return await Use(isBorrowed ? others : places, (_, session) => session.WriteAsync(work, commits), cancellation, isBorrowed).ConfigureAwait(false);
+            var isBorrowed = kind == WriteKind.Checkpoints && committing.CurrentCount == 0 && others.Wait(0, CancellationToken.None);
+            return await Use(isBorrowed ? others : slots, (_, session) => session.WriteAsync(work, commits), cancellation, isBorrowed).ConfigureAwait(false);
         }
         catch (StoreUnavailableException failure)
-            when (turn == WriteKind.Takeover && failure.InnerException is PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable })
+            when (kind == WriteKind.Takeover && failure.InnerException is PostgresException { SqlState: PostgresErrorCodes.LockNotAvailable })
         {
             // The caller retries the takeover.
             await Use(others, (_, session) => session.EndFrozenAsync(options.LockTimeout), cancellation).ConfigureAwait(false);
@@ -121,9 +121,9 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
     }
 
     private async Task<T> Use<T>(
-        SemaphoreSlim places, Func<NpgsqlConnection, PostgreSqlSession, Task<T>> work, CancellationToken cancellation, bool isAcquired = false)
+        SemaphoreSlim slots, Func<NpgsqlConnection, PostgreSqlSession, Task<T>> work, CancellationToken cancellation, bool isAcquired = false)
     {
-        if (!isAcquired) await places.WaitAsync(cancellation).ConfigureAwait(false);
+        if (!isAcquired) await slots.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             ObjectDisposedException.ThrowIf(disposed, this);
@@ -138,7 +138,7 @@ internal sealed class PostgreSqlCheckpointStore : CheckpointStore
         }
         finally
         {
-            places.Release();
+            slots.Release();
         }
     }
 }

@@ -68,9 +68,9 @@ internal static partial class PostgreSqlPrograms
     private static async Task<int> VersionOfAsync(string path, CancellationToken cancellation)
     {
         using var process = Process.Start(new ProcessStartInfo(path, ["--version"]) { RedirectStandardOutput = true })!;
-        var said = await process.StandardOutput.ReadToEndAsync(cancellation).ConfigureAwait(false);
+        var output = await process.StandardOutput.ReadToEndAsync(cancellation).ConfigureAwait(false);
         await process.WaitForExitAsync(cancellation).ConfigureAwait(false);
-        return Version().Match(said) is { Success: true } version ? int.Parse(version.Groups[1].Value, CultureInfo.InvariantCulture) : 0;
+        return Version().Match(output) is { Success: true } version ? int.Parse(version.Groups[1].Value, CultureInfo.InvariantCulture) : 0;
     }
 
     [GeneratedRegex(@"\(PostgreSQL\) (\d+)")]

@@ -45,16 +45,16 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
 
     public override List<T> Query<T>(string sql, Func<ISqlRow, T> row, params ReadOnlySpan<SqlValue> values)
     {
-        List<T> answer = [];
-        Add(new Statement(sql, found => answer.Add(row(found))), values);
-        return answer;
+        List<T> rows = [];
+        Add(new Statement(sql, found => rows.Add(row(found))), values);
+        return rows;
     }
 
     public override void Add(string sql, params ReadOnlySpan<SqlValue> values) => Add(new Statement(sql, null), values);
 
     public override ISqlRows Each(string sql) => Each(new Statement(sql, null));
 
-    public override ISqlRows QueryEach<T>(string sql, Func<ISqlRow, T> row, List<T> answers) => Each(new Statement(sql, found => answers.Add(row(found))));
+    public override ISqlRows QueryEach<T>(string sql, Func<ISqlRow, T> row, List<T> results) => Each(new Statement(sql, found => results.Add(row(found))));
 
     public override IEnumerable<T> LastPerKey<T, TKey>(IEnumerable<T> rows, Func<T, TKey> key)
     {
@@ -70,13 +70,13 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     public override async ValueTask SendAsync()
     {
         await using var batch = connection.CreateBatch();
-        List<Action<ISqlRow>> answers = [];
+        List<Action<ISqlRow>> handlers = [];
         foreach (var statement in statements)
         {
             foreach (var command in statement.Commands)
             {
                 batch.BatchCommands.Add(command);
-                if (statement.OnRow is { } answer) answers.Add(answer);
+                if (statement.OnRow is { } handler) handlers.Add(handler);
             }
         }
 
@@ -86,9 +86,9 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         {
             await using var reader = await batch.ExecuteReaderAsync(CancellationToken.None).ConfigureAwait(false);
             var row = new Row(reader);
-            foreach (var answer in answers)
+            foreach (var onRow in handlers)
             {
-                while (await reader.ReadAsync(CancellationToken.None).ConfigureAwait(false)) answer(row);
+                while (await reader.ReadAsync(CancellationToken.None).ConfigureAwait(false)) onRow(row);
                 // NextResultAsync skips statements that return no rows.
                 await reader.NextResultAsync(CancellationToken.None).ConfigureAwait(false);
             }
@@ -121,9 +121,9 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     {
         RequireOwnSession();
         // The sessions of a stopped node remain visible until the server has ended them.
-        for (var look = 1; await IsInUseAsync().ConfigureAwait(false); look++)
+        for (var poll = 1; await IsInUseAsync().ConfigureAwait(false); poll++)
         {
-            if (look == PollsMax) throw StoreChecks.NodesConnected(place, mayForce);
+            if (poll == PollsMax) throw StoreChecks.NodesConnected(place, mayForce);
             Lock("SELECT pg_sleep(0.1), pg_stat_clear_snapshot()");
         }
     }
@@ -180,8 +180,9 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     private async Task CommitAsync(NpgsqlTransaction transaction)
     {
         string? warning = null;
-        void Hear(object? sender, NpgsqlNoticeEventArgs notice) => warning ??= notice.Notice.InvariantSeverity == "WARNING" ? notice.Notice.MessageText : null;
-        connection.Notice += Hear;
+        void OnServerMessage(object? sender, NpgsqlNoticeEventArgs message) =>
+            warning ??= message.Notice.InvariantSeverity == "WARNING" ? message.Notice.MessageText : null;
+        connection.Notice += OnServerMessage;
         try
         {
             await transaction.CommitAsync(CancellationToken.None).ConfigureAwait(false);
@@ -196,7 +197,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         }
         finally
         {
-            connection.Notice -= Hear;
+            connection.Notice -= OnServerMessage;
         }
 
         if (warning is not null)
@@ -271,13 +272,13 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     private static partial Regex Repeated();
 
     /// <summary>A queued statement. A statement for many rows is split into as many commands as its size requires.</summary>
-    private sealed class Statement(string sql, Action<ISqlRow>? answer) : ISqlRows
+    private sealed class Statement(string sql, Action<ISqlRow>? onRow) : ISqlRows
     {
         private IList[] columns = [];
         private long size;
 
         public string Sql => sql;
-        public Action<ISqlRow>? OnRow => answer;
+        public Action<ISqlRow>? OnRow => onRow;
         public List<NpgsqlBatchCommand> Commands { get; } = [];
 
         public void Add(params ReadOnlySpan<SqlValue> values)

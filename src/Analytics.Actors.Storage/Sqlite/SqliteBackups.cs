@@ -23,7 +23,7 @@ internal static class SqliteBackups
         if (!await IsSoundAsync(copy, async session => await Schema.ReadVersionAsync(session).ConfigureAwait(false) > 0).ConfigureAwait(false))
             throw new StoreRefusedException($"The file is not a backup of a SQLite store. {path} was not changed.");
         // An exclusive connection checkpoints the WAL into the file when it closes. A corrupt file is tolerated, because the backup may have to replace it.
-        if (File.Exists(path)) await IsSoundAsync(path, session => session.WriteAsync(_ => ValueTask.FromResult(true)), alone: true).ConfigureAwait(false);
+        if (File.Exists(path)) await IsSoundAsync(path, session => session.WriteAsync(_ => ValueTask.FromResult(true)), exclusive: true).ConfigureAwait(false);
         // The temporary file is in the journal's folder, because only a move within a file system is atomic.
         var journal = $"{options.JournalPath ?? path}.{Path.GetRandomFileName()}";
         try
@@ -38,11 +38,11 @@ internal static class SqliteBackups
         Replace(path, copy);
         return true;
 
-        async Task<bool> IsSoundAsync(string file, Func<SqliteSession, ValueTask<bool>> work, bool alone = false)
+        async Task<bool> IsSoundAsync(string file, Func<SqliteSession, ValueTask<bool>> work, bool exclusive = false)
         {
             try
             {
-                using var session = SqliteSession.Open(file, options, readOnly: false, alone, creates: false);
+                using var session = SqliteSession.Open(file, options, readOnly: false, exclusive, creates: false);
                 return await work(session).ConfigureAwait(false);
             }
             catch (SqliteException failure) when (failure.SqliteErrorCode is raw.SQLITE_NOTADB or raw.SQLITE_CORRUPT)

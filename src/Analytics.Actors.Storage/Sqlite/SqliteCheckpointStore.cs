@@ -38,7 +38,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
         RequireFile();
         await WithTempFile(async copy =>
         {
-            await AdministerAsync(() => SqliteBackups.BackUpAsync(path, copy, options), alone: false, mayForce: false).ConfigureAwait(false);
+            await AdministerAsync(() => SqliteBackups.BackUpAsync(path, copy, options), exclusive: false, mayForce: false).ConfigureAwait(false);
             var file = File.OpenRead(copy);
             await using (file.ConfigureAwait(false)) await file.CopyToAsync(to, cancellation).ConfigureAwait(false);
         }).ConfigureAwait(false);
@@ -53,7 +53,7 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
             file.Flush(flushToDisk: true);
         }
 
-        await AdministerAsync(() => SqliteBackups.RestoreAsync(copy, path, options), alone: true, mayForce: false).ConfigureAwait(false);
+        await AdministerAsync(() => SqliteBackups.RestoreAsync(copy, path, options), exclusive: true, mayForce: false).ConfigureAwait(false);
     }).ConfigureAwait(false);
 
     /// <summary>Runs the work with a temporary file in the database's folder, the only place known to have the same free space and permissions.</summary>
@@ -74,21 +74,21 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
     {
         RequireFile();
         cancellation.ThrowIfCancellationRequested();
-        var alone = force != true;
+        var exclusive = force != true;
         return await AdministerAsync(async () =>
         {
-            using var session = SqliteSession.Open(path, options, readOnly: false, alone, creates: false);
+            using var session = SqliteSession.Open(path, options, readOnly: false, exclusive, creates: false);
             return await session.WriteAsync(work).ConfigureAwait(false);
-        }, alone, mayForce: force is not null).ConfigureAwait(false);
+        }, exclusive, mayForce: force is not null).ConfigureAwait(false);
     }
 
-    private Task<T> AdministerAsync<T>(Func<Task<T>> work, bool alone, bool mayForce) => Task.Run(async () =>
+    private Task<T> AdministerAsync<T>(Func<Task<T>> work, bool exclusive, bool mayForce) => Task.Run(async () =>
     {
         try
         {
             return await work().ConfigureAwait(false);
         }
-        catch (SqliteException failure) when (failure.SqliteErrorCode == raw.SQLITE_BUSY && alone)
+        catch (SqliteException failure) when (failure.SqliteErrorCode == raw.SQLITE_BUSY && exclusive)
         {
             throw StoreChecks.NodesConnected(path, mayForce);
         }
@@ -126,9 +126,9 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
     internal Task<T> WithWriter<T>(Func<SqliteSession, T> work) =>
         WriteAsync(committing, session => ValueTask.FromResult(work(session)), CancellationToken.None);
 
-    protected override Task<T> WriteAsync<T>(WriteKind turn, Func<StoreSession, ValueTask<T>> work,
+    protected override Task<T> WriteAsync<T>(WriteKind kind, Func<StoreSession, ValueTask<T>> work,
         CancellationToken cancellation, Func<T, bool>? commits = null) =>
-        WriteAsync(turn == WriteKind.Nodes ? registering : committing, session => session.WriteAsync(work, commits), cancellation);
+        WriteAsync(kind == WriteKind.Nodes ? registering : committing, session => session.WriteAsync(work, commits), cancellation);
 
     private async Task<T> WriteAsync<T>(Writer writer, Func<SqliteSession, ValueTask<T>> work, CancellationToken cancellation)
     {

@@ -35,5 +35,5 @@ internal static partial class SqliteNative
     }
 
     [LibraryImport(Library)]
-    private static partial int sqlite3_file_control(nint database, nint name, int code, out int answer);
+    private static partial int sqlite3_file_control(nint database, nint name, int code, out int result);
 }

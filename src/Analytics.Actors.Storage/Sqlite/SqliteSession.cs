@@ -22,9 +22,9 @@ internal sealed class SqliteSession : StoreSession, IDisposable
 
     internal sqlite3 Database => connection.Handle!;
 
-    /// <param name="alone">True to lock the file exclusively. The first access fails with "busy" if another connection has the file open.</param>
+    /// <param name="exclusive">True to lock the file exclusively. The first access fails with "busy" if another connection has the file open.</param>
     /// <param name="creates">True to create the file if it is missing. Its directory must exist.</param>
-    public static SqliteSession Open(string path, SqliteStoreOptions options, bool readOnly, bool alone = false, bool creates = true)
+    public static SqliteSession Open(string path, SqliteStoreOptions options, bool readOnly, bool exclusive = false, bool creates = true)
     {
         SqliteNative.EnsureLoaded();
         var text = new SqliteConnectionStringBuilder
@@ -40,7 +40,7 @@ internal sealed class SqliteSession : StoreSession, IDisposable
         {
             session.connection.Open();
             // This must come first, because a connection that has accessed the file once shares it permanently.
-            if (alone) session.Run("PRAGMA locking_mode = EXCLUSIVE");
+            if (exclusive) session.Run("PRAGMA locking_mode = EXCLUSIVE");
             session.Run($"PRAGMA busy_timeout = {(long)options.BusyTimeout.TotalMilliseconds}");
             // In WAL mode, NORMAL may lose acknowledged commits in a power failure.
             session.Run("PRAGMA synchronous = FULL");
@@ -65,16 +65,16 @@ internal sealed class SqliteSession : StoreSession, IDisposable
 
     public override List<T> Query<T>(string sql, Func<ISqlRow, T> row, params ReadOnlySpan<SqlValue> values)
     {
-        List<T> answer = [];
-        Prepare(sql).Read(answer, row, values);
-        return answer;
+        List<T> rows = [];
+        Prepare(sql).Read(rows, row, values);
+        return rows;
     }
 
     public override void Add(string sql, params ReadOnlySpan<SqlValue> values) => Prepare(sql).Add(values);
 
     public override ISqlRows Each(string sql) => Prepare(sql);
 
-    public override ISqlRows QueryEach<T>(string sql, Func<ISqlRow, T> row, List<T> answers) => new RepeatedQuery<T>(Prepare(sql), row, answers);
+    public override ISqlRows QueryEach<T>(string sql, Func<ISqlRow, T> row, List<T> results) => new RepeatedQuery<T>(Prepare(sql), row, results);
 
     public override IEnumerable<T> LastPerKey<T, TKey>(IEnumerable<T> rows, Func<T, TKey> key) => rows;
 
@@ -184,8 +184,8 @@ internal sealed class SqliteSession : StoreSession, IDisposable
 
     private bool TransactionIsOpen => raw.sqlite3_get_autocommit(Database) == 0;
 
-    private sealed class RepeatedQuery<T>(SqliteStatement statement, Func<ISqlRow, T> row, List<T> answers) : ISqlRows
+    private sealed class RepeatedQuery<T>(SqliteStatement statement, Func<ISqlRow, T> row, List<T> results) : ISqlRows
     {
-        public void Add(params ReadOnlySpan<SqlValue> values) => statement.Read(answers, row, values);
+        public void Add(params ReadOnlySpan<SqlValue> values) => statement.Read(results, row, values);
     }
 }

@@ -36,9 +36,9 @@ internal static class CommandRoot
     }
 
     internal static async Task<int> RunAsync(
-        string[] args, CliContext desk, TextWriter output, TextWriter error, CancellationToken stop, WorkshopCommands? workshop = null)
+        string[] args, CliContext context, TextWriter output, TextWriter error, CancellationToken stop, WorkshopCommands? workshop = null)
     {
-        var root = Root(desk, workshop);
+        var root = Root(context, workshop);
         var parsed = root.Parse(args);
         // A command line that is being completed is unfinished, so its parse errors are ignored.
         var isCompleted = root.Directives.OfType<SuggestDirective>().Any(suggest => parsed.GetResult(suggest) is not null);
@@ -62,7 +62,7 @@ internal static class CommandRoot
             // By default, System.CommandLine ends the process two seconds after a signal, even if work is still in progress.
             var invocation = new CliInvocation
             {
-                EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = error, MinTimeout = desk.MinTimeout,
+                EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = error, MinTimeout = context.MinTimeout,
             };
             return await parsed.InvokeAsync(invocation, stop).ConfigureAwait(false);
         }
@@ -83,17 +83,17 @@ internal static class CommandRoot
         }
     }
 
-    internal static CommandTree Root(CliContext desk, WorkshopCommands? workshop = null)
+    internal static CommandTree Root(CliContext context, WorkshopCommands? workshop = null)
     {
         workshop ??= WorkshopCommands.Absent;
-        var root = Commands(desk, workshop);
+        var root = Commands(context, workshop);
         foreach (var command in workshop.Commands.Except(root.Subcommands).ToList()) root.Add(command);
         NodeClient.AddAccessOptions(root);
         HelpWithExamples.AddTo(root);
         return root;
     }
 
-    private static CommandTree Commands(CliContext desk, WorkshopCommands workshop)
+    private static CommandTree Commands(CliContext context, WorkshopCommands workshop)
     {
         var root = new CommandTree("Analytics.Actors: a Kafka stream processor that keeps windows per charging station and runs analysis modules on them.");
         root.AddSection("run",
@@ -107,21 +107,21 @@ internal static class CommandRoot
             ([Trace()], "Show how records are processed, step by step."),
             ([Simulate(), FromWorkshop("replay")], "Send simulated or real station data to Kafka."));
         root.AddSection("modules",
-            ([new ModuleCommands(desk).Command()], "Create, try, list and reload modules."),
-            ([new ExportCommand().Command(), new RecomputeCommand(desk).Command()], "Write training examples; recompute past results."),
+            ([new ModuleCommands(context).Command()], "Create, try, list and reload modules."),
+            ([new ExportCommand().Command(), new RecomputeCommand(context).Command()], "Write training examples; recompute past results."),
             ([FromWorkshop("evaluate")], "Backtest forecast modules on past records."));
         root.AddSection("inspect",
-            ([new ClusterCommands(desk).Command()], "Check health, list nodes, or remove a node."),
-            ([new StationCommands(desk).Stations(), new StationCommands(desk).Station(), new HistoryCommand(desk).Command()],
+            ([new ClusterCommands(context).Command()], "Check health, list nodes, or remove a node."),
+            ([new StationCommands(context).Stations(), new StationCommands(context).Station(), new HistoryCommand(context).Command()],
                 "Inspect or pause stations; list results."),
-            ([new ProgressCommands(desk).Shards(), new ProgressCommands(desk).Sources(), new ProgressCommands(desk).Batches()],
+            ([new ProgressCommands(context).Shards(), new ProgressCommands(context).Sources(), new ProgressCommands(context).Batches()],
                 "Show processing progress and lag."),
-            ([new LogCommand(desk).Command()], "Print the latest log lines of all nodes."));
+            ([new LogCommand(context).Command()], "Print the latest log lines of all nodes."));
         root.AddSection("repair",
-            ([new DeadLetterCommands(desk).Command()], "Inspect, replay or discard dead letters."),
-            ([new PositionCommands(desk).Command()], "Show or reset the read offsets of topics."));
+            ([new DeadLetterCommands(context).Command()], "Inspect, replay or discard dead letters."),
+            ([new PositionCommands(context).Command()], "Show or reset the read offsets of topics."));
         root.AddSection("set up",
-            ([Config(desk)], "Check, plan, apply or import a configuration."),
+            ([Config(context)], "Check, plan, apply or import a configuration."),
             ([Store()], "Inspect, back up, restore or reshard the store."),
             ([FromWorkshop("bench")], "Run benchmarks on this machine."),
             ([CompletionCommand.Command()], "Print a shell completion script."));
@@ -266,12 +266,12 @@ internal static class CommandRoot
             CustomParser = argument => Duration(argument),
         };
         var command = new Command("simulate", "Send records of the demo's simulated stations to your Kafka cluster.") { stations, rate, seed, duration };
-        var platform = new KafkaTarget.Options(command);
+        var kafka = new KafkaTarget.Options(command);
         command.SetAction(async (parse, cancellation) =>
         {
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));
             var request = new SimulateRequest(parse.GetValue(stations), parse.GetValue(rate), parse.GetValue(seed), parse.GetValue(duration));
-            using var found = await platform.FindAsync(parse, "analytics-simulate", cancellation).ConfigureAwait(false);
+            using var found = await kafka.FindAsync(parse, "analytics-simulate", cancellation).ConfigureAwait(false);
             return await SimulateCommand.RunAsync(request, found, parse.InvocationConfiguration.Output, cancellation).ConfigureAwait(false);
         });
         return command;
@@ -333,14 +333,14 @@ internal static class CommandRoot
         return command;
     }
 
-    private static Command Config(CliContext desk)
+    private static Command Config(CliContext context)
     {
         var pipeline = PipelineOption();
         var config = ConfigOption();
         var json = NodeClient.Json();
         var check = new Command("check", "Validate a pipeline file and a node configuration without starting a node.") { pipeline, config, json };
         check.SetAction(parse => ConfigCheck.Run(parse.GetValue(pipeline), parse.GetValue(config), parse.GetValue(json), Console.Out, Console.Error));
-        var running = new ConfigCommands(desk);
+        var running = new ConfigCommands(context);
         return new Command("config", "Manage the pipeline and the node configuration.")
         {
             check, new SuggestCommand().Command(), ConfigImportCommand(), running.Plan(), running.Apply(), running.Show(),
@@ -415,14 +415,14 @@ internal static class CommandRoot
             CustomParser = Duration,
             DefaultValueFactory = _ => TimeSpan.FromMinutes(10),
         };
-        var passOver = new Option<string[]>("--pass-over")
+        var skippedTopics = new Option<string[]>("--pass-over")
         {
             Description = "Skip a topic that can no longer be read. If shards stopped at different offsets in it, all resume at the highest offset.",
             HelpName = "TOPIC",
         };
-        var reshard = new Command("reshard", "Change the number of shards. All nodes must be stopped.") { shards, config, set, timeout, passOver };
+        var reshard = new Command("reshard", "Change the number of shards. All nodes must be stopped.") { shards, config, set, timeout, skippedTopics };
         reshard.SetAction((parse, cancellation) => StoreCommands.ReshardAsync(
-            parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(shards), parse.GetValue(timeout), parse.GetValue(passOver) ?? [],
+            parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(shards), parse.GetValue(timeout), parse.GetValue(skippedTopics) ?? [],
             parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error, cancellation));
         HelpWithExamples.AddTo(reshard, """
             Shards that lag behind first catch up with the others. The command needs a node configuration and access to the Kafka brokers.

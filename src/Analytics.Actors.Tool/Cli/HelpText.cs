@@ -50,7 +50,7 @@ internal static class HelpText
         var entries = Entries(command);
         var indent = entries.Select(entry => entry.Name.Length + 2 + Gap).Where(length => length <= NameWidthMax).DefaultIfEmpty(NameWidthMax).Max();
         if (entries.Count > 0) lines.Add("");
-        foreach (var (name, says) in entries) lines.AddRange(Entry($"  {name}", says, indent, width));
+        foreach (var (name, description) in entries) lines.AddRange(Entry($"  {name}", description, indent, width));
         foreach (var example in isExample[true]) lines.AddRange(["", .. example.TrimEnd().Split('\n')]);
         return string.Join('\n', lines);
     }
@@ -65,11 +65,11 @@ internal static class HelpText
     ];
 
     // Puts the description beside the name, or below it if the name is too long.
-    private static IEnumerable<string> Entry(string name, string says, int indent, int width)
+    private static IEnumerable<string> Entry(string name, string description, int indent, int width)
     {
         var isBeside = name.Length + Gap <= indent;
-        if (!isBeside && name.Length + Gap + says.Length <= width) return [$"{name}  {says}"];
-        var folded = Screen.Wrap(says, width - indent).Select(line => new string(' ', indent) + line).ToList();
+        if (!isBeside && name.Length + Gap + description.Length <= width) return [$"{name}  {description}"];
+        var folded = Screen.Wrap(description, width - indent).Select(line => new string(' ', indent) + line).ToList();
         return isBeside ? folded.Select((line, index) => index == 0 ? name.PadRight(indent) + line[indent..] : line) : folded.Prepend(name);
     }
 
@@ -104,7 +104,7 @@ internal static class HelpText
     private static string Describe(Option option) =>
         $"{option.Description}{(option.Required ? " (required)" : option.HasDefaultValue ? Default(option.Description, option.GetDefaultValue()) : "")}";
 
-    private static string Default(string? says, object? value) =>
-        says?.Contains("default", StringComparison.Ordinal) == true || value is null or bool or Array or "" ? ""
+    private static string Default(string? description, object? value) =>
+        description?.Contains("default", StringComparison.Ordinal) == true || value is null or bool or Array or "" ? ""
         : $" [default: {(value is TimeSpan span ? DurationText.Of((long)span.TotalMilliseconds) : Convert.ToString(value, CultureInfo.InvariantCulture))}]";
 }

@@ -6,9 +6,9 @@ namespace Analytics.Actors.Tool.Cli;
 internal static class OptionRange
 {
     /// <param name="given">Null if the option was omitted, which is valid.</param>
-    /// <exception cref="BadArgumentsException">The value is not between 1 and <paramref name="most"/>.</exception>
-    public static void Require(string option, int? given, int most)
+    /// <exception cref="BadArgumentsException">The value is not between 1 and <paramref name="max"/>.</exception>
+    public static void Require(string option, int? given, int max)
     {
-        if (given < 1 || given > most) throw new BadArgumentsException($"{option} {given}: The value must be between 1 and {most}.");
+        if (given < 1 || given > max) throw new BadArgumentsException($"{option} {given}: The value must be between 1 and {max}.");
     }
 }

@@ -11,16 +11,16 @@ internal static partial class UsageErrors
     public static IReadOnlyList<string> Of(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
-        var verbs = command.Subcommands.Where(below => !below.Hidden).Select(below => below.Name).ToList();
+        var subcommands = command.Subcommands.Where(below => !below.Hidden).Select(below => below.Name).ToList();
         // An unknown word in place of a subcommand is the root cause. The missing subcommand and all later errors follow from it.
-        if (verbs.Count > 0 && parsed.UnmatchedTokens.FirstOrDefault() is { } word)
+        if (subcommands.Count > 0 && parsed.UnmatchedTokens.FirstOrDefault() is { } word)
         {
             var isOption = word.StartsWith('-');
-            return [isOption ? NoOption(word, command) : $"Unknown command \"{word}\".{DidYouMean(word, verbs)}"];
+            return [isOption ? NoOption(word, command) : $"Unknown command \"{word}\".{DidYouMean(word, subcommands)}"];
         }
 
-        if (verbs.Count > 0 && parsed.Errors.Count > 0 && command is not RootCommand)
-            return [$"\"{string.Join(' ', HelpText.Names(command))}\" requires a subcommand: {string.Join(", ", verbs)}."];
+        if (subcommands.Count > 0 && parsed.Errors.Count > 0 && command is not RootCommand)
+            return [$"\"{string.Join(' ', HelpText.Names(command))}\" requires a subcommand: {string.Join(", ", subcommands)}."];
         return [.. parsed.Errors.Select(error => Rephrase(error.Message, command)).Concat(MisspeltOptions(parsed)).Distinct()];
     }
 

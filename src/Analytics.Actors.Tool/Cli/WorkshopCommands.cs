@@ -21,9 +21,9 @@ internal sealed record WorkshopCommands(IReadOnlyList<Command> Commands, Func<st
         ],
         (_, _, _) => throw Missing("demo --data"));
 
-    private static Command Stub(string name, string says)
+    private static Command Stub(string name, string description)
     {
-        var command = new Command(name, $"{says} Requires the workshop tool.") { TreatUnmatchedTokensAsErrors = false };
+        var command = new Command(name, $"{description} Requires the workshop tool.") { TreatUnmatchedTokensAsErrors = false };
         command.SetAction(int (_) => throw Missing(name));
         return command;
     }

@@ -22,14 +22,14 @@ internal static class CustomModuleCheck
         {
             var share = check.Passed ? null : report.Modules.FirstOrDefault(share => check.Name == CheckOf(share));
             if (share is null || (BuiltIn.Contains(share.Module) && pipeline.Modules[share.Module] is { Code: null, Handler: null })) return check;
-            var answers = Outcomes(calls, share.Module);
-            var help = answers.Exists(answer => answer.Outcome == "error")
+            var outcomes = Outcomes(calls, share.Module);
+            var help = outcomes.Exists(entry => entry.Outcome == "error")
                 ? $"; run \"{ProgramName.Typed} modules try {share.Module}\" to see the error"
                 : "";
             return check with
             {
-                Passed = answers.Sum(answer => answer.Count) >= share.ReadyStations,
-                Detail = $"{share.ReadyStations} stations ready; outcomes: {Describe(answers)}{help}",
+                Passed = outcomes.Sum(entry => entry.Count) >= share.ReadyStations,
+                Detail = $"{share.ReadyStations} stations ready; outcomes: {Describe(outcomes)}{help}",
             };
         })],
     };

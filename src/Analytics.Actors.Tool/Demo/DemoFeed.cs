@@ -8,34 +8,34 @@ namespace Analytics.Actors.Tool.Demo;
 /// Produces the demo's records to Kafka and reports each acknowledgement to the ledger. It applies backpressure while too much data is unread,
 /// because the embedded broker discards old records.
 /// </summary>
-/// <param name="appliedParts">Returns the number of station events applied so far; null if the broker retains all records.</param>
-internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func<CancellationToken, Task<long>>? appliedParts) : IDisposable
+/// <param name="appliedEvents">Returns the number of station events applied so far; null if the broker retains all records.</param>
+internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func<CancellationToken, Task<long>>? appliedEvents) : IDisposable
 {
     // The embedded broker keeps only 5 MB per partition.
     private const long UnreadBytesMax = 2L * 1024 * 1024;
     private const int UnacknowledgedMax = 2_000;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
 
-    private readonly SemaphoreSlim room = new(UnacknowledgedMax, UnacknowledgedMax);
-    private readonly Queue<(long Parts, long Bytes)> produced = new();
-    private long producedParts;
+    private readonly SemaphoreSlim capacity = new(UnacknowledgedMax, UnacknowledgedMax);
+    private readonly Queue<(long Events, long Bytes)> produced = new();
+    private long producedEvents;
     private long producedBytes;
     private long readBytes;
 
     /// <summary>Sends one record. Waits while the number of unacknowledged records is at its limit.</summary>
     public async Task SendAsync(DemoRecord record, int shards, CancellationToken cancellation)
     {
-        await room.WaitAsync(cancellation).ConfigureAwait(false);
+        await capacity.WaitAsync(cancellation).ConfigureAwait(false);
         producer.Send(record, (partition, outcome) =>
         {
             if (outcome.Result == SendResult.Sent) ledger.Acknowledged(record, partition, outcome.Offset, NowMs);
             else ledger.ProduceFailed(record, outcome.Error ?? outcome.Result.ToString());
-            room.Release();
+            capacity.Release();
         });
-        if (appliedParts is null) return;
-        producedParts += record.Expectation.IsGlobal ? shards : record.Expectation.Events.Count;
+        if (appliedEvents is null) return;
+        producedEvents += record.Expectation.IsGlobal ? shards : record.Expectation.Events.Count;
         producedBytes += record.Value.Length;
-        produced.Enqueue((producedParts, producedBytes));
+        produced.Enqueue((producedEvents, producedBytes));
     }
 
     /// <summary>Waits until the backlog of produced but unapplied records is below the limit.</summary>
@@ -43,10 +43,10 @@ internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func
     public async Task ThrottleAsync(CancellationToken cancellation)
     {
         StallMonitor? monitor = null;
-        while (appliedParts is not null && producedBytes - readBytes > UnreadBytesMax)
+        while (appliedEvents is not null && producedBytes - readBytes > UnreadBytesMax)
         {
-            var applied = await appliedParts(cancellation).ConfigureAwait(false);
-            while (produced.TryPeek(out var oldest) && oldest.Parts <= applied)
+            var applied = await appliedEvents(cancellation).ConfigureAwait(false);
+            while (produced.TryPeek(out var oldest) && oldest.Events <= applied)
             {
                 readBytes = oldest.Bytes;
                 produced.Dequeue();
@@ -54,7 +54,7 @@ internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func
 
             if (producedBytes - readBytes <= UnreadBytesMax) return;
             monitor ??= new StallMonitor(TimeProvider.System);
-            monitor.Observe(applied, $"only {applied} of {producedParts} station events were applied");
+            monitor.Observe(applied, $"only {applied} of {producedEvents} station events were applied");
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
         }
     }
@@ -70,5 +70,5 @@ internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func
     /// <summary>The demo's only clock, in Unix milliseconds.</summary>
     public static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    public void Dispose() => room.Dispose();
+    public void Dispose() => capacity.Dispose();
 }

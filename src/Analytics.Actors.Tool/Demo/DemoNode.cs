@@ -37,8 +37,8 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
         shard.AppliedByTopic.Where(topic => sources.Contains(topic.Key)).Sum(topic => topic.Value)));
 
     public Task<IReadOnlyList<AppliedChecksum>> ChecksumsAsync() => WatchAsync(node.Running!.Shards
-        .SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog && mark.Mark.AppliedCount > 0)
-            .Select(mark => AppliedChecksum.Of(shard.Id, mark.Source, mark.Mark.AppliedCount, mark.Mark.AppliedHash))));
+        .SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(dedup => dedup.Log != shard.BatchLog && dedup.Dedup.AppliedCount > 0)
+            .Select(dedup => AppliedChecksum.Of(shard.Id, dedup.Source, dedup.Dedup.AppliedCount, dedup.Dedup.AppliedHash))));
 
     public Task<DemoActivity> ReadAsync() => WatchAsync(ReadActivityAsync());
 

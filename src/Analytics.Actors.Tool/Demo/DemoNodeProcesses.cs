@@ -67,13 +67,14 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
     // Uses the shards' own counts, which move with them to another node. A shard that is being handed over keeps its last known count.
     public async Task<long> AppliedEventsAsync(IReadOnlySet<string> sources)
     {
-        foreach (var mark in await ChecksumsAsync().ConfigureAwait(false)) applied[(mark.Shard, mark.Topic, mark.Partition)] = mark.Count;
-        return applied.Where(mark => sources.Contains(mark.Key.Topic)).Sum(mark => mark.Value);
+        foreach (var checksum in await ChecksumsAsync().ConfigureAwait(false)) applied[(checksum.Shard, checksum.Topic, checksum.Partition)] = checksum.Count;
+        return applied.Where(checksum => sources.Contains(checksum.Key.Topic)).Sum(checksum => checksum.Value);
     }
 
     public async Task<IReadOnlyList<AppliedChecksum>> ChecksumsAsync() =>
     [
-        .. (await ReadAllAsync("marks", "&limit=10000").ConfigureAwait(false)).Where(mark => Number(mark["applied_count"]) > 0).Select(AppliedChecksum.Of),
+        .. (await ReadAllAsync("marks", "&limit=10000").ConfigureAwait(false)).Where(checksum => Number(checksum["applied_count"]) > 0)
+        .Select(AppliedChecksum.Of),
     ];
 
     public async Task<DemoActivity> ReadAsync()
@@ -167,7 +168,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
                 LagByTopic = sources.GroupBy(source => (string)source["topic"]!).ToDictionary(topic => topic.Key, topic => Total(topic, "lag")),
             };
         }
-        catch (Exception unanswered) when (unanswered is HttpRequestException or OperationCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
         {
             return process.Counted;
         }
@@ -207,7 +208,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         }
     }
 
-    private static long Total(IEnumerable<JsonObject> lines, string member) => lines.Sum(line => Number(line[member]));
+    private static long Total(IEnumerable<JsonObject> lines, string field) => lines.Sum(line => Number(line[field]));
 
     private static long Number(JsonNode? value) => value is null ? 0 : value.GetValue<long>();
 

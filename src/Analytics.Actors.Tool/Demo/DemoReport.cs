@@ -23,11 +23,11 @@ internal sealed record LatencyReport(long P50, long P99, long Max)
 /// <summary>The report section that compares the dead letters read back with the invalid items that were sent.</summary>
 internal sealed record DeadLetterReport(long Expected, int Missing, int Unexpected, int Repeated, IReadOnlyList<string> Examples)
 {
-    public static DeadLetterReport Of(long expected, DeadLetterDifferences letters, int examples) => new(
-        expected, letters.Missing.Count, letters.Unexpected.Count, letters.Repeated.Count,
+    public static DeadLetterReport Of(long expected, DeadLetterDifferences differences, int examples) => new(
+        expected, differences.Missing.Count, differences.Unexpected.Count, differences.Repeated.Count,
         [
-            .. letters.Missing.Select(letter => $"missing: {letter}").Concat(letters.Unexpected.Select(letter => $"unexpected: {letter}"))
-                .Concat(letters.Repeated.Select(letter => $"repeated: {letter}")).Take(examples),
+            .. differences.Missing.Select(key => $"missing: {key}").Concat(differences.Unexpected.Select(key => $"unexpected: {key}"))
+                .Concat(differences.Repeated.Select(key => $"repeated: {key}")).Take(examples),
         ]);
 }
 

@@ -92,9 +92,9 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         stall ??= await DrainAsync(cluster, producer, ledger, sources).ConfigureAwait(false);
         List<LedgerCheck> further = [new("all pending work finished", stall is null, stall ?? "")];
 
-        var marks = await cluster.ChecksumsAsync().ConfigureAwait(false);
+        var checksums = await cluster.ChecksumsAsync().ConfigureAwait(false);
         var counters = await cluster.ReadAsync().ConfigureAwait(false);
-        var report = CustomModuleCheck.Apply(ledger.Report(marks), pipeline, counters.Calls);
+        var report = CustomModuleCheck.Apply(ledger.Report(checksums), pipeline, counters.Calls);
         var unfinished = await cluster.StopAsync().ConfigureAwait(false);
         further.Add(new LedgerCheck(options.Nodes == 1 ? "the node shut down gracefully" : "the nodes shut down gracefully", unfinished.Count == 0,
             string.Join("; ", unfinished.Union(cluster.Ended))));

@@ -12,17 +12,17 @@ internal static class LedgerSelfCheck
     public static IReadOnlyList<PlantedFault> Run()
     {
         var key = new ChecksumKey(0, "canary", 0);
-        EventOffset[] places = [new(0, 0, 0), new(1, 0, 0)];
-        var expected = default(EventChecksum).With(places[0]).With(places[1]);
+        EventOffset[] offsets = [new(0, 0, 0), new(1, 0, 0)];
+        var expected = default(EventChecksum).With(offsets[0]).With(offsets[1]);
         return
         [
-            new("a station event was lost", Compare(expected.Without(places[0])) is [{ Lost: 1, Duplicated: 0 }]),
-            new("a station event was applied twice", Compare(expected.With(places[0])) is [{ Lost: 0, Duplicated: 1 }]),
+            new("a station event was lost", Compare(expected.Without(offsets[0])) is [{ Lost: 1, Duplicated: 0 }]),
+            new("a station event was applied twice", Compare(expected.With(offsets[0])) is [{ Lost: 0, Duplicated: 1 }]),
         ];
 
         IReadOnlyList<ChecksumMismatch> Compare(EventChecksum applied) => ChecksumComparison.Compare(
             new Dictionary<ChecksumKey, EventChecksum> { [key] = expected }, new Dictionary<ChecksumKey, EventChecksum> { [key] = applied },
-            _ => (places, true));
+            _ => (offsets, true));
     }
 
     /// <summary>Returns a failed check if a fault went undetected, because the verdict cannot be trusted in that case.</summary>

@@ -61,10 +61,10 @@ internal sealed class LiveTable
                 Count(module.BatchesOpen), Count(module.Uploads)])));
 
         // Four lines are reserved for the headings, the gap between the tables, the count of omitted topics and the cursor.
-        var room = height - parts.Count - snapshot.Modules.Count - 4;
+        var freeLines = height - parts.Count - snapshot.Modules.Count - 4;
         var busiest = snapshot.Topics.OrderByDescending(topic => topic.Records).ToList();
-        if (room <= 1) return new Rows(parts);
-        var shown = busiest.Count <= room + 1 ? busiest : busiest[..room];
+        if (freeLines <= 1) return new Rows(parts);
+        var shown = busiest.Count <= freeLines + 1 ? busiest : busiest[..freeLines];
         parts.Add(new Text(""));
         parts.Add(Columns(["topic", "records", "records/s", "lag"],
             shown.Select(topic => (string[])[Markup.Escape(topic.Topic), Count(topic.Records), Rate(topic.RecordsPerSecond), Count(topic.Lag)])));

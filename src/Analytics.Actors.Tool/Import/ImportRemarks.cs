@@ -20,11 +20,11 @@ internal static class ImportRemarks
         {
             var key = keys[path].FirstOrDefault();
             // The origin of a value that is not imported does not matter. The fields of a section are reported individually.
-            if (key is null ? !IsWithinSection(path) : key.Fate is KeyOutcome.NotNeeded or KeyOutcome.Refused) continue;
+            if (key is null ? !IsWithinSection(path) : key.Outcome is KeyOutcome.NotNeeded or KeyOutcome.Refused) continue;
             var file = (key is null ? PythonImport.IsOfPipeline(path) : key.Text.StartsWith("pipeline", StringComparison.Ordinal)) ? pipelineFile : nodeFile;
             foreach (var remark in found)
                 remarks.Add(
-                    new ImportRemark(remark.Line, key?.Fate == KeyOutcome.NotKnown ? NotKnown(path, remark, key, file) : Taken(path, remark, key, file)));
+                    new ImportRemark(remark.Line, key?.Outcome == KeyOutcome.NotKnown ? NotKnown(path, remark, key, file) : Taken(path, remark, key, file)));
         }
 
         return [.. remarks.Distinct().OrderBy(remark => remark.Line)];

@@ -20,11 +20,12 @@ internal sealed class ImportSource
     private int values;
 
     /// <param name="settings">The settings with their names, in order.</param>
-    /// <param name="parts">The names that other settings refer to. They are not settings themselves.</param>
-    internal ImportSource(IEnumerable<KeyValuePair<string, SourceValue>> settings, IReadOnlySet<string> parts, IReadOnlyList<UnparsedLine> notUnderstood)
+    /// <param name="referencedNames">The names that other settings refer to. They are not settings themselves.</param>
+    internal ImportSource(
+        IEnumerable<KeyValuePair<string, SourceValue>> settings, IReadOnlySet<string> referencedNames, IReadOnlyList<UnparsedLine> notUnderstood)
     {
         foreach (var (name, value) in settings) Values[name] = Node(value, name, isItem: false, 0);
-        ReferencedNames = parts;
+        ReferencedNames = referencedNames;
         Unparsed = notUnderstood;
     }
 
@@ -59,8 +60,8 @@ internal sealed class ImportSource
         {
             case MappingValue mapping:
                 return new JsonObject(
-                    mapping.Fields.Select(member =>
-                        KeyValuePair.Create(member.Key, Node(member.Value, isItem ? path : $"{path}.{member.Key}", isItem, depth + 1))));
+                    mapping.Fields.Select(field =>
+                        KeyValuePair.Create(field.Key, Node(field.Value, isItem ? path : $"{path}.{field.Key}", isItem, depth + 1))));
             case ListValue list:
                 var items = new JsonArray();
                 foreach (var item in list.Items) items.Add(Node(item, path, isItem: true, depth + 1));

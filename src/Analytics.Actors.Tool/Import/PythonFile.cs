@@ -72,43 +72,43 @@ internal static class PythonFile
     }
 
     // Values are referenced by number, because one value may appear in several places and even within itself.
-    private static List<SourceValue> Values(JsonArray told)
+    private static List<SourceValue> Values(JsonArray reported)
     {
-        var values = told.Select(value => value!["members"] is not null ? new MappingValue()
+        var values = reported.Select(value => value!["members"] is not null ? new MappingValue()
             : value["items"] is not null ? new ListValue([])
             : value.AsObject().TryGetPropertyValue("value", out var scalar) ? new ScalarValue(scalar)
             : (SourceValue)new UnknownValue()).ToList();
-        foreach (var (value, from) in values.Zip(told))
+        foreach (var (value, from) in values.Zip(reported))
         {
             value.Add(from!["remarks"]!.AsArray().Select(remark => new Remark(
                 remark![0]!.GetValue<int>(), Enum.Parse<RemarkKind>(remark[1]!.GetValue<string>()),
                 remark[2]!.GetValue<string>(), remark[3]?.GetValue<string>())));
             if (value is ListValue list) list.Items.AddRange(from["items"]!.AsArray().Select(item => values[item!.GetValue<int>()]));
-            if (value is MappingValue mapping) foreach (var (name, member) in Members(from["members"]!, values)) mapping.Fields[name] = member;
+            if (value is MappingValue mapping) foreach (var (name, field) in Fields(from["members"]!, values)) mapping.Fields[name] = field;
         }
 
         return values;
     }
 
-    private static IEnumerable<KeyValuePair<string, SourceValue>> Members(JsonNode numbers, List<SourceValue> values) =>
-        numbers.AsObject().Select(member => KeyValuePair.Create(member.Key, values[member.Value!.GetValue<int>()]));
+    private static IEnumerable<KeyValuePair<string, SourceValue>> Fields(JsonNode numbers, List<SourceValue> values) =>
+        numbers.AsObject().Select(field => KeyValuePair.Create(field.Key, values[field.Value!.GetValue<int>()]));
 
     private static List<KeyValuePair<string, SourceValue>> Settings(JsonNode report, List<SourceValue> values)
     {
         // Imported modules and loggers may have the same names as settings.
-        var settings = Members(report["names"]!, values).Where(name => name.Value is UnknownValue
+        var settings = Fields(report["names"]!, values).Where(name => name.Value is UnknownValue
             ? PythonImport.IsSection(name.Key) && name.Key is not ("log" or "logging" or "kafka") : !name.Key.StartsWith('_')).ToList();
 
         // The file does not determine which class a program uses.
-        var members = report["classes"]!.AsObject()
-            .SelectMany(entry => Members(entry.Value!, values).Select(member => (Class: entry.Key, member.Key, member.Value)));
-        foreach (var section in members.Where(member => PythonImport.IsSection(member.Key)).GroupBy(member => member.Key))
+        var fields = report["classes"]!.AsObject()
+            .SelectMany(entry => Fields(entry.Value!, values).Select(field => (Class: entry.Key, field.Key, field.Value)));
+        foreach (var section in fields.Where(field => PythonImport.IsSection(field.Key)).GroupBy(field => field.Key))
         {
             if (report["names"]![section.Key] is not null) continue;
-            var all = section.Select(member => member.Value).Distinct().ToList();
+            var all = section.Select(field => field.Value).Distinct().ToList();
             settings.Add(new(section.Key, all.Count == 1 ? all[0] : UnknownValue.Because(
                 report["line"]!.GetValue<int>(),
-                $"is defined in several classes ({string.Join(", ", section.Select(member => member.Class))}). "
+                $"is defined in several classes ({string.Join(", ", section.Select(field => field.Class))}). "
                 + "Keep only one of them in the file and import it again")));
         }
 

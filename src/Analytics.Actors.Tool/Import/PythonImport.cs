@@ -83,8 +83,8 @@ internal sealed class PythonImport
     private void Each(string name, JsonNode? value, Action<string, string, JsonNode?> take)
     {
         if (source.IsUnknown(name)) NotKnown(name, IsOfPipeline(name) ? "pipeline" : "node");
-        else if (value is not JsonObject members) Refuse(name, "must be a mapping");
-        else foreach (var (key, inner) in members) take(key, $"{name}.{key}", inner);
+        else if (value is not JsonObject fields) Refuse(name, "must be a mapping");
+        else foreach (var (key, inner) in fields) take(key, $"{name}.{key}", inner);
     }
 
     private void Kafka(string key, string path, JsonNode? value, string? section)

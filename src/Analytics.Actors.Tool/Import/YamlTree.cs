@@ -65,7 +65,7 @@ internal static partial class YamlTree
         {
             if (key is not YamlScalarNode { Value: "<<", Style: ScalarStyle.Plain }) continue;
             foreach (var merged in value is YamlSequenceNode several ? several.Children.Reverse() : [value])
-                if (Value(merged, work, depth + 1) is MappingValue members) foreach (var (name, member) in members.Fields) made.Fields[name] = member;
+                if (Value(merged, work, depth + 1) is MappingValue mapping) foreach (var (name, field) in mapping.Fields) made.Fields[name] = field;
         }
 
         foreach (var (key, value) in node.Children)

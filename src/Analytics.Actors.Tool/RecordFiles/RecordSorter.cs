@@ -130,7 +130,7 @@ internal sealed class RecordSorter : IDisposable
         Write(line.AdvanceMs);
         Write(line.PauseMs);
         Write(line.Origin);
-        Write(line.Answer?.GetRawText());
+        Write(line.Outcome?.GetRawText());
         writer.Write(line.Headers.Count);
         foreach (var (name, value) in line.Headers)
         {
@@ -148,7 +148,7 @@ internal sealed class RecordSorter : IDisposable
         return reader.ReadBoolean() ? line : line with
         {
             AgoMs = Number(reader), AdvanceMs = Number(reader), PauseMs = Number(reader), Origin = Text(reader),
-            Answer = Text(reader) is { } answer ? JsonElement.Parse(answer, new JsonDocumentOptions { MaxDepth = int.MaxValue }) : null,
+            Outcome = Text(reader) is { } outcome ? JsonElement.Parse(outcome, new JsonDocumentOptions { MaxDepth = int.MaxValue }) : null,
             Headers = Headers(reader),
         };
     }

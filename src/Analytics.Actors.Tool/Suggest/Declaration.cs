@@ -54,5 +54,5 @@ internal sealed class Declaration(string topic)
 
     // Untrusted text must not break out of its comment line.
     private static string Plain(string remark) =>
-        string.Concat(remark.Select(letter => char.IsControl(letter) || letter is '\u2028' or '\u2029' ? ' ' : letter));
+        string.Concat(remark.Select(character => char.IsControl(character) || character is '\u2028' or '\u2029' ? ' ' : character));
 }

@@ -11,9 +11,9 @@ internal static class FieldList
     /// <summary>Writes the list. Returns null if there are no fields or too many.</summary>
     /// <param name="items">The number of sample items.</param>
     /// <param name="hasTypes">True to declare the types of numbers and times, so that <c>"3,5"</c> is read as a number.</param>
-    public static DeclaredValue? Write(IEnumerable<FieldProfile> members, int items, bool hasTypes)
+    public static DeclaredValue? Write(IEnumerable<FieldProfile> profiles, int items, bool hasTypes)
     {
-        var all = members.ToList();
+        var all = profiles.ToList();
         if (all.Count is 0 or > FieldsMax) return null;
         HashSet<string> names = new(StringComparer.Ordinal);
         List<(DeclaredValue Value, string Comment)> entries = [];
@@ -37,18 +37,18 @@ internal static class FieldList
         : string.Create(CultureInfo.InvariantCulture, $"in {count:#,0} of {items:#,0} items (missing in {items - count:#,0})");
 
     /// <summary>Describes a field's numeric range and how many items contain the field.</summary>
-    public static string Remark(FieldProfile member, int items)
+    public static string Remark(FieldProfile profile, int items)
     {
         List<string> known = [];
-        if (member.IsNumber || member.Lists > 0 && member.HasRange)
+        if (profile.IsNumber || profile.Lists > 0 && profile.HasRange)
         {
-            known.Add(member.Min == member.Max ? string.Create(CultureInfo.InvariantCulture, $"always {member.Max:0.###}")
-                : string.Create(CultureInfo.InvariantCulture, $"{member.Min:0.###} to {member.Max:0.###}"));
-            if (FieldNameHints.Unit(member.Path, member.Max) is { } unit) known.Add(unit);
-            if (member.Max is 65_535 or 32_767 or 2_147_483_647 or 4_294_967_295) known.Add("uncertain: the maximum may be a sentinel for \"no value\"");
+            known.Add(profile.Min == profile.Max ? string.Create(CultureInfo.InvariantCulture, $"always {profile.Max:0.###}")
+                : string.Create(CultureInfo.InvariantCulture, $"{profile.Min:0.###} to {profile.Max:0.###}"));
+            if (FieldNameHints.Unit(profile.Path, profile.Max) is { } unit) known.Add(unit);
+            if (profile.Max is 65_535 or 32_767 or 2_147_483_647 or 4_294_967_295) known.Add("uncertain: the maximum may be a sentinel for \"no value\"");
         }
-        else if (member.Numbers > 0) known.Add("uncertain: a number in some items and a string in others");
-        if (member.Count < items) known.Add(string.Create(CultureInfo.InvariantCulture, $"in {member.Count:#,0} of {items:#,0} items"));
+        else if (profile.Numbers > 0) known.Add("uncertain: a number in some items and a string in others");
+        if (profile.Count < items) known.Add(string.Create(CultureInfo.InvariantCulture, $"in {profile.Count:#,0} of {items:#,0} items"));
         return string.Join(", ", known);
     }
 

@@ -35,11 +35,11 @@ internal static partial class FieldNameHints
         // A location's id identifies a station, but its postal code does not.
         var place = Find(Places, own.Count == 1 ? words : own);
         if (place >= 0 && (Ids.Contains(own[^1]) || Places.Contains(string.Concat(own)))) return 100 - place * 2 - path.Count('.');
-        var part = Find(Devices, words);
+        var device = Find(Devices, words);
         // Both meters and charging sessions have serial numbers.
-        var isSerial = part >= 0 && own[0] == Serial;
+        var isSerial = device >= 0 && own[0] == Serial;
         if (!isSerial && (!Ids.Contains(own[^1]) || Find(Sessions, words) >= 0)) return 0;
-        return part >= 0 ? 10 + part : own.Count == 1 && !path.Contains('.', StringComparison.Ordinal) ? 5 : 0;
+        return device >= 0 ? 10 + device : own.Count == 1 && !path.Contains('.', StringComparison.Ordinal) ? 5 : 0;
     }
 
     /// <summary>Returns the rank of the device kind if the field identifies one of a station's devices; otherwise -1.</summary>
@@ -71,20 +71,20 @@ internal static partial class FieldNameHints
     }
 
     /// <summary>Describes the likely unit of a number from its name and magnitude. Returns null if the unit is unknown.</summary>
-    public static string? Unit(string path, double most)
+    public static string? Unit(string path, double max)
     {
         var words = Words(Last(path));
         bool Has(params string[] any) => words.Exists(any.Contains);
         if (words[^1] is "num" or "count") return null;
-        if (Has("soc", "soh", "percent", "percentage")) return most <= 1 ? "probably a fraction from 0 to 1" : "%";
+        if (Has("soc", "soh", "percent", "percentage")) return max <= 1 ? "probably a fraction from 0 to 1" : "%";
         if (Has("kwh", "wh", "mwh")) return Has("kwh") ? "kWh" : Has("wh") ? "Wh" : "MWh";
-        if (Has("energy", "electricity")) return most > 10_000_000 ? "probably Wh" : "kWh";
+        if (Has("energy", "electricity")) return max > 10_000_000 ? "probably Wh" : "kWh";
         if (Has("kw")) return "probably kW";
         if (Has("w", "watt", "watts")) return "W, but the shipped modules expect kW";
-        if (Has("power", "load")) return most > 20_000 ? "probably W, but the shipped modules expect kW" : "probably kW";
+        if (Has("power", "load")) return max > 20_000 ? "probably W, but the shipped modules expect kW" : "probably kW";
         if (Has("voltage", "volt")) return "V";
-        if (Has("current", "ampere", "amp")) return most > 5_000 ? "probably mA" : "A";
-        if (Has("temperature", "temp")) return most > 200 ? "too large for °C" : "°C";
+        if (Has("current", "ampere", "amp")) return max > 5_000 ? "probably mA" : "A";
+        if (Has("temperature", "temp")) return max > 200 ? "too large for °C" : "°C";
         return null;
     }
 

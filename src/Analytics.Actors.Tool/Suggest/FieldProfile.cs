@@ -48,9 +48,9 @@ internal sealed class FieldProfile(string path)
     /// <summary>Profiles all fields of the items and of their nested objects, but not the fields inside lists.</summary>
     public static IReadOnlyList<FieldProfile> Of(IEnumerable<JsonElement> items)
     {
-        OrderedDictionary<string, FieldProfile> members = new(StringComparer.Ordinal);
-        foreach (var item in items) Add(members, item, "");
-        return [.. members.Values.Where(member => member.Count > 0)];
+        OrderedDictionary<string, FieldProfile> profiles = new(StringComparer.Ordinal);
+        foreach (var item in items) Add(profiles, item, "");
+        return [.. profiles.Values.Where(profile => profile.Count > 0)];
     }
 
     /// <summary>Returns the value at a path, or null if there is none.</summary>
@@ -82,11 +82,11 @@ internal sealed class FieldProfile(string path)
     {
         if (value.ValueKind == JsonValueKind.Array && value.GetArrayLength() > 0 && value[0].ValueKind == JsonValueKind.Object)
         {
-            var names = value[0].EnumerateObject().Select(member => member.Name).ToList();
+            var names = value[0].EnumerateObject().Select(property => property.Name).ToList();
             // A list whose objects also identify stations is a record's list of items.
-            var nameStation = names.Exists(name => FieldNameHints.StationRank(name) > FieldNameHints.Unlikely);
-            var nameParts = !nameStation && names.Exists(name => FieldNameHints.DeviceRank(name) >= 0);
-            return nameParts && LenientReader.Transposed(value) is { } lists ? JsonElement.Parse(lists) : value;
+            var namesStations = names.Exists(name => FieldNameHints.StationRank(name) > FieldNameHints.Unlikely);
+            var namesDevices = !namesStations && names.Exists(name => FieldNameHints.DeviceRank(name) >= 0);
+            return namesDevices && LenientReader.Transposed(value) is { } lists ? JsonElement.Parse(lists) : value;
         }
 
         if (value.ValueKind != JsonValueKind.Object) return value;
@@ -97,21 +97,21 @@ internal sealed class FieldProfile(string path)
         return JsonElement.ParseValue(ref reader);
     }
 
-    private static void Add(OrderedDictionary<string, FieldProfile> members, JsonElement item, string before)
+    private static void Add(OrderedDictionary<string, FieldProfile> profiles, JsonElement item, string before)
     {
         if (item.ValueKind != JsonValueKind.Object) return;
-        foreach (var member in item.EnumerateObject())
+        foreach (var property in item.EnumerateObject())
         {
             // A path cannot address such a name.
-            if (member.Name.Length == 0 || member.Name.Contains('.', StringComparison.Ordinal)) continue;
-            var (path, value) = (before + member.Name, Plain(member.Value));
+            if (property.Name.Length == 0 || property.Name.Contains('.', StringComparison.Ordinal)) continue;
+            var (path, value) = (before + property.Name, Plain(property.Value));
             if (value.ValueKind == JsonValueKind.Object)
             {
-                Add(members, value, path + ".");
+                Add(profiles, value, path + ".");
                 continue;
             }
 
-            if (!members.TryGetValue(path, out var profile)) members.Add(path, profile = new FieldProfile(path));
+            if (!profiles.TryGetValue(path, out var profile)) profiles.Add(path, profile = new FieldProfile(path));
             profile.Add(value);
         }
     }

@@ -6,14 +6,15 @@ namespace Analytics.Actors.Tool.Suggest;
 internal static class JmesText
 {
     public static string Name(string name) =>
-        name is not ("" or "in" or "let") && !char.IsAsciiDigit(name[0]) && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_')
+        name is not ("" or "in" or "let") && !char.IsAsciiDigit(name[0]) && name.All(character => char.IsAsciiLetterOrDigit(character) || character == '_')
             ? name
             : DeclaredValue.Of(name).ToString();
 
     public static string Path(string path) => string.Join('.', path.Split('.').Select(Name));
 
     public static string Literal(JsonElement value) =>
-        value.ValueKind == JsonValueKind.String && value.GetString() is { } text && !text.Any(letter => letter is '\'' or '\\' || char.IsControl(letter))
+        value.ValueKind == JsonValueKind.String && value.GetString() is { } text
+            && !text.Any(character => character is '\'' or '\\' || char.IsControl(character))
             ? $"'{text}'"
             : $"`{value.GetRawText().Replace("`", "\\`", StringComparison.Ordinal)}`";
 

@@ -10,7 +10,7 @@ internal sealed partial class ShapeSuggestion(
 {
     private const int NumberedMin = 8, StationsMax = 500;
 
-    private readonly IReadOnlyList<FieldProfile> members = form.Members;
+    private readonly IReadOnlyList<FieldProfile> profiles = form.Fields;
 
     /// <summary>Declares the shape. Returns false if no special shape fits, so the window is the latest item.</summary>
     public bool Declare()
@@ -23,22 +23,22 @@ internal sealed partial class ShapeSuggestion(
     // feeNo1, feeNo2, ...
     private bool Tariff()
     {
-        var run = members.Select(member => (Member: member, Number: Numbered().Match(member.Path))).Where(member => member.Number.Success)
-            .GroupBy(member => member.Number.Groups["prefix"].Value).MaxBy(group => group.Count());
+        var run = profiles.Select(profile => (Profile: profile, Number: Numbered().Match(profile.Path))).Where(profile => profile.Number.Success)
+            .GroupBy(profile => profile.Number.Groups["prefix"].Value).MaxBy(group => group.Count());
         if (run is null || run.Count() < NumberedMin) return false;
-        var count = run.Max(member => int.Parse(member.Number.Groups["number"].Value, System.Globalization.CultureInfo.InvariantCulture));
+        var count = run.Max(profile => int.Parse(profile.Number.Groups["number"].Value, System.Globalization.CultureInfo.InvariantCulture));
         var shape = Declaration.Shape("tariff").With("member", InputName).With("prefix", run.Key).With("count", count);
         declaration.Set("shape", shape.Inline(), $"Combines {run.Key}1 to {run.Key}{count} into one list.");
         MergePartial(device: null);
-        SetFields(members.Where(member => member.IsScalar && !run.Any(numbered => numbered.Member == member)));
+        SetFields(profiles.Where(profile => profile.IsScalar && !run.Any(numbered => numbered.Profile == profile)));
         return true;
     }
 
     private bool Sessions()
     {
-        var session = members.Where(member => member != form.Station && member.IsScalar && FieldNameHints.IsSession(member.Path))
-            .OrderBy(member => member.Path == "id").FirstOrDefault();
-        var start = members.FirstOrDefault(member => member.Times > 0 && FieldNameHints.IsStart(member.Path));
+        var session = profiles.Where(profile => profile != form.Station && profile.IsScalar && FieldNameHints.IsSession(profile.Path))
+            .OrderBy(profile => profile.Path == "id").FirstOrDefault();
+        var start = profiles.FirstOrDefault(profile => profile.Times > 0 && FieldNameHints.IsStart(profile.Path));
         if (session is null || start is null) return false;
         if (StartsAgain(session.Path, start.Path)) return Validity(session.Path, start.Path);
         declaration.Set("mode", "second", $"Each {session.Path} identifies a charging session. Items from the same second are grouped.");
@@ -54,23 +54,23 @@ internal sealed partial class ShapeSuggestion(
 
     private bool Validity(string id, string start)
     {
-        var end = members.FirstOrDefault(member => member.Times > 0 && FieldNameHints.IsEnd(member.Path));
+        var end = profiles.FirstOrDefault(profile => profile.Times > 0 && FieldNameHints.IsEnd(profile.Path));
         var shape = Declaration.Shape("tariff").With("member", InputName).With("from", start).With("until", end?.Path);
         declaration.Set("shape", shape.Inline(), $"The same {id} occurs with several values of {start}. Each item is valid from its {start}.");
         // Prices may be in lists and objects of any kind, so all fields are kept.
-        declaration.Set("fields", DeclaredValue.List(members.Where(member => member != form.Station).Select(member => member.Path.Split('.')[0]).Distinct()));
+        declaration.Set("fields", DeclaredValue.List(profiles.Where(member => member != form.Station).Select(member => member.Path.Split('.')[0]).Distinct()));
         return true;
     }
 
     // Looks for lists that are as long as a list of gun or connector ids.
     private bool Keyed()
     {
-        foreach (var keys in members.Where(member => member.Lists == member.Count && FieldNameHints.DeviceRank(member.Path) >= 0)
-            .OrderBy(member => FieldNameHints.DeviceRank(member.Path)))
+        foreach (var keys in profiles.Where(profile => profile.Lists == profile.Count && FieldNameHints.DeviceRank(profile.Path) >= 0)
+            .OrderBy(profile => FieldNameHints.DeviceRank(profile.Path)))
         {
-            var series = members.Where(member => member != keys && member.Lists > 0 && AreParallel(keys.Path, member.Path)).ToList();
+            var series = profiles.Where(profile => profile != keys && profile.Lists > 0 && AreParallel(keys.Path, profile.Path)).ToList();
             if (series.Count == 0 || time is null) continue;
-            var numbered = series.All(member => AreNumbers(member.Path)) ? series : [];
+            var numbered = series.All(profile => AreNumbers(profile.Path)) ? series : [];
             var doubt = IsDistinct(keys.Path) ? "" : $" Uncertain: {keys.Path} contains duplicates in some items.";
             if (periodMs is { } period && numbered.Count > 0)
             {
@@ -91,10 +91,10 @@ internal sealed partial class ShapeSuggestion(
     private bool Devices()
     {
         var stations = byStation.Take(StationsMax).ToList();
-        var device = members.Where(member => member != form.Station && member.IsScalar && FieldNameHints.DeviceRank(member.Path) >= 0)
-            .Select(member => (member.Path, Most: stations.Average(items => Ids(items, member.Path).Distinct().Count()),
-                Repeated: stations.Exists(items => Ids(items, member.Path).ToList() is var ids && ids.Distinct().Count() < ids.Count)))
-            .OrderByDescending(member => member.Most).FirstOrDefault();
+        var device = profiles.Where(profile => profile != form.Station && profile.IsScalar && FieldNameHints.DeviceRank(profile.Path) >= 0)
+            .Select(profile => (profile.Path, Most: stations.Average(items => Ids(items, profile.Path).Distinct().Count()),
+                Repeated: stations.Exists(items => Ids(items, profile.Path).ToList() is var ids && ids.Distinct().Count() < ids.Count)))
+            .OrderByDescending(profile => profile.Most).FirstOrDefault();
         if (device.Path is null) return false;
         if (device.Most < 1.2)
         {
@@ -109,7 +109,7 @@ internal sealed partial class ShapeSuggestion(
         declaration.Set("device", device.Path);
         declaration.Set("shape", Declaration.Shape("devices").With("member", InputName).Inline(),
             device.Repeated ? "" : "Uncertain: no device occurs twice in the sample.");
-        SetFields(members.Where(member => member != form.Station));
+        SetFields(profiles.Where(profile => profile != form.Station));
         return true;
     }
 
@@ -122,7 +122,7 @@ internal sealed partial class ShapeSuggestion(
 
     private bool Columns()
     {
-        var list = members.FirstOrDefault(member => member.ObjectLists * 2 > form.Items.Count && !member.Path.Contains('.', StringComparison.Ordinal));
+        var list = profiles.FirstOrDefault(profile => profile.ObjectLists * 2 > form.Items.Count && !profile.Path.Contains('.', StringComparison.Ordinal));
         if (list is null) return false;
         var inside = form.Items.Select(item => FieldProfile.At(item.Json, list.Path)).OfType<JsonElement>()
             .Where(entries => entries.ValueKind == JsonValueKind.Array).SelectMany(entries => entries.EnumerateArray()).Take(50_000).ToList();
@@ -137,7 +137,7 @@ internal sealed partial class ShapeSuggestion(
     private string TimesName => FieldNameHints.Last(time!.Path);
 
     private IEnumerable<FieldProfile> Numbers =>
-        members.Where(member => member != form.Station && member != time && member.IsNumber && FieldNameHints.DeviceRank(member.Path) < 0);
+        profiles.Where(profile => profile != form.Station && profile != time && profile.IsNumber && FieldNameHints.DeviceRank(profile.Path) < 0);
 
     // The number of rows per station and record.
     private IEnumerable<int> RowsPerRecord => byStation.Take(StationsMax).SelectMany(rows => rows.GroupBy(row => row.Record)).Select(rows => rows.Count());
@@ -158,9 +158,9 @@ internal sealed partial class ShapeSuggestion(
         if (series.Count > 0) shape.NewLine().With("series", Paths(series));
         if (Numbers.Any()) shape.NewLine().With("rowSeries", Paths(Numbers));
         var sizes = series.Concat(Numbers).Select(
-            member => $"{FieldNameHints.Last(member.Path)} {FieldList.Remark(member, form.Items.Count)}{Missing(member)}");
+            profile => $"{FieldNameHints.Last(profile.Path)} {FieldList.Remark(profile, form.Items.Count)}{Missing(profile)}");
         declaration.Set("shape", shape.Block(), $"Values: {string.Join("; ", sizes)}.{doubt}");
-        var others = members.Except([form.Station!, time!, .. series, .. Numbers])
+        var others = profiles.Except([form.Station!, time!, .. series, .. Numbers])
             .Select(member => member.Path)
             .Where(path => path != keys?.Path && path != TimesName)
             .ToList();
@@ -169,8 +169,8 @@ internal sealed partial class ShapeSuggestion(
     }
 
     // Protobuf omits zeros.
-    private string Missing(FieldProfile member) => member.Count == form.Items.Count ? ""
-        : $" (uncertain: if a missing value means 0, use {new FieldEntry(member.Path) { Default = 0 }.ToValue()})";
+    private string Missing(FieldProfile profile) => profile.Count == form.Items.Count ? ""
+        : $" (uncertain: if a missing value means 0, use {new FieldEntry(profile.Path) { Default = 0 }.ToValue()})";
 
     // Some senders omit unchanged fields.
     private bool MergePartial(string? device)
@@ -180,7 +180,7 @@ internal sealed partial class ShapeSuggestion(
             .SelectMany(items => items.GroupBy(item => device is null ? "" : $"{FieldProfile.At(item.Json, device)}"));
         foreach (var items in groups)
         {
-            var names = items.Select(item => item.Json.EnumerateObject().Select(member => member.Name).ToHashSet(StringComparer.Ordinal)).ToList();
+            var names = items.Select(item => item.Json.EnumerateObject().Select(property => property.Name).ToHashSet(StringComparer.Ordinal)).ToList();
             all += names.Count - 1;
             partial += names.Skip(1).Where((own, before) => !names[before].IsSubsetOf(own)).Count();
         }

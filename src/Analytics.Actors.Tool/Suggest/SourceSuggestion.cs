@@ -32,7 +32,7 @@ internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock c
     private string NameFor(Declaration declaration)
     {
         var name = string.Concat($"{topic}-{declaration.Purpose.ToUpperInvariant()}".Take(240));
-        return TopicReader.IsTopicName(name) ? name : string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '-'));
+        return TopicReader.IsTopicName(name) ? name : string.Concat(name.Select(character => char.IsAsciiLetterOrDigit(character) ? character : '-'));
     }
 
     private List<Declaration> Choose()

@@ -35,12 +35,12 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         var pipeline = Pipeline(Write(declarations), readers, clock);
         var topics = declarations.ConvertAll(declaration => pipeline.Topics[declaration.Name!]);
         var tried = Newest(topics[0].IsDerived ? WithTimestamps(sample, topics[0].TimeZone ?? clock) : sample.Records, topic);
-        using var letters = new DeadLetters();
-        TraceFile.Run(pipeline, readers.ToDictionary(reader => reader.Name, reader => (IModule)reader), topic, tried, letters,
+        using var deadLetters = new DeadLetters();
+        TraceFile.Run(pipeline, readers.ToDictionary(reader => reader.Name, reader => (IModule)reader), topic, tried, deadLetters,
             settleMs: topics.Exists(declared => declared.TriggersOnPeriod) ? PeriodSettleMs : SettleMs);
         foreach (var (declaration, declared) in declarations.Zip(topics))
         {
-            var rejected = letters.Of(declared.Name);
+            var rejected = deadLetters.Of(declared.Name);
             // The dead letters of an OCPP frame name only the first view.
             if (rejected.Count == 0 && declared.Ocpp is not null && declared != topics.Find(view => view.Ocpp is not null)) continue;
             declaration.Remark(declared.IsDerived ? DescribeRejected(tried.Count, rejected) : DescribeUsable(declared, sample, rejected));
@@ -87,9 +87,9 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         };
     }
 
-    private static string DescribeRejected(int records, ILookup<int, string> letters) =>
-        string.Create(CultureInfo.InvariantCulture, $"This declaration rejects {letters.Count:#,0} of {records:#,0} sampled records")
-        + string.Concat(letters.SelectMany(reasons => reasons.Distinct()).Order(StringComparer.Ordinal).CountBy(reason => reason)
+    private static string DescribeRejected(int records, ILookup<int, string> deadLetters) =>
+        string.Create(CultureInfo.InvariantCulture, $"This declaration rejects {deadLetters.Count:#,0} of {records:#,0} sampled records")
+        + string.Concat(deadLetters.SelectMany(reasons => reasons.Distinct()).Order(StringComparer.Ordinal).CountBy(reason => reason)
             .Select(reason => string.Create(CultureInfo.InvariantCulture, $"; {reason.Value:#,0} with reason {reason.Key}"))) + ".";
 
     private static string ExplainNoObjects(Sample sample)
@@ -101,7 +101,7 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
     }
 
     // Reports how many records are usable with this declaration, and why the others are not.
-    private static string DescribeUsable(TopicConfiguration topic, Sample sample, ILookup<int, string> letters)
+    private static string DescribeUsable(TopicConfiguration topic, Sample sample, ILookup<int, string> deadLetters)
     {
         var split = new SplitRecord();
         var rejected = new SortedDictionary<string, int>(StringComparer.Ordinal);
@@ -110,8 +110,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         {
             RecordSplitter.Split(topic, sample.Records[at].Value, split, key: sample.Records[at].Key);
             // The reasons include those of the record itself and those of its window's rejections.
-            if (split.Events.Count > 0 && letters[at].Count() - split.Rejected.Count < split.Items.Count) usable++;
-            foreach (var reason in split.Rejected.Select(item => item.Reason.Code).Union(letters[at]))
+            if (split.Events.Count > 0 && deadLetters[at].Count() - split.Rejected.Count < split.Items.Count) usable++;
+            foreach (var reason in split.Rejected.Select(item => item.Reason.Code).Union(deadLetters[at]))
                 rejected[reason] = rejected.GetValueOrDefault(reason) + 1;
         }
 
@@ -129,16 +129,16 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
     /// <summary>Collects the dead-letter reasons from a trace's output, by record offset.</summary>
     private sealed class DeadLetters : StringWriter
     {
-        private readonly List<(string Declaration, int Record, string Reason)> letters = [];
+        private readonly List<(string Declaration, int Record, string Reason)> deadLetters = [];
 
         public ILookup<int, string> Of(string declaration) =>
-            letters.Where(letter => letter.Declaration == declaration).ToLookup(letter => letter.Record, letter => letter.Reason);
+            deadLetters.Where(deadLetter => deadLetter.Declaration == declaration).ToLookup(deadLetter => deadLetter.Record, deadLetter => deadLetter.Reason);
 
         public override void Write(string? value)
         {
             if (value?.StartsWith("""{"event":"dead-letter",""", StringComparison.Ordinal) != true) return;
-            var letter = JsonNode.Parse(value)!;
-            letters.Add(((string)letter["topic"]!, (int)letter["offset"]!, (string)letter["reason"]!));
+            var deadLetter = JsonNode.Parse(value)!;
+            deadLetters.Add(((string)deadLetter["topic"]!, (int)deadLetter["offset"]!, (string)deadLetter["reason"]!));
         }
 
         public override void Write(char value)

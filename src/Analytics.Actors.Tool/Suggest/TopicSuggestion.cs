@@ -28,8 +28,8 @@ internal sealed class TopicSuggestion
         declaration = new Declaration(topic) { Purpose = type ?? "data" };
         form = RecordLayout.Of(sample);
         byStation = form.Items.Where(item => form.StationOf(item) is not null).ToLookup(item => form.StationOf(item)!, StringComparer.Ordinal);
-        time = form.Members.Where(member => member.IsScalar && member.Times > member.Count * 0.8 && member.Count * 2 > form.Items.Count)
-            .Where(member => FieldNameHints.TimeRank(member.Path) > 0).MaxBy(member => FieldNameHints.TimeRank(member.Path));
+        time = form.Fields.Where(profile => profile.IsScalar && profile.Times > profile.Count * 0.8 && profile.Count * 2 > form.Items.Count)
+            .Where(profile => FieldNameHints.TimeRank(profile.Path) > 0).MaxBy(profile => FieldNameHints.TimeRank(profile.Path));
     }
 
     /// <summary>Returns the topic's entry for the pipeline file.</summary>
@@ -64,14 +64,14 @@ internal sealed class TopicSuggestion
 
     private void DeclareGlobal()
     {
-        var lists = form.Members.Where(member => member.ObjectLists > 0 && !member.Path.Contains('.', StringComparison.Ordinal))
+        var lists = form.Fields.Where(profile => profile.ObjectLists > 0 && !profile.Path.Contains('.', StringComparison.Ordinal))
             .Select(member => DeclaredValue.Of(member.Path)).ToList();
         declaration.Set("scope", "global", KeyHint is { } keys ? $"Uncertain: no field contains a station id{keys}."
             : form.Envelope[0].Member is null && lists.Count > 0
             ? $"Uncertain: no field contains a station id. If the entries of {string.Join(" or ", lists)} do, set \"envelope\" to that list "
                 + "and \"station\" to the path of the id in an entry."
             : "No field contains a station id, so the data applies to all stations.");
-        var fields = Fields(form.Members);
+        var fields = Fields(form.Fields);
         if (form.Envelope[0].Member is { } list)
             declaration.Set("shape", Declaration.Shape("columns").With("list", list).Inline(), "The module input has one list per field.");
         if (fields is not null) declaration.Set("fields", fields);
@@ -80,8 +80,8 @@ internal sealed class TopicSuggestion
     private void DeclareStations()
     {
         var station = form.Station!;
-        var others = form.Members.Where(member => member != station && member.IsScalar && FieldNameHints.StationRank(member.Path) > FieldNameHints.Unlikely)
-            .Select(member => $"{member.Path} ({member.Distinct:#,0} distinct)").ToList();
+        var others = form.Fields.Where(profile => profile != station && profile.IsScalar && FieldNameHints.StationRank(profile.Path) > FieldNameHints.Unlikely)
+            .Select(profile => $"{profile.Path} ({profile.Distinct:#,0} distinct)").ToList();
         declaration.Set("station", station.Path,
             $"{byStation.Count:#,0} {(byStation.Count == 1 ? "station" : "stations")}. The field is present {Share(station.Count)}."
                 + (others.Count > 0 ? $" Uncertain: the station id could also be {string.Join(" or ", others)}." : "")
@@ -92,7 +92,7 @@ internal sealed class TopicSuggestion
         var periodMs = time is null ? null : RowTimes.Period(byStation.Take(StationsMax).Select(rows => rows.Select(TimeOf).OfType<long>()));
         if (time is not null) DeclareTime(periodMs ?? 0);
         var shape = new ShapeSuggestion(declaration, topic, form, byStation, time, periodMs);
-        if (!shape.Declare() && Fields(form.Members.Where(member => member != station)) is { } fields) declaration.Set("fields", fields);
+        if (!shape.Declare() && Fields(form.Fields.Where(profile => profile != station)) is { } fields) declaration.Set("fields", fields);
     }
 
     // A gateway may put the station id into the record key, because a charger's messages do not contain it.
@@ -108,7 +108,7 @@ internal sealed class TopicSuggestion
         zone.Declare(declaration, remarkIfUnknown: false);
     }
 
-    private DeclaredValue? Fields(IEnumerable<FieldProfile> members) => FieldList.Write(members, form.Items.Count, hasTypes: true);
+    private DeclaredValue? Fields(IEnumerable<FieldProfile> profiles) => FieldList.Write(profiles, form.Items.Count, hasTypes: true);
 
     private long? TimeOf(SampleItem item) => RowTimes.WallClockMs(FieldProfile.At(item.Json, time!.Path));
 

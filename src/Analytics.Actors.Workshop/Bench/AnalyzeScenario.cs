@@ -40,9 +40,9 @@ internal sealed class AnalyzeScenario : IBenchScenario
         List<double> medians = [], highest = [], rates = [];
         for (var run = 1; run <= options.Runs; run++)
         {
-            var (beside, perSecond) = await PaceAsync(engine, workload, options.Seconds ?? DefaultSeconds, cancellation).ConfigureAwait(false);
-            medians.Add(beside[beside.Count / 2]);
-            highest.Add(beside[(int)(beside.Count * 0.99)]);
+            var (overheads, perSecond) = await PaceAsync(engine, workload, options.Seconds ?? DefaultSeconds, cancellation).ConfigureAwait(false);
+            medians.Add(overheads[overheads.Count / 2]);
+            highest.Add(overheads[(int)(overheads.Count * 0.99)]);
             rates.Add(perSecond);
             progress.Report(string.Create(
                 CultureInfo.InvariantCulture,
@@ -57,11 +57,11 @@ internal sealed class AnalyzeScenario : IBenchScenario
     }
 
     // Each call starts when it is due, regardless of how long earlier calls take.
-    private static async Task<(IReadOnlyList<double> Beside, double PerSecond)> PaceAsync(
+    private static async Task<(IReadOnlyList<double> Overheads, double PerSecond)> PaceAsync(
         AnalyticsEngine.AnalyticsEngineClient engine, ScaleWorkload workload, double seconds, CancellationToken cancellation)
     {
         var total = (int)(PerSecond * seconds);
-        var beside = new ConcurrentBag<double>();
+        var overheads = new ConcurrentBag<double>();
         List<Task> calls = new(total);
         var begun = Stopwatch.GetTimestamp();
         while (calls.Count < total)
@@ -72,16 +72,16 @@ internal sealed class AnalyzeScenario : IBenchScenario
         }
 
         await Task.WhenAll(calls).ConfigureAwait(false);
-        return ([.. beside.Order()], total / Stopwatch.GetElapsedTime(begun).TotalSeconds);
+        return ([.. overheads.Order()], total / Stopwatch.GetElapsedTime(begun).TotalSeconds);
 
         async Task CallAsync(int number)
         {
             var sentAt = Stopwatch.GetTimestamp();
             var request = new AnalyzeRequest { Module = Echo.ModuleName, Station = Encoding.UTF8.GetString(workload.At(number).Key), AsJson = true };
-            var answer = await engine.AnalyzeAsync(request, cancellationToken: cancellation).ConfigureAwait(false);
-            if (answer.Outcome != Outcome.Result)
-                throw new BenchFailedException($"The call for station {request.Station} had the outcome {answer.Outcome}: {answer.Reason}");
-            beside.Add(Stopwatch.GetElapsedTime(sentAt).TotalMilliseconds - answer.Milliseconds);
+            var response = await engine.AnalyzeAsync(request, cancellationToken: cancellation).ConfigureAwait(false);
+            if (response.Outcome != Outcome.Result)
+                throw new BenchFailedException($"The call for station {request.Station} had the outcome {response.Outcome}: {response.Reason}");
+            overheads.Add(Stopwatch.GetElapsedTime(sentAt).TotalMilliseconds - response.Milliseconds);
         }
     }
 }

@@ -71,8 +71,8 @@ internal sealed class BenchBroker : IAsyncDisposable
         AddTopicAsync(BenchPipelines.OutputOf(module), cancellation);
 
     /// <summary>Writes the log that the runs read, in batches as large as the fetch of a backlog, and checks that the broker has all records.</summary>
-    /// <param name="hasPart">Returns whether the record with this number contains a station event. Null means that all records do.</param>
-    public async Task<BenchLog> WriteAsync(Workload workload, long records, CancellationToken cancellation, Func<long, bool>? hasPart = null)
+    /// <param name="hasEvent">Returns whether the record with this number contains a station event. Null means that all records do.</param>
+    public async Task<BenchLog> WriteAsync(Workload workload, long records, CancellationToken cancellation, Func<long, bool>? hasEvent = null)
     {
         Dictionary<string, IReadOnlyList<TopicPartition>> partitions = [];
         foreach (var topic in workload.Topics) partitions[topic] = await AddTopicAsync(topic, cancellation).ConfigureAwait(false);
@@ -82,7 +82,7 @@ internal sealed class BenchBroker : IAsyncDisposable
             for (var number = 0L; number < records; number++)
             {
                 var record = workload.At(number);
-                await feed.SendAsync(log.Add(record, hasPart?.Invoke(number) ?? true), record, null, cancellation).ConfigureAwait(false);
+                await feed.SendAsync(log.Add(record, hasEvent?.Invoke(number) ?? true), record, null, cancellation).ConfigureAwait(false);
             }
 
             feed.Finish();

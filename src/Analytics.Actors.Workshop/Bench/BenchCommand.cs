@@ -185,9 +185,9 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
     private static string Text(double value) =>
         value.ToString(Math.Abs(value) switch { >= 100 => "#,0", >= 10 => "0.0", >= 1 => "0.00", _ => "0.###" }, CultureInfo.InvariantCulture);
 
-    private static Option<int?> Number(string name, string says, int least, int most) => new(name)
+    private static Option<int?> Number(string name, string description, int least, int most) => new(name)
     {
-        Description = says,
+        Description = description,
         CustomParser = argument =>
         {
             var text = argument.Tokens[0].Value;

@@ -8,23 +8,23 @@ namespace Analytics.Actors.Workshop.Bench;
 /// <summary>Produces the records of a workload, either as fast as the broker accepts them or at a fixed rate.</summary>
 internal sealed class BenchFeed(KafkaClientOptions kafka, params IReadOnlyList<(string Name, string Value)> options) : IDisposable
 {
-    private const int UnderWayMax = 50_000;
+    private const int InFlightMax = 50_000;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(2);
 
     private readonly PartitionProducer producer = new(kafka with { Producer = options.ToDictionary(option => option.Name, option => option.Value) });
-    private readonly SemaphoreSlim room = new(UnderWayMax, UnderWayMax);
+    private readonly SemaphoreSlim capacity = new(InFlightMax, InFlightMax);
     private string? refused;
 
     /// <param name="sent">Receives the record's offset.</param>
     public async ValueTask SendAsync(TopicPartition partition, WorkloadRecord record, Action<long>? sent, CancellationToken cancellation)
     {
-        if (!room.Wait(0, CancellationToken.None)) await room.WaitAsync(cancellation).ConfigureAwait(false);
+        if (!capacity.Wait(0, CancellationToken.None)) await capacity.WaitAsync(cancellation).ConfigureAwait(false);
         producer.Send(partition, record.Key, record.Value, [], record.TimestampMs, outcome =>
         {
             if (outcome.Result != SendResult.Sent) Volatile.Write(ref refused, outcome.Error);
             else sent?.Invoke(outcome.Offset);
-            room.Release();
+            capacity.Release();
         });
     }
 
@@ -75,6 +75,6 @@ internal sealed class BenchFeed(KafkaClientOptions kafka, params IReadOnlyList<(
     public void Dispose()
     {
         producer.Dispose();
-        room.Dispose();
+        capacity.Dispose();
     }
 }

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Workshop.Bench;
 /// <param name="placeOf">Returns the partition of a record.</param>
 internal sealed class BenchLog(IReadOnlyList<TopicPartition> partitions, Func<WorkloadRecord, TopicPartition> placeOf)
 {
-    private readonly Dictionary<TopicPartition, EventChecksum> witnesses = [];
+    private readonly Dictionary<TopicPartition, EventChecksum> checksums = [];
     private readonly Dictionary<TopicPartition, long> ends = [];
 
     public IReadOnlyList<TopicPartition> Partitions => partitions;
@@ -22,31 +22,31 @@ internal sealed class BenchLog(IReadOnlyList<TopicPartition> partitions, Func<Wo
     public long Events { get; private set; }
 
     /// <summary>Adds the next record and returns its partition.</summary>
-    /// <param name="hasPart">True if the record contains a station event.</param>
-    public TopicPartition Add(WorkloadRecord record, bool hasPart = true)
+    /// <param name="hasEvent">True if the record contains a station event.</param>
+    public TopicPartition Add(WorkloadRecord record, bool hasEvent = true)
     {
         var partition = placeOf(record);
         ref var end = ref CollectionsMarshal.GetValueRefOrAddDefault(ends, partition, out _);
         var place = new EventOffset(end++, 0, 0);
         Records++;
-        if (!hasPart) return partition;
-        ref var witness = ref CollectionsMarshal.GetValueRefOrAddDefault(witnesses, partition, out _);
-        witness = witness.With(place);
+        if (!hasEvent) return partition;
+        ref var checksum = ref CollectionsMarshal.GetValueRefOrAddDefault(checksums, partition, out _);
+        checksum = checksum.With(place);
         Events++;
         return partition;
     }
 
     /// <summary>Compares the shards' applied checksums with the log. Returns a description of the difference, or an empty string if they match.</summary>
-    public string Difference(IEnumerable<AppliedChecksum> marks)
+    public string Difference(IEnumerable<AppliedChecksum> reported)
     {
         var applied = new Dictionary<TopicPartition, EventChecksum>();
-        foreach (var mark in marks)
+        foreach (var entry in reported)
         {
-            ref var witness = ref CollectionsMarshal.GetValueRefOrAddDefault(applied, new TopicPartition(mark.Topic, mark.Partition), out _);
-            witness = new EventChecksum(witness.Count + mark.Count, witness.Hash ^ mark.Hash);
+            ref var checksum = ref CollectionsMarshal.GetValueRefOrAddDefault(applied, new TopicPartition(entry.Topic, entry.Partition), out _);
+            checksum = new EventChecksum(checksum.Count + entry.Count, checksum.Hash ^ entry.Hash);
         }
 
-        var wrong = witnesses.Where(expected => applied.GetValueOrDefault(expected.Key) != expected.Value).ToList();
+        var wrong = checksums.Where(expected => applied.GetValueOrDefault(expected.Key) != expected.Value).ToList();
         return wrong.Count == 0
             ? ""
             : $"{wrong.Count} partitions were not applied exactly once. For {wrong[0].Key}, {applied.GetValueOrDefault(wrong[0].Key).Count} records "

@@ -10,13 +10,13 @@ namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>Measurements of one node run, from the last poll before any record was fetched to the poll that saw the last record applied.</summary>
 /// <param name="ProcessorSeconds">CPU time of the node process during the measurement.</param>
-/// <param name="Parts">The number of station events applied.</param>
+/// <param name="Events">The number of station events applied.</param>
 /// <param name="StartSeconds">Time from the node's start to the start of the measurement, spent joining groups and taking over shards.</param>
 /// <param name="Checkpoints">The number of group commits during the measurement.</param>
 /// <param name="Uploads">The number of uploads during the measurement.</param>
 /// <param name="ProcessorSecondsBefore">CPU time that the process used before the measurement.</param>
 internal sealed record NodeOutcome(
-    long Parts, double Seconds, double ProcessorSeconds, double StartSeconds, long Checkpoints, long Uploads, long ResidentBytes,
+    long Events, double Seconds, double ProcessorSeconds, double StartSeconds, long Checkpoints, long Uploads, long ResidentBytes,
     double ProcessorSecondsBefore);
 
 /// <summary>
@@ -100,11 +100,11 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         return time;
     }
 
-    private async Task AwaitListeningAsync(string? order, CancellationToken cancellation)
+    private async Task AwaitListeningAsync(string? command, CancellationToken cancellation)
     {
         hasNode = true;
         var started = await process.RequestAsync(
-            order, line => line.Contains("\"HttpStarted\"", StringComparison.Ordinal), StartLimit, cancellation).ConfigureAwait(false);
+            command, line => line.Contains("\"HttpStarted\"", StringComparison.Ordinal), StartLimit, cancellation).ConfigureAwait(false);
         http.CancelPendingRequests();
         address = new Uri(ApiAddress().Match(started).Value);
         GrpcAddress = new Uri($"http://{EngineAddress().Match(started).Groups[1].Value}");
@@ -120,13 +120,13 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         while (last.Applied < log.Events)
         {
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
-            var look = await PollAsync(cancellation).ConfigureAwait(false) ?? last;
-            if (look.Applied > last.Applied) quiet.Restart();
+            var progress = await PollAsync(cancellation).ConfigureAwait(false) ?? last;
+            if (progress.Applied > last.Applied) quiet.Restart();
             if (quiet.Elapsed > StallTimeout)
                 throw new BenchFailedException(
                     $"The node stalled for {StallTimeout.TotalSeconds:0} s after {last.Applied} of {log.Events} station events. "
                         + $"Last output: {process.LastLine}");
-            last = look;
+            last = progress;
             if (first.At != 0 && last.Fetched > 0 && last.Applied >= uncounted) continue;
             first = last;
             startSeconds = begun.Elapsed.TotalSeconds;
@@ -155,8 +155,9 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     /// <summary>Checks that each record of the log was applied exactly once and that none was rejected.</summary>
     public async Task CheckAsync(BenchLog log, CancellationToken cancellation)
     {
-        var marks = (await GetAsync("marks?scope=node&limit=10000", cancellation).ConfigureAwait(false))!.AsArray().Select(mark => AppliedChecksum.Of(mark!));
-        if (log.Difference(marks) is { Length: > 0 } difference) throw new BenchFailedException(difference);
+        var checksums = (await GetAsync("marks?scope=node&limit=10000", cancellation).ConfigureAwait(false))!.AsArray()
+            .Select(entry => AppliedChecksum.Of(entry!));
+        if (log.Difference(checksums) is { Length: > 0 } difference) throw new BenchFailedException(difference);
         await CheckCountersAsync(cancellation).ConfigureAwait(false);
     }
 
@@ -192,8 +193,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         process.ThrowIfExited();
         try
         {
-            using var answer = await http.GetAsync(new Uri(address, $"api/v1/{what}"), cancellation).ConfigureAwait(false);
-            return answer.IsSuccessStatusCode ? JsonNode.Parse(await answer.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false)) : null;
+            using var response = await http.GetAsync(new Uri(address, $"api/v1/{what}"), cancellation).ConfigureAwait(false);
+            return response.IsSuccessStatusCode ? JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false)) : null;
         }
         catch (HttpRequestException)
         {

@@ -29,7 +29,7 @@ internal static class BenchPipelines
 
     private static void Rename(JsonNode? node, IReadOnlyDictionary<string, string> names)
     {
-        foreach (var (name, value) in node is JsonObject members ? members.ToList() : [])
+        foreach (var (name, value) in node is JsonObject fields ? fields.ToList() : [])
         {
             // Every field is removed and added again, so that the fields keep their order.
             node!.AsObject().Remove(name);

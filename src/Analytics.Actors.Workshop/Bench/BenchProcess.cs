@@ -19,12 +19,12 @@ internal sealed class BenchProcess : IAsyncDisposable
     private readonly string command;
     private readonly Task exited;
     private readonly Lock gate = new();
-    private readonly List<(Predicate<string> IsMeant, TaskCompletionSource<string> Found)> waiting = [];
+    private readonly List<(Predicate<string> IsResponse, TaskCompletionSource<string> Found)> waiting = [];
     private string lastLine = "";
 
-    public BenchProcess(string verb, ProcessStartInfo start)
+    public BenchProcess(string command, ProcessStartInfo start)
     {
-        this.command = verb;
+        this.command = command;
         process = new Process { StartInfo = start };
         process.OutputDataReceived += (_, line) => OnOutput(line.Data);
         process.ErrorDataReceived += (_, line) => OnOutput(line.Data);
@@ -34,17 +34,18 @@ internal sealed class BenchProcess : IAsyncDisposable
         exited = process.WaitForExitAsync().ContinueWith(_ => FailWaiting(), TaskScheduler.Default);
     }
 
-    public static BenchProcess Start(string verb, params IEnumerable<string> arguments) => StartOf(null, verb, arguments);
+    public static BenchProcess Start(string command, params IEnumerable<string> arguments) => StartOf(null, command, arguments);
 
     /// <param name="program">Another program that has the command, or null for this program.</param>
-    public static BenchProcess StartOf(string? program, string verb, params IEnumerable<string> arguments) => new(
-        verb, program is null ? SelfLauncher.Of(typeof(BenchProcess).Assembly, arguments.Prepend(verb)) : SelfLauncher.At(program, arguments.Prepend(verb)));
+    public static BenchProcess StartOf(string? program, string command, params IEnumerable<string> arguments) => new(
+        command, program is null ? SelfLauncher.Of(typeof(BenchProcess).Assembly, arguments.Prepend(command))
+            : SelfLauncher.At(program, arguments.Prepend(command)));
 
     /// <summary>Writes a line to the process and returns the next output line that matches the predicate.</summary>
-    public async Task<string> RequestAsync(string? line, Predicate<string> isAnswer, TimeSpan limit, CancellationToken cancellation)
+    public async Task<string> RequestAsync(string? line, Predicate<string> isResponse, TimeSpan limit, CancellationToken cancellation)
     {
         var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (gate) waiting.Add((isAnswer, found));
+        lock (gate) waiting.Add((isResponse, found));
         if (process.HasExited) FailWaiting();
         if (line is not null)
         {
@@ -156,7 +157,7 @@ internal sealed class BenchProcess : IAsyncDisposable
         lock (gate)
         {
             lastLine = line;
-            foreach (var (_, found) in waiting.Where(one => one.IsMeant(line))) found.TrySetResult(line);
+            foreach (var (_, found) in waiting.Where(one => one.IsResponse(line))) found.TrySetResult(line);
             waiting.RemoveAll(one => one.Found.Task.IsCompleted);
         }
     }

@@ -44,10 +44,10 @@ internal sealed class EmbeddedTopics : IBenchTopics
     /// <summary>Creates the topic. If a client has requested the topic before, it already exists with four partitions.</summary>
     public async Task CreateAsync(string topic, int partitions, CancellationToken cancellation)
     {
-        var answer = await process.RequestAsync(
+        var response = await process.RequestAsync(
             string.Create(CultureInfo.InvariantCulture, $"topic {topic} {partitions}"), line =>
                 line.Contains(topic, StringComparison.Ordinal), Limit, cancellation).ConfigureAwait(false);
-        if (answer.StartsWith("error", StringComparison.Ordinal)) throw new BenchFailedException(answer);
+        if (response.StartsWith("error", StringComparison.Ordinal)) throw new BenchFailedException(response);
     }
 
     public async Task CreateGroupAsync(string group, int shards, Func<Task> endNode, CancellationToken cancellation)

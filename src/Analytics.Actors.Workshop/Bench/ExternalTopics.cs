@@ -13,17 +13,17 @@ internal sealed class ExternalTopics : IBenchTopics
     private const int OutputPartitions = 4;
 
     private readonly string run = "bench-" + Guid.NewGuid().ToString("N")[..8];
-    private readonly Action<string> left;
+    private readonly Action<string> reportLeftover;
     private readonly TemporaryTopics topics;
     private TemporaryTopics? ofGroup;
     private Func<Task>? endNode;
 
-    /// <param name="left">Receives a message about anything that could not be deleted.</param>
-    public ExternalTopics(string bootstrapServers, Action<string> left)
+    /// <param name="reportLeftover">Receives a message about anything that could not be deleted.</param>
+    public ExternalTopics(string bootstrapServers, Action<string> reportLeftover)
     {
-        this.left = left;
+        this.reportLeftover = reportLeftover;
         Kafka = new KafkaClientOptions { BootstrapServers = bootstrapServers };
-        topics = new TemporaryTopics(Kafka, left);
+        topics = new TemporaryTopics(Kafka, reportLeftover);
     }
 
     public KafkaClientOptions Kafka { get; }
@@ -47,7 +47,7 @@ internal sealed class ExternalTopics : IBenchTopics
     public async Task CreateGroupAsync(string group, int shards, Func<Task> endNode, CancellationToken cancellation)
     {
         await EndGroupAsync().ConfigureAwait(false);
-        (ofGroup, this.endNode) = (new TemporaryTopics(Kafka, left), endNode);
+        (ofGroup, this.endNode) = (new TemporaryTopics(Kafka, reportLeftover), endNode);
         foreach (var topic in (string[])["dead-letters", "replays"])
             await ofGroup.EnsureAsync($"{group}.{topic}", OutputPartitions, cancellation).ConfigureAwait(false);
         await ofGroup.RequireAclsAsync([group, $"{group}.router"], [$"{group}.replays"], $"{group}.dead-letters").ConfigureAwait(false);

@@ -143,7 +143,7 @@ internal sealed class LatencyScenario : IBenchScenario
         await using var passing = await TopicWatcher.StartAsync(broker, source, (partition, offset, _, _) =>
         {
             var key = Encoding.UTF8.GetBytes(Key(partition, offset));
-            chain.Send(uploads[broker.PartitionOf(key)], key, Passed);
+            chain.Send(uploads[broker.PartitionOf(key)], key, ForwardedValue);
         }, cancellation).ConfigureAwait(false);
         await using var watched = await TopicWatcher.StartAsync(
             broker, uploads, (_, _, key, at) => arrivals.Arrived(Encoding.UTF8.GetString(key ?? []), at), cancellation).ConfigureAwait(false);
@@ -167,7 +167,7 @@ internal sealed class LatencyScenario : IBenchScenario
     }
 
     // About the size of the upload for a small record.
-    private static readonly byte[] Passed = new byte[200];
+    private static readonly byte[] ForwardedValue = new byte[200];
 
     /// <summary>A broker with records, a node that consumes them, and a consumer of the node's uploads.</summary>
     private sealed record Setup(BenchBroker Broker, ScaleWorkload Workload, BenchLog Log, ArrivalTimes Arrivals, TopicWatcher Watched) : IAsyncDisposable

@@ -39,16 +39,17 @@ internal sealed class PythonScenario : IBenchScenario
             for (var run = options.FirstRun; run <= options.Runs; run++)
             {
                 var echo = BenchPipelines.WithEcho(workload.Pipeline(keyed: true), Topic);
-                var own = await RateAsync(node, broker, log, echo, folder, cancellation).ConfigureAwait(false);
-                var theirs = await RateAsync(
+                var csharpRate = await RateAsync(node, broker, log, echo, folder, cancellation).ConfigureAwait(false);
+                var pythonRate = await RateAsync(
                     node, broker, log, BenchPipelines.Edit(echo, root => root["modules"]![Echo.ModuleName]!["code"] = "python:bench:echo"), folder,
                     cancellation).ConfigureAwait(false);
                 var median = await SingleAsync(folder, workload, cancellation).ConfigureAwait(false);
                 progress.Report(string.Create(
-                    CultureInfo.InvariantCulture, $"{Runs.Label(run, options)}: Python {theirs:#,0} calls/s, C# {own:#,0}/s; one call {median:0.000} ms"));
+                    CultureInfo.InvariantCulture,
+                    $"{Runs.Label(run, options)}: Python {pythonRate:#,0} calls/s, C# {csharpRate:#,0}/s; one call {median:0.000} ms"));
                 if (run == 0) continue;
-                csharp.Add(own);
-                python.Add(theirs);
+                csharp.Add(csharpRate);
+                python.Add(pythonRate);
                 milliseconds.Add(median);
             }
 

@@ -97,7 +97,7 @@ internal sealed class RestartScenario : IBenchScenario
     {
         while (true)
         {
-            if (await node.PollAsync(cancellation).ConfigureAwait(false) is { } look && isEnough(look.Applied)) return time.Elapsed.TotalSeconds;
+            if (await node.PollAsync(cancellation).ConfigureAwait(false) is { } counters && isEnough(counters.Applied)) return time.Elapsed.TotalSeconds;
             if (time.Elapsed > StartTimeout)
                 throw new BenchFailedException(
                     $"The node did not apply the waiting records within {StartTimeout.TotalSeconds:0} s of starting. Last output: {node.Process.LastLine}");

@@ -50,9 +50,9 @@ internal static class Runs
 
     public static double Rate(RawOutcome outcome) => outcome.Records / outcome.Seconds;
 
-    public static double Rate(NodeOutcome outcome) => outcome.Parts / outcome.Seconds;
+    public static double Rate(NodeOutcome outcome) => outcome.Events / outcome.Seconds;
 
     public static double Microseconds(RawOutcome outcome) => outcome.ProcessorSeconds * 1e6 / outcome.Records;
 
-    public static double Microseconds(NodeOutcome outcome) => outcome.ProcessorSeconds * 1e6 / outcome.Parts;
+    public static double Microseconds(NodeOutcome outcome) => outcome.ProcessorSeconds * 1e6 / outcome.Events;
 }

@@ -63,11 +63,11 @@ internal static class CustomerEvaluation
             if (last?["forecast"] is { } forecast && month >= From && month >= MonthOf(sessions[0].End).AddMonths(MonthsBefore)
                 && months[month].Count() >= SessionsLeast && months[month.AddMonths(-1)].Count() >= SessionsLeast)
             {
-                var came = Tables(months[month]);
+                var actual = Tables(months[month]);
                 var before = Enumerable.Range(1, MonthsBefore).Select(back => Tables(months[month.AddMonths(-back)])).ToList();
                 double[] expected = [.. Forecasts.SelectMany(name => forecast[name]!.AsArray().Select(value => (double)value!))];
-                double[][] all = [expected, [.. came.Select((_, cell) => before.Average(table => table[cell]))], before[0]];
-                errors.Add([.. all.Select(table => table.Zip(came, (one, other) => Math.Abs(one - other)).Sum() / came.Sum())]);
+                double[][] all = [expected, [.. actual.Select((_, cell) => before.Average(table => table[cell]))], before[0]];
+                errors.Add([.. all.Select(table => table.Zip(actual, (one, other) => Math.Abs(one - other)).Sum() / actual.Sum())]);
             }
 
             foreach (var day in months[month].GroupBy(session => session.End.Date))

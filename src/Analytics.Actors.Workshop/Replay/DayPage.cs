@@ -29,14 +29,14 @@ internal static class DayPage
         """;
 
     /// <param name="title">The page title.</param>
-    /// <param name="says">The paragraphs above the charts.</param>
+    /// <param name="paragraphs">The paragraphs above the charts.</param>
     /// <param name="from">The first hour.</param>
     /// <param name="charts">The charts, each with a title and lines of one unit.</param>
-    public static string Write(string title, IEnumerable<string> says, DateTime from, IReadOnlyList<(string Title, DayLine[] Lines)> charts)
+    public static string Write(string title, IEnumerable<string> paragraphs, DateTime from, IReadOnlyList<(string Title, DayLine[] Lines)> charts)
     {
         var page = new StringBuilder(Head);
         page.Append(CultureInfo.InvariantCulture, $"<title>{Text(title)}</title><h1>{Text(title)}</h1>");
-        foreach (var paragraph in says) page.Append(CultureInfo.InvariantCulture, $"<p>{Text(paragraph)}</p>");
+        foreach (var paragraph in paragraphs) page.Append(CultureInfo.InvariantCulture, $"<p>{Text(paragraph)}</p>");
         foreach (var (name, lines) in charts) Chart(page, name, lines, from);
         page.Append("<details><summary>Data table</summary><table><tr><th>");
         var all = charts.SelectMany(chart => chart.Lines.Select(line => (Name: $"{chart.Title}: {line.Name}", line.Values))).ToList();

@@ -32,7 +32,7 @@ internal static class HealthEvaluation
     {
         var stations = Read(request.Data);
         await using var module = new StudiedModule(request.Pipeline, ModuleName);
-        var chance = new Random(1);
+        var random = new Random(1);
         var (alarms, gunDays) = (new double[Methods.Length], 0.0);
         var memories = new Dictionary<Station, List<JsonObject>>();
         foreach (var station in stations)
@@ -58,7 +58,7 @@ internal static class HealthEvaluation
             }).ConfigureAwait(false);
             foreach (var gun in station.Guns)
             {
-                var (ofModule, ofThree) = await ErrorsAsync(module, gun, 0, HealthyErrors, chance.Next(), cancellation).ConfigureAwait(false);
+                var (ofModule, ofThree) = await ErrorsAsync(module, gun, 0, HealthyErrors, random.Next(), cancellation).ConfigureAwait(false);
                 (alarms[0], alarms[3]) = (alarms[0] + ofModule.Count, alarms[3] + ofThree.Count);
             }
         }
@@ -68,7 +68,7 @@ internal static class HealthEvaluation
         var daysToFind = new List<double>();
         foreach (var loss in Losses)
         {
-            var days = await Task.WhenAll(Enumerable.Range(0, Plants).Select(_ => PlantAsync(module, memories, loss, new Random(chance.Next()), cancellation)))
+            var days = await Task.WhenAll(Enumerable.Range(0, Plants).Select(_ => PlantAsync(module, memories, loss, new Random(random.Next()), cancellation)))
                 .ConfigureAwait(false);
             for (var method = 0; method <= Simple.Length; method++) found[method].Add(days.Average(day => day[method] <= DaysOfWear + DaysToFind ? 1.0 : 0));
             found[3].Add(double.NaN);
@@ -81,9 +81,9 @@ internal static class HealthEvaluation
             var guns = stations.SelectMany(station => station.Guns).Where(gun => gun.Charges.Count > 200).ToList();
             var days = await Task.WhenAll(Enumerable.Range(0, Plants).Select(async _ =>
             {
-                var gun = guns[chance.Next(guns.Count)];
-                var from = gun.Charges[chance.Next(100, gun.Charges.Count - 60)].At;
-                var (ofModule, ofThree) = await ErrorsAsync(module, gun, from, failures, chance.Next(), cancellation).ConfigureAwait(false);
+                var gun = guns[random.Next(guns.Count)];
+                var from = gun.Charges[random.Next(100, gun.Charges.Count - 60)].At;
+                var (ofModule, ofThree) = await ErrorsAsync(module, gun, from, failures, random.Next(), cancellation).ConfigureAwait(false);
                 return (Module: First(ofModule) - (from / 24), Three: First(ofThree) - (from / 24));
             })).ConfigureAwait(false);
             found[0].Add(days.Average(day => day.Module <= DaysToFind ? 1.0 : 0));
@@ -99,7 +99,7 @@ internal static class HealthEvaluation
                 For a loss of {Losses[1]:0%}, the median time to detection is {daysToFind[1]:0.0} days from the start of the week.
                 fail: detection rate within {DaysToFind} days for guns with errors in this share of their sessions.
                 """,
-            ["alarms", .. Losses.Select(loss => $"{loss:0%} lost"), .. Failures.Select(part => $"{part:0%} fail")],
+            ["alarms", .. Losses.Select(loss => $"{loss:0%} lost"), .. Failures.Select(share => $"{share:0%} fail")],
             [.. Methods.Select((method, index) => new StudyRow(method, [alarms[index] / gunDays * 3000, .. found[index]]))], []);
     }
 
@@ -118,13 +118,13 @@ internal static class HealthEvaluation
 
     /// <summary>Injects a power loss into a random gun and returns the days until each method detects it.</summary>
     private static async Task<double[]> PlantAsync(
-        StudiedModule module, Dictionary<Station, List<JsonObject>> memories, double loss, Random chance, CancellationToken cancellation)
+        StudiedModule module, Dictionary<Station, List<JsonObject>> memories, double loss, Random random, CancellationToken cancellation)
     {
         while (true)
         {
-            var (station, results) = memories.ElementAt(chance.Next(memories.Count));
-            var gun = chance.Next(station.Guns.Count);
-            var begin = chance.Next(DaysBefore * 4, station.Pushes - ((DaysOfWear + DaysToFind) * 4));
+            var (station, results) = memories.ElementAt(random.Next(memories.Count));
+            var gun = random.Next(station.Guns.Count);
+            var begin = random.Next(DaysBefore * 4, station.Pushes - ((DaysOfWear + DaysToFind) * 4));
             var known = Charged(station.Peaks[gun], begin - (DaysBefore * 4), begin).Order().ToList();
             var meanwhile = Charged(station.Peaks[gun], begin, begin + ((DaysOfWear + DaysToFind) * 4));
             // Skip guns that rarely charge before or during the wear, and guns that are already flagged.
@@ -147,10 +147,10 @@ internal static class HealthEvaluation
     }
 
     /// <summary>Calls the module every six hours, each time with the previous call's result.</summary>
-    /// <param name="heard">Receives the push and its result, and returns true to stop.</param>
+    /// <param name="onResult">Receives the push and its result, and returns true to stop.</param>
     private static async Task PlayAsync(
         StudiedModule module, Station station, double[][] peaks, int from, int until, JsonObject? last, CancellationToken cancellation,
-        Func<int, JsonObject, bool> heard)
+        Func<int, JsonObject, bool> onResult)
     {
         for (var push = from + 1; push < until; push++)
         {
@@ -161,17 +161,17 @@ internal static class HealthEvaluation
                 ["sendTime"] = new JsonArray([.. hours.Select(hour => (JsonNode)StudiedModule.TimeText(From.AddHours(hour)))]),
                 ["outputPowerPerGunMax"] = new JsonArray([.. hours.Select(hour => (JsonNode)new JsonArray([.. peaks.Select(gun => (JsonNode)gun[hour])]))]),
             }, cancellation).ConfigureAwait(false);
-            if (heard(push, last)) return;
+            if (onResult(push, last)) return;
         }
     }
 
     /// <summary>Returns the days on which a new alarm for too many errors starts, for the module and for the rule of three errors in a week.</summary>
     private static async Task<(List<double> Module, List<double> Three)> ErrorsAsync(
-        StudiedModule module, Gun gun, double from, double part, int seed, CancellationToken cancellation)
+        StudiedModule module, Gun gun, double from, double share, int seed, CancellationToken cancellation)
     {
-        var chance = new Random(seed);
+        var random = new Random(seed);
         var (ofModule, ofThree, wasFound, wasThree) = (new List<double>(), new List<double>(), false, false);
-        var errors = gun.Charges.Where(charge => chance.NextDouble() < (charge.At < from ? HealthyErrors : part)).Select(charge => charge.At).ToList();
+        var errors = gun.Charges.Where(charge => random.NextDouble() < (charge.At < from ? HealthyErrors : share)).Select(charge => charge.At).ToList();
         JsonObject? last = null;
         for (var index = 0; index < errors.Count; index++)
         {

@@ -18,45 +18,45 @@ internal static class PerfectBattery
     {
         // The value of an empty battery, and the marginal value of each further segment, with the most valuable kWh first.
         var empty = 0.0;
-        List<(double Worth, double Kwh)> parts = [(leftValue, capacity)];
+        List<(double Worth, double Kwh)> segments = [(leftValue, capacity)];
         for (var hour = load.Length - 1; hour >= 0; hour--)
         {
             var (buy, bought) = (price[hour] / efficiency, power * efficiency);
-            Insert(parts, (buy, bought));
-            Insert(parts, (price[hour], Math.Min(power, load[hour])));
+            Insert(segments, (buy, bought));
+            Insert(segments, (price[hour], Math.Min(power, load[hour])));
             // Energy that is bought during the hour need not be stored at its start. It is removed from the front, where kWh are worth most.
             empty -= bought * buy;
             for (var left = bought; left > 0;)
             {
-                var (worth, kwh) = parts[0];
+                var (worth, kwh) = segments[0];
                 var taken = Math.Min(left, kwh);
                 empty += taken * worth;
                 left -= taken;
-                if (taken < kwh) parts[0] = (worth, kwh - taken);
-                else parts.RemoveAt(0);
+                if (taken < kwh) segments[0] = (worth, kwh - taken);
+                else segments.RemoveAt(0);
             }
 
             // The stored energy cannot exceed the capacity.
-            var room = capacity;
-            for (var index = 0; index < parts.Count; index++)
+            var space = capacity;
+            for (var index = 0; index < segments.Count; index++)
             {
-                var kwh = Math.Min(room, parts[index].Kwh);
-                parts[index] = (parts[index].Worth, kwh);
-                room -= kwh;
+                var kwh = Math.Min(space, segments[index].Kwh);
+                segments[index] = (segments[index].Worth, kwh);
+                space -= kwh;
             }
 
-            parts.RemoveAll(part => part.Kwh <= 1e-12);
+            segments.RemoveAll(segment => segment.Kwh <= 1e-12);
         }
 
         return empty;
     }
 
-    private static void Insert(List<(double Worth, double Kwh)> parts, (double Worth, double Kwh) part)
+    private static void Insert(List<(double Worth, double Kwh)> segments, (double Worth, double Kwh) segment)
     {
-        if (part.Kwh <= 0) return;
-        var at = parts.FindIndex(other => other.Worth <= part.Worth);
-        if (at < 0) parts.Add(part);
-        else if (parts[at].Worth == part.Worth) parts[at] = (part.Worth, parts[at].Kwh + part.Kwh);
-        else parts.Insert(at, part);
+        if (segment.Kwh <= 0) return;
+        var at = segments.FindIndex(other => other.Worth <= segment.Worth);
+        if (at < 0) segments.Add(segment);
+        else if (segments[at].Worth == segment.Worth) segments[at] = (segment.Worth, segments[at].Kwh + segment.Kwh);
+        else segments.Insert(at, segment);
     }
 }

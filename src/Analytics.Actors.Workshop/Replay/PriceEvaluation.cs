@@ -43,7 +43,7 @@ internal static class PriceEvaluation
                 var result = await module.CallAsync(Input(data, station, midnight - 12), cancellation).ConfigureAwait(false);
                 var load = data.Load[station].AsMemory(midnight, 24);
                 Add(figures[0], load.Span, hour => result["serviceFee"]![hour]!.GetValue<double>());
-                for (var way = 0; way < Simple.Length; way++) Add(figures[way + 1], load.Span, Simple[way].Fee);
+                for (var method = 0; method < Simple.Length; method++) Add(figures[method + 1], load.Span, Simple[method].Fee);
             }
 
             stations.Add(figures);
@@ -53,11 +53,12 @@ internal static class PriceEvaluation
         // The results are relative to the flat fee, which is the last method.
         static double[] Relative(double[] figures, double[] flat) => [.. figures.Zip(flat, (figure, usual) => figure / usual)];
         var sums = Enumerable.Range(0, Simple.Length + 1)
-            .Select(way => Enumerable.Range(0, Elasticities.Length * 2).Select(column => stations.Sum(station => station[way][column])).ToArray()).ToList();
+            .Select(method => Enumerable.Range(0, Elasticities.Length * 2).Select(column => stations.Sum(station => station[method][column])).ToArray())
+            .ToList();
         return new StudyTable(
             ModuleName, "Service fee revenue (fees) and daily peak load (peak) relative to a flat fee, by price elasticity of demand.",
             [.. Elasticities.SelectMany(elasticity => new[] { Column("fees", elasticity), Column("peak", elasticity) })],
-            [.. sums.Select((figures, way) => new StudyRow(way == 0 ? ModuleName : Simple[way - 1].Name, Relative(figures, sums[^1])))],
+            [.. sums.Select((figures, method) => new StudyRow(method == 0 ? ModuleName : Simple[method - 1].Name, Relative(figures, sums[^1])))],
             [.. data.Stations.Zip(stations, (id, figures) => new StudyRow(ModuleName, Relative(figures[0], figures[^1]), id))]);
     }
 
@@ -65,18 +66,18 @@ internal static class PriceEvaluation
 
     private static void Add(double[] figures, ReadOnlySpan<double> load, Func<int, double> fee)
     {
-        for (var answer = 0; answer < Elasticities.Length; answer++)
+        for (var index = 0; index < Elasticities.Length; index++)
         {
             var largest = 0.0;
             for (var hour = 0; hour < load.Length; hour++)
             {
                 var price = BatteryEvaluation.Price(hour);
-                var taken = load[hour] * Math.Pow((price + fee(hour)) / (price + FlatFee), -Elasticities[answer]);
-                figures[answer * 2] += taken * fee(hour);
+                var taken = load[hour] * Math.Pow((price + fee(hour)) / (price + FlatFee), -Elasticities[index]);
+                figures[index * 2] += taken * fee(hour);
                 largest = Math.Max(largest, taken);
             }
 
-            figures[(answer * 2) + 1] += largest;
+            figures[(index * 2) + 1] += largest;
         }
     }
 

@@ -45,11 +45,11 @@ internal static class ReplayCommand
         var days = new Option<int?>("--days") { Description = "Number of days to replay from the start of the data. [default: all]" };
         var shift = new Option<bool>("--to-now") { Description = "Shift all times by whole weeks so that the data ends at the current time." };
         var command = new Command("replay", "Replay published charging data into Kafka at a chosen speed.") { data, speed, hours, days, shift };
-        var platform = new KafkaTarget.Options(command);
+        var kafkaOptions = new KafkaTarget.Options(command);
         command.SetAction((parse, cancellation) => RunAsync(
             new ReplayRequest(
                 parse.GetValue(data)!, parse.GetValue(speed), parse.GetValue(hours), parse.GetValue(days), parse.GetValue(shift)),
-            () => platform.FindAsync(parse, "analytics-replay", cancellation), parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error,
+            () => kafkaOptions.FindAsync(parse, "analytics-replay", cancellation), parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error,
             cancellation));
         return command;
     }
@@ -68,11 +68,11 @@ internal static class ReplayCommand
             To = request.Days is { } days ? DataStart.AddDays(days) : DateTime.MaxValue,
             ShiftWeeks = request.ToNow ? WeeksToNow(request.Days, DateTime.UtcNow) : 0,
         };
-        using var platform = await find().ConfigureAwait(false);
-        var kafka = platform.Kafka;
+        using var target = await find().ConfigureAwait(false);
+        var kafka = target.Kafka;
         using var producer = new PartitionProducer(kafka);
         using var admin = new TopicAdmin(kafka);
-        using var room = new SemaphoreSlim(UnacknowledgedMax, UnacknowledgedMax);
+        using var capacity = new SemaphoreSlim(UnacknowledgedMax, UnacknowledgedMax);
         var partitions = new Dictionary<string, int>(StringComparer.Ordinal);
         var begun = Stopwatch.StartNew();
         var progress = ProgressLine.ForStderr(error);
@@ -102,7 +102,7 @@ internal static class ReplayCommand
                 progress.Report(
                     () => string.Create(CultureInfo.InvariantCulture,
                         $"{sent:#,0} records sent, event time {RecordTimestamp.Format(record.TimestampMs)}"));
-                await room.WaitAsync(cancellation).ConfigureAwait(false);
+                await capacity.WaitAsync(cancellation).ConfigureAwait(false);
                 var partition = record.Key is { } key ? Murmur2.Partition(key, count) : (int)(sent % count);
                 sent++;
                 producer.Send(new TopicPartition(record.Topic, partition), record.Key, record.Value, [], record.TimestampMs, outcome =>
@@ -113,7 +113,7 @@ internal static class ReplayCommand
                         failure ??= outcome.Error;
                     }
 
-                    room.Release();
+                    capacity.Release();
                 });
             }
         }

@@ -19,17 +19,17 @@ internal static class ReplayExpectation
             : root.TryGetProperty("stationId", out _) ? default
             : root.EnumerateObject().First().Value;
         if (items.ValueKind != JsonValueKind.Array) return New(record, Expectation.Of(Id(root)));
-        List<ExpectedEvent> parts = [];
+        List<ExpectedEvent> events = [];
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var index = 0;
         foreach (var item in items.EnumerateArray())
         {
             var station = Id(item);
-            if (seen.Add(station)) parts.Add(new ExpectedEvent(station, index));
+            if (seen.Add(station)) events.Add(new ExpectedEvent(station, index));
             index++;
         }
 
-        return New(record, new Expectation { Events = parts });
+        return New(record, new Expectation { Events = events });
     }
 
     private static DemoRecord New(ReplayRecord record, Expectation expectation) =>

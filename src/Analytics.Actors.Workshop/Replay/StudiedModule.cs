@@ -40,10 +40,10 @@ internal sealed class StudiedModule : IAsyncDisposable
     }
 
     /// <summary>Calls the module with these input fields. If they include the fields of an earlier result, the call continues from its state.</summary>
-    public Task<JsonNode> CallAsync(string station, DateTime time, JsonObject members, CancellationToken cancellation)
+    public Task<JsonNode> CallAsync(string station, DateTime time, JsonObject inputFields, CancellationToken cancellation)
     {
-        var state = members.Remove(StateField, out var carried) ? Encoding.UTF8.GetBytes((string)carried!) : null;
-        var input = InputOf(station, time, [new TopicFragment("STUDY", JsonFragment.Parse(Encoding.UTF8.GetBytes(members.ToJsonString())))]);
+        var state = inputFields.Remove(StateField, out var carried) ? Encoding.UTF8.GetBytes((string)carried!) : null;
+        var input = InputOf(station, time, [new TopicFragment("STUDY", JsonFragment.Parse(Encoding.UTF8.GetBytes(inputFields.ToJsonString())))]);
         return CallAsync(new ModuleInput(station, input.TimeMs, input.Fragments, input.Quality) { State = state }, cancellation);
     }
 

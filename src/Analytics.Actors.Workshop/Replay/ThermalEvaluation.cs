@@ -33,10 +33,10 @@ internal static class ThermalEvaluation
                 {
                     var result = await module.CallAsync(Input(data, station, hour, scale), cancellation).ConfigureAwait(false);
                     var level = result["hosts"]![0]!["coolingLevel"]![0]!.GetValue<double>();
-                    var part = load[hour] / load.Max();
-                    planned.Hour(part, _ => level);
-                    thermostat.Hour(part, _ => 0);
-                    following.Hour(part, temperature => Math.Clamp((temperature - 40) / 10, 0, 1));
+                    var share = load[hour] / load.Max();
+                    planned.Hour(share, _ => level);
+                    thermostat.Hour(share, _ => 0);
+                    following.Hour(share, temperature => Math.Clamp((temperature - 40) / 10, 0, 1));
                     request.Done(Interlocked.Increment(ref done) / allHours);
                 }
 
@@ -49,8 +49,8 @@ internal static class ThermalEvaluation
         return new StudyTable(
             ModuleName, "Fan energy relative to a thermostat (energy) and the highest host temperature in °C (degrees). The limit is 55 °C.",
             ["energy", "degrees"],
-            [.. names.Select((name, way) => new StudyRow(
-                name, [stations.Sum(hosts => hosts[way].FanHours) / usual, stations.Max(hosts => hosts[way].WarmestC)]))],
+            [.. names.Select((name, method) => new StudyRow(
+                name, [stations.Sum(hosts => hosts[method].FanHours) / usual, stations.Max(hosts => hosts[method].WarmestC)]))],
             [.. data.Stations.Zip(stations, (id, hosts) => new StudyRow(ModuleName, [hosts[0].FanHours / hosts[2].FanHours, hosts[0].WarmestC], id))]);
     }
 

@@ -20,10 +20,10 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
     private const int AtOnce = 2;
 
     /// <summary>The maximum number of start attempts. A start can fail if the database times out on a busy machine.</summary>
-    private const int StartsMost = 3;
+    private const int StartAttemptsMax = 3;
 
     /// <summary>The number of crash points per run. Each node takes over the state that its predecessor left.</summary>
-    private const int PointsOfOne = 5;
+    private const int PointsPerRun = 5;
 
     private static readonly TimeSpan CrashLimit = TimeSpan.FromSeconds(180);
 
@@ -34,22 +34,22 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
 
     [Fact]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task A_node_that_dies_at_any_named_point_loses_and_doubles_nothing()
+    public async Task A_node_that_dies_at_any_crash_point_loses_and_duplicates_nothing()
     {
         var rounds = TestOptions.Number("ANALYTICS_CRASHES", 1);
         var selected = TestOptions.IsThorough || rounds > 1 ? CrashPoint.Names : OnePointPerStage;
         var runs = Enumerable.Range(0, rounds).SelectMany(round =>
-            selected.OrderBy(IsOfStart).Chunk(PointsOfOne).Select(points => (Points: points, Round: round, Sqlite: false))
+            selected.OrderBy(IsStartupPoint).Chunk(PointsPerRun).Select(points => (Points: points, Round: round, Sqlite: false))
             .Append((Points: StorePoints, Round: round, Sqlite: true)));
         var failures = new List<string>();
         await Parallel.ForEachAsync(runs, new ParallelOptions { MaxDegreeOfParallelism = AtOnce }, async (run, _) =>
         {
-            List<string> course = [];
+            List<string> crashes = [];
             var took = Stopwatch.StartNew();
             string outcome, wrong;
             try
             {
-                var verdict = await CrashAtAsync(run.Points, run.Round, run.Sqlite, course);
+                var verdict = await CrashAtAsync(run.Points, run.Round, run.Sqlite, crashes);
                 (outcome, wrong) = ($"{verdict}", verdict.Wrong);
             }
             catch (Exception failure)
@@ -57,7 +57,7 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
                 outcome = wrong = $"{failure}";
             }
 
-            var name = $"{(run.Sqlite ? "SQLite" : "PostgreSQL")}, round {run.Round + 1}, {took.Elapsed.TotalSeconds:0} s, died {string.Join(", ", course)}";
+            var name = $"{(run.Sqlite ? "SQLite" : "PostgreSQL")}, round {run.Round + 1}, {took.Elapsed.TotalSeconds:0} s, died {string.Join(", ", crashes)}";
             lock (failures)
             {
                 output.WriteLine($"{name}: {outcome}");
@@ -72,7 +72,7 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
     [InlineData("checkpoint.after-fence:0")]
     [InlineData("checkpoint.after-fence:1:2")]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task A_point_that_there_is_not_is_refused_with_the_names(string value)
+    public async Task An_invalid_crash_point_is_rejected_with_the_list_of_valid_names(string value)
     {
         using var folder = new TestFolder();
         using var node = AnalyticsProcess.Start(folder.Path, [(CrashPoint.Variable, value)], ["node"]);
@@ -81,8 +81,8 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
         foreach (var name in CrashPoint.Names) node.Errors.ShouldContain(name);
     }
 
-    /// <param name="course">Receives each crash with the number of records sent by then, so that a wrong record can be traced to a node.</param>
-    private async Task<Verdict> CrashAtAsync(IReadOnlyList<string> points, int round, bool isSqlite, List<string> course)
+    /// <param name="crashes">Receives each crash with the number of records sent by then, so that a wrong record can be traced to a node.</param>
+    private async Task<Verdict> CrashAtAsync(IReadOnlyList<string> points, int round, bool isSqlite, List<string> crashes)
     {
         var address = isSqlite ? "" : server.NewSchema();
         string? file = null;
@@ -93,7 +93,7 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
             foreach (var point in points)
             {
                 var dying = cluster.StartNode("node-1", $"{point}:{Occurrence(point, round)}");
-                if (IsOfEnd(point))
+                if (IsShutdownPoint(point))
                 {
                     await cluster.StartedAsync(dying);
                     await cluster.UploadedAsync(cluster.Reader.CountOf(Cluster.Guidance) + 30, CrashLimit);
@@ -101,14 +101,14 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
                 }
 
                 var exit = await dying.Process.ExitAsync(CrashLimit);
-                for (var start = 1; start < StartsMost && dying.CouldNotStart; start++)
+                for (var start = 1; start < StartAttemptsMax && dying.CouldNotStart; start++)
                 {
                     cluster.Supervise();
                     exit = await dying.Process.ExitAsync(CrashLimit);
                 }
 
                 exit.ShouldBe(128 + (int)Signal.Kill, $"{point}: {dying.Process.State()}");
-                course.Add($"at {point} after {feed.Count} records");
+                crashes.Add($"at {point} after {feed.Count} records");
             }
 
             var node = cluster.StartNode("node-1");
@@ -133,9 +133,9 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
         _ => 5 + round * 3,
     };
 
-    private static bool IsOfEnd(string point) => point is CrashPoint.HandoverBeforeLastCheckpoint or CrashPoint.HandoverBeforeRelease;
+    private static bool IsShutdownPoint(string point) => point is CrashPoint.HandoverBeforeLastCheckpoint or CrashPoint.HandoverBeforeRelease;
 
     // These points are reached when a node takes over shards with state. They therefore come after the other points, which create that state.
-    private static bool IsOfStart(string point) =>
+    private static bool IsStartupPoint(string point) =>
         point is CrashPoint.TakeoverAfterEpoch or CrashPoint.TakeoverAfterReading or CrashPoint.RecoverySearching or CrashPoint.StationsLoading;
 }

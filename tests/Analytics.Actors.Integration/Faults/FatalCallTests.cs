@@ -12,7 +12,7 @@ public class FatalCallTests
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(180);
 
     [Fact]
-    public async Task A_call_that_ends_every_node_that_runs_it_becomes_an_error_and_the_others_are_answered()
+    public async Task A_call_that_kills_every_node_that_runs_it_becomes_an_error_and_other_calls_complete()
     {
         await using var cluster = await Cluster.StartAsync(1, (folder, _) => $"store.path={folder.File("node.db")}");
         var folder = Path.GetDirectoryName(cluster.Pipeline)!;

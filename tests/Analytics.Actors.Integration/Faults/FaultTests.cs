@@ -36,7 +36,7 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
     }
 
     [Fact]
-    public async Task Whatever_is_killed_frozen_or_restarted_every_record_counts_once()
+    public async Task Every_record_counts_once_when_processes_are_killed_frozen_or_restarted()
     {
         var count = TestOptions.Number("ANALYTICS_FAULTS", TestOptions.IsThorough ? 6 : 3);
         var seed = TestOptions.Seed;

@@ -31,7 +31,7 @@ public class NetworkPartitionTests(ITestOutputHelper output)
         /// <summary>All packets between the node and the other nodes are dropped.</summary>
         Nodes,
         /// <summary>The node's requests reach the broker, but the responses are held until the partition ends.</summary>
-        BrokerAnswers,
+        BrokerResponses,
         /// <summary>Packets from the broker to the node are dropped.</summary>
         BrokerToNode,
         /// <summary>Packets from the node to the broker are dropped.</summary>
@@ -47,7 +47,7 @@ public class NetworkPartitionTests(ITestOutputHelper output)
     }
 
     [HostsFact]
-    public async Task A_node_that_the_network_cuts_off_is_stood_in_for_and_comes_back_by_itself()
+    public async Task The_shards_of_a_partitioned_node_fail_over_and_the_node_rejoins_by_itself()
     {
         var count = TestOptions.Number("ANALYTICS_CUTS", KindsByDefault);
         var kinds = Enum.GetValues<Cut>();
@@ -135,7 +135,7 @@ public class NetworkPartitionTests(ITestOutputHelper output)
 
         foreach (var forwarder in cluster.ForwardersOf(node))
         {
-            if (cut == Cut.BrokerAnswers) forwarder.HoldsResponses = isCut;
+            if (cut == Cut.BrokerResponses) forwarder.HoldsResponses = isCut;
             if (cut == Cut.BrokerRefuses) forwarder.IsCut = isCut;
             if (cut == Cut.BrokerFar) forwarder.Delay = TimeSpan.FromMilliseconds(isCut ? 333 : 0);
         }
@@ -175,9 +175,9 @@ public class NetworkPartitionTests(ITestOutputHelper output)
             Limit, () => $"{other.Name} tells that all nodes are well; {seen}; {cluster.State()}");
     }
 
-    private static async Task<string?> ValueAsync(Cluster.ClusterNode asked, string list, string node, string member) =>
+    private static async Task<string?> ValueAsync(Cluster.ClusterNode asked, string list, string node, string field) =>
         await asked.GetAsync($"api/v1/{list}") is { ValueKind: JsonValueKind.Array } lines
-            ? lines.EnumerateArray().Where(line => line.GetProperty("node").GetString() == node).Select(line => line.GetProperty(member).GetString())
+            ? lines.EnumerateArray().Where(line => line.GetProperty("node").GetString() == node).Select(line => line.GetProperty(field).GetString())
         .FirstOrDefault()
             : null;
 

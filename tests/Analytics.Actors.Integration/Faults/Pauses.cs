@@ -53,7 +53,7 @@ internal sealed class Pauses
         var commits = await audit.ReadAsync();
         var pauses = await ReadAsync(cluster, audit, since);
         output.WriteLine($"{verdict}; {commits}");
-        output.WriteLine(pauses.Tell(aborts));
+        output.WriteLine(pauses.Report(aborts));
         verdict.Wrong.ShouldBe("");
         commits.Stale.ShouldBe(0);
         return pauses;
@@ -83,7 +83,7 @@ internal sealed class Pauses
         + $"waited {Seconds.Describe(others)}{(Retaken.Count == 0 ? "" : $"; {Retaken.Count} shards taken over again by their owner: paused {Seconds.Describe(Retaken.Select(move => move.Pause))}")}";
 
     /// <summary>Returns <see cref="ToString"/>, followed by the three longest moves and the number of nodes that librdkafka aborted.</summary>
-    private string Tell(int aborts) => string.Join('\n', [
+    private string Report(int aborts) => string.Join('\n', [
         $"{this}", .. Moves.OrderByDescending(move => move.Pause).Take(3).Select(move => $"  {move}"),
         .. aborts > 0 ? [$"{aborts} nodes that were to stop were aborted by librdkafka (issue 4312)"] : Array.Empty<string>(),
     ]);

@@ -89,10 +89,10 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
     }
 
     [Fact]
-    public async Task Sixty_four_shards_are_spread_and_a_fourth_node_takes_its_share_and_no_more()
+    public async Task Sixty_four_shards_are_spread_evenly_and_a_fourth_node_takes_only_its_share()
     {
         const int Shards = 64;
-        const int CalmLooks = 10;
+        const int StablePolls = 10;
         var address = server.NewSchema();
         await using var audit = await CommitAudit.StartAsync(address, Shards);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}", shards: Shards);
@@ -115,7 +115,7 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
         {
             IReadOnlyDictionary<int, string> owners = new Dictionary<int, string>();
             // The last shards move one by one, so the counts may be right before all moves have finished.
-            var calm = 0;
+            var stable = 0;
             await Wait.UntilAsync(
                 async () =>
                 {
@@ -123,8 +123,8 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
                     var running = await Task.WhenAll(cluster.Nodes.Select(async node => (node.Name, Shards: await node.RunningShardsAsync())));
                     var isSpread = running.All(node => node.Shards.Count >= least && node.Shards.Count <= most
                         && node.Shards.All(shard => owners.GetValueOrDefault(shard) == node.Name));
-                    calm = isSpread && running.Sum(node => node.Shards.Count) == Shards ? calm + 1 : 0;
-                    return calm == CalmLooks;
+                    stable = isSpread && running.Sum(node => node.Shards.Count) == Shards ? stable + 1 : 0;
+                    return stable == StablePolls;
                 },
                 Limit, () => $"{cluster.Nodes.Count} nodes own {least} to {most} shards each: {Counts(owners.Values)}");
             return owners;

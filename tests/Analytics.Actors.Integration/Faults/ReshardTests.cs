@@ -19,7 +19,7 @@ public class ReshardTests(PostgreSqlServer server, ITestOutputHelper output) : I
     [Theory]
     [InlineData("SQLite")]
     [InlineData("PostgreSQL")]
-    public async Task Another_number_of_shards_loses_nothing_and_doubles_nothing(string kind)
+    public async Task Resharding_loses_and_duplicates_nothing(string kind)
     {
         var address = server.NewSchema();
         // The application name distinguishes the nodes' connections from those of tests in other schemas.

@@ -35,7 +35,7 @@ public class RollingRestartTests(PostgreSqlServer server, ITestOutputHelper outp
 
     [Fact]
     [Trait(Tier.Trait, Tier.Performance)]
-    public async Task Three_nodes_restarted_one_after_the_other_pause_no_shard_for_long()
+    public async Task A_rolling_restart_of_three_nodes_pauses_no_shard_for_long()
     {
         var pauses = await RollAsync(nodes: 3, RecordsPerSecond);
 

@@ -25,7 +25,7 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
     /// <param name="isKilled">True to kill the release's nodes, false to stop them gracefully.</param>
     [ReleaseTheory]
     [MemberData(nameof(Cases))]
-    public async Task What_a_release_left_on_its_way_counts_once(string release, string kind, bool isKilled)
+    public async Task Records_left_in_flight_by_an_earlier_release_count_once_after_an_upgrade(string release, string kind, bool isKilled)
     {
         var program = Path.GetFullPath(release, SharedData.Checkout ?? Environment.CurrentDirectory);
         File.Exists(program).ShouldBeTrue($"ANALYTICS_TEST_RELEASE names {program}, which does not exist");

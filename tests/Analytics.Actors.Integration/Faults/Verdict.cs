@@ -66,16 +66,16 @@ internal sealed class Verdict
         var shards = resharded ?? Cluster.Shards;
         var pipeline = ConfigurationFile.ReadPipeline(cluster.Pipeline).Configuration.ShouldNotBeNull();
         await store.OpenAsync(Cluster.Group, shards, CancellationToken.None);
-        List<AppliedChecksum> marks = [];
+        List<AppliedChecksum> checksums = [];
         var stored = new Dictionary<string, string>(StringComparer.Ordinal);
         for (var shard = 0; shard < shards; shard++)
         {
             var recovered = await store.TakeOverWholeAsync(new ShardId(shard), "the test", CancellationToken.None);
-            foreach (var mark in recovered.DedupOffsets.Where(mark => mark.Log.Topic == $"{Cluster.Group}.station-events" && mark.AppliedCount > 0))
+            foreach (var dedup in recovered.DedupOffsets.Where(dedup => dedup.Log.Topic == $"{Cluster.Group}.station-events" && dedup.AppliedCount > 0))
             {
                 // The key of a source partition has the format p|topic|incarnation|partition.
-                if (mark.Source.Split('|') is ["p", var topic, _, var partition])
-                    marks.Add(new AppliedChecksum(resharded is null ? shard : 0, topic, int.Parse(partition, null), mark.AppliedCount, mark.AppliedHash));
+                if (dedup.Source.Split('|') is ["p", var topic, _, var partition])
+                    checksums.Add(new AppliedChecksum(resharded is null ? shard : 0, topic, int.Parse(partition, null), dedup.AppliedCount, dedup.AppliedHash));
             }
 
             foreach (var row in recovered.Entities.Where(row => row.Kind == EntityKind.Window))
@@ -91,7 +91,7 @@ internal sealed class Verdict
         var should = resharded is null ? expected : expected.GroupBy(witness => witness.Key with { Shard = 0 })
             .ToDictionary(all => all.Key,
                 all => all.Aggregate(default(EventChecksum), (sum, witness) => new EventChecksum(sum.Count + witness.Value.Count, sum.Hash ^ witness.Value.Hash)));
-        foreach (var difference in ChecksumComparison.Compare(should, ChecksumComparison.Sum(marks, topic => topic == Cluster.Feed), _ => (places, true)))
+        foreach (var difference in ChecksumComparison.Compare(should, ChecksumComparison.Sum(checksums, topic => topic == Cluster.Feed), _ => (places, true)))
         {
             Lost += difference.Lost;
             Twice += difference.Duplicated;
@@ -142,7 +142,7 @@ internal sealed class Verdict
         if (isUpgraded) JudgeFollowed(cluster);
         else Judge(Cluster.Guidance, guidance, batches,
             (result, _) => result.TryGetProperty("score", out var score) && score.ValueKind == JsonValueKind.Number);
-        foreach (var letter in Of(cluster, Cluster.DeadLetters)) wrong.Add($"dead letter: {System.Text.Encoding.UTF8.GetString(letter.Value)}");
+        foreach (var deadLetter in Of(cluster, Cluster.DeadLetters)) wrong.Add($"dead letter: {System.Text.Encoding.UTF8.GetString(deadLetter.Value)}");
         foreach (var repeats in Of(cluster, Cluster.Evaluation).Concat(Of(cluster, Cluster.Guidance)).GroupBy(record => (record.Topic, record.Origin)))
         {
             if (repeats.Select(record => Convert.ToBase64String(record.Value)).Distinct().Count() > 1) wrong.Add($"{repeats.Key} has several contents");

@@ -36,7 +36,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
     }
 
     [RealKafkaFact]
-    public async Task Of_three_brokers_each_dies_in_turn_and_the_others_go_on_with_everything()
+    public async Task Killing_each_of_three_brokers_in_turn_loses_and_duplicates_nothing()
     {
         await using var kafka = await KafkaServer.StartAsync(brokers: 3);
         using var admin = new KafkaAdmin(kafka.Bootstrap);
@@ -54,7 +54,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
     }
 
     [RealKafkaFact]
-    public async Task What_replaces_the_end_of_a_log_that_was_lost_with_its_leader_is_read()
+    public async Task Records_that_replace_a_truncated_log_end_after_an_unclean_leader_election_are_read()
     {
         await using var kafka = await KafkaServer.StartAsync(brokers: 3, settings: ["unclean.leader.election.enable=true"]);
         using var admin = new KafkaAdmin(kafka.Bootstrap);
@@ -86,10 +86,10 @@ public class BrokerCrashTests(ITestOutputHelper output)
         var feed = new TopicPartition(Cluster.Feed, 0);
         var end = (await admin.RangeAsync(Cluster.Feed, 0)).End;
         var sink = new LastOffset();
-        await using var resting = new DataConsumer(new KafkaClientOptions { BootstrapServers = kafka.Bootstrap }, "resting", sink);
-        await resting.Assign(feed, 0);
+        await using var paused = new DataConsumer(new KafkaClientOptions { BootstrapServers = kafka.Bootstrap }, "resting", sink);
+        await paused.Assign(feed, 0);
         await Wait.UntilAsync(() => sink.Read == end - 1, Limit, () => $"{feed} is read to {end}, not {sink.Read}");
-        await resting.Pause(feed);
+        await paused.Pause(feed);
         node.Process.Send(Signal.Stop);
         await kafka.KillAsync(3);
         await kafka.RestartAsync(2);
@@ -99,7 +99,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
         node.Logged("beyond the end").ShouldBeGreaterThan(1, cluster.State());
 
         // A paused consumer also detects the truncation, although its client has had time to learn of the new leader.
-        await resting.Resume(feed);
+        await paused.Resume(feed);
         await Wait.UntilAsync(() => sink.Lost == end, Limit, () => $"position {end} of {feed} is told to be lost, not {sink.Lost}; {sink.Read} was read");
         sink.Read.ShouldBe(end - 1);
     }

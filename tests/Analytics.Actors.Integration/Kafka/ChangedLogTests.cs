@@ -25,7 +25,7 @@ public sealed class ChangedLogTests(SharedKafka kafka)
 
     // KafkaAdmin.ConfigureAsync needs IncrementalAlterConfigs.
     [RealKafkaFact(since: "2.3")]
-    public async Task What_retention_removed_behind_a_node_is_no_gap_and_what_it_had_not_read_stops_that_partition_until_it_is_set()
+    public async Task Retention_of_read_records_is_no_gap_and_unread_ones_stop_the_partition_until_it_is_repositioned()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await Cluster.StartOnAsync(kafka.Server, readsFeed: false);
@@ -80,7 +80,7 @@ public sealed class ChangedLogTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
-    public async Task A_topic_that_comes_later_is_told_of_and_read_from_its_first_record()
+    public async Task A_missing_topic_is_reported_and_is_read_from_its_first_record_once_it_exists()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await Cluster.StartOnAsync(kafka.Server,
@@ -101,7 +101,7 @@ public sealed class ChangedLogTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
-    public async Task A_topic_that_is_deleted_and_made_anew_while_it_is_read_is_read_from_its_new_beginning()
+    public async Task A_topic_that_is_re_created_while_it_is_being_read_is_read_from_its_new_beginning()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await Cluster.StartOnAsync(kafka.Server, SkipsGaps, readsFeed: false);

@@ -17,14 +17,14 @@ internal sealed class CountedRecords : IDisposable
     private readonly IProducer<Null, string> producer;
     private int last;
 
-    /// <param name="transactions">The producer's transactional id, or null to write without transactions.</param>
+    /// <param name="transactionalId">The producer's transactional id, or null to write without transactions.</param>
     /// <param name="from">The first number.</param>
-    public CountedRecords(Cluster cluster, string? transactions = null, int from = 1)
+    public CountedRecords(Cluster cluster, string? transactionalId = null, int from = 1)
     {
         (this.cluster, last) = (cluster, from - 1);
-        var configuration = new ProducerConfig { BootstrapServers = cluster.Bootstrap, TransactionalId = transactions, Acks = Acks.All, LingerMs = 0 };
+        var configuration = new ProducerConfig { BootstrapServers = cluster.Bootstrap, TransactionalId = transactionalId, Acks = Acks.All, LingerMs = 0 };
         producer = new ProducerBuilder<Null, string>(configuration).Build();
-        if (transactions is not null) producer.InitTransactions(Limit);
+        if (transactionalId is not null) producer.InitTransactions(Limit);
     }
 
     /// <summary>Writes records to a partition and returns their numbers.</summary>

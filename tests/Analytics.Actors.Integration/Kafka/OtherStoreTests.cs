@@ -8,7 +8,7 @@ namespace Analytics.Actors.Integration.Kafka;
 public sealed class OtherStoreTests(SharedKafka kafka)
 {
     [RealKafkaFact]
-    public async Task It_waits_says_why_and_disturbs_nobody()
+    public async Task A_node_with_a_different_database_waits_logs_the_reason_and_does_not_disturb_the_cluster()
     {
         await using var cluster = await Cluster.StartOnAsync(kafka.Server);
         using var records = new CountedRecords(cluster);

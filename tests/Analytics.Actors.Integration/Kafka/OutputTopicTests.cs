@@ -31,12 +31,12 @@ public sealed class OutputTopicTests(SharedKafka kafka)
 
         await admin.DeleteAsync(Cluster.Guidance);
         sent.AddRange(await records.SendAsync(0, 40));
-        await SaysAsync(cluster, node, $"Topic {Cluster.Guidance} was deleted", "Create it with 4 partitions", Limit);
+        await WaitForProblemAsync(cluster, node, $"Topic {Cluster.Guidance} was deleted", "Create it with 4 partitions", Limit);
         admin.Topics().ShouldNotContainKey(Cluster.Guidance, "the node had it made");
 
         // Imitates a broker that auto-creates the topic for another client.
         await admin.CreateAsync(Cluster.Guidance, 1);
-        await SaysAsync(cluster, node, Cluster.Guidance, "re-created with fewer partitions", Limit);
+        await WaitForProblemAsync(cluster, node, Cluster.Guidance, "re-created with fewer partitions", Limit);
         await admin.GrowAsync(Cluster.Guidance, Cluster.Partitions);
         await using var reader = await TopicReader.StartAsync(new KafkaClientOptions { BootstrapServers = cluster.Bootstrap },
             [KeyValuePair.Create(Cluster.Guidance, Cluster.Partitions)]);
@@ -46,7 +46,7 @@ public sealed class OutputTopicTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
-    public async Task Topics_that_a_node_makes_have_as_many_copies_as_others_and_those_with_fewer_are_told()
+    public async Task Created_topics_use_the_replication_factor_of_other_topics_and_lower_factors_are_reported()
     {
         await using var three = await KafkaServer.StartAsync(brokers: 3, settings: ["default.replication.factor=1"]);
         using var admin = new KafkaAdmin(three.Bootstrap);
@@ -59,11 +59,11 @@ public sealed class OutputTopicTests(SharedKafka kafka)
                 && health.GetProperty("notes").ToString()
                     .Contains($"The replication factor of {Cluster.Evaluation}, {Cluster.Guidance} is lower", StringComparison.Ordinal),
             Limit, () => $"health names topics with one copy; {cluster.State()}");
-        admin.ReplicasOf(Cluster.DeadLetters).ShouldAllBe(copies => copies == 3);
+        admin.ReplicasOf(Cluster.DeadLetters).ShouldAllBe(replicas => replicas == 3);
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
     }
 
-    private static Task SaysAsync(Cluster cluster, Cluster.ClusterNode node, string what, string whatToDo, TimeSpan limit) => Wait.UntilAsync(
+    private static Task WaitForProblemAsync(Cluster cluster, Cluster.ClusterNode node, string what, string whatToDo, TimeSpan limit) => Wait.UntilAsync(
         async () => await node.GetAsync("health") is { } health && health.GetProperty("problems").EnumerateArray()
             .Any(problem => problem.GetString()!.Contains(what, StringComparison.Ordinal) && problem.GetString()!.Contains(whatToDo, StringComparison.Ordinal)),
         limit, () => $"health says '{what}' and '{whatToDo}'; {cluster.State()}");

@@ -15,7 +15,7 @@ public sealed class RefusalTests(SharedKafka kafka)
 
     // Older brokers do not know message.timestamp.before.max.ms.
     [RealKafkaFact(since: "3.6")]
-    public async Task A_result_that_its_topic_refuses_becomes_a_dead_letter_with_its_bytes_and_everything_else_goes_on()
+    public async Task A_result_that_its_topic_rejects_becomes_a_dead_letter_with_its_bytes_and_processing_continues()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await Cluster.StartOnAsync(kafka.Server);
@@ -39,7 +39,7 @@ public sealed class RefusalTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
-    public async Task A_source_that_may_not_be_read_is_named_in_log_and_health_and_is_read_when_the_right_is_given()
+    public async Task A_source_without_a_read_ACL_is_reported_in_log_and_health_and_is_read_once_the_ACL_is_granted()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await StartAsUserAsync(admin);
@@ -64,7 +64,7 @@ public sealed class RefusalTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
-    public async Task A_topic_that_may_not_be_written_is_named_in_log_and_health_and_gets_its_results_when_the_right_is_given()
+    public async Task A_topic_without_a_write_ACL_is_reported_in_log_and_health_and_gets_its_results_once_it_is_granted()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await StartAsUserAsync(admin);
@@ -85,7 +85,7 @@ public sealed class RefusalTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
-    public async Task A_new_module_whose_topic_may_not_be_created_is_refused_and_a_topic_that_is_deleted_holds_up_only_its_own_results()
+    public async Task A_module_whose_topic_cannot_be_created_is_rejected_and_a_deleted_topic_blocks_only_its_own_results()
     {
         const string Extra = "MODULE-OUTPUT-EXTRA";
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
@@ -97,21 +97,21 @@ public sealed class RefusalTests(SharedKafka kafka)
         await IsHealthyAsync(cluster, node);
         var pipeline = JsonNode.Parse(await File.ReadAllTextAsync(cluster.Pipeline))!;
         pipeline["modules"]!["extra"] = new JsonObject { ["topics"] = new JsonArray(Cluster.Feed) };
-        var order = new JsonObject { ["text"] = pipeline.ToJsonString() }.ToJsonString();
-        foreach (var verb in new[] { "plan", "apply" })
+        var request = new JsonObject { ["text"] = pipeline.ToJsonString() }.ToJsonString();
+        foreach (var command in new[] { "plan", "apply" })
         {
-            var answer = await node.PostAsync($"api/v1/config/{verb}", order);
-            answer.GetProperty("refused").GetBoolean().ShouldBeTrue(answer.ToString());
-            answer.GetProperty("refusals")[0].GetProperty("effect").GetString()
+            var response = await node.PostAsync($"api/v1/config/{command}", request);
+            response.GetProperty("refused").GetBoolean().ShouldBeTrue(response.ToString());
+            response.GetProperty("refusals")[0].GetProperty("effect").GetString()
                 .ShouldBe($"Topic {Extra} does not exist, and this user is not authorized to create it. Create it with 4 partitions, "
                     + "or add an ACL that allows Create on the topic.");
         }
 
         admin.Topics().ShouldNotContainKey(Extra);
         await admin.GrantAsync(User, ResourceType.Topic, Extra, AclOperation.Create);
-        (await node.PostAsync("api/v1/config/plan", order)).GetProperty("refused").GetBoolean().ShouldBeFalse();
+        (await node.PostAsync("api/v1/config/plan", request)).GetProperty("refused").GetBoolean().ShouldBeFalse();
         admin.Topics().ShouldNotContainKey(Extra, "a plan changes nothing");
-        (await node.PostAsync("api/v1/config/apply", order)).GetProperty("applied").GetBoolean().ShouldBeTrue();
+        (await node.PostAsync("api/v1/config/apply", request)).GetProperty("applied").GetBoolean().ShouldBeTrue();
         admin.Topics()[Extra].ShouldBe(4);
 
         // Deletes an older module's topic, because that module has results. The user is not authorized to re-create the topic.
@@ -190,11 +190,11 @@ public sealed class RefusalTests(SharedKafka kafka)
         await Wait.UntilAsync(
             () => cluster.Reader.Records.Any(record => record.Topic == Cluster.DeadLetters && Holds(record.Value)), Limit,
             () => $"the result of {refused.Batch} is a dead "
-                + $"letter; {string.Join('\n', cluster.Reader.Records.Where(record => record.Topic == Cluster.DeadLetters).Select(letter => System.Text.Encoding.UTF8.GetString(letter.Value)))}; {cluster.State()}");
+                + $"letter; {string.Join('\n', cluster.Reader.Records.Where(record => record.Topic == Cluster.DeadLetters).Select(deadLetter => System.Text.Encoding.UTF8.GetString(deadLetter.Value)))}; {cluster.State()}");
 
-        bool Holds(byte[] letter)
+        bool Holds(byte[] deadLetter)
         {
-            var bytes = JsonDocument.Parse(letter).RootElement.GetProperty("bytes").GetBytesFromBase64();
+            var bytes = JsonDocument.Parse(deadLetter).RootElement.GetProperty("bytes").GetBytesFromBase64();
             if (bytes.Length == 0) return false;
             var upload = JsonDocument.Parse(bytes).RootElement;
             return upload.GetProperty("batch_id").GetString() == refused.Batch && upload.GetProperty("stations").GetArrayLength() == refused.Numbers.Count;

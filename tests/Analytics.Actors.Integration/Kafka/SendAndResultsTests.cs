@@ -11,7 +11,7 @@ public sealed class SendAndResultsTests
     [RealKafkaTheory]
     [InlineData(1)]
     [InlineData(3)]
-    public async Task A_record_is_sent_its_result_is_read_and_the_next_start_waits_for_brokers(int brokers)
+    public async Task A_record_is_sent_its_result_is_read_and_a_restarted_node_waits_for_the_brokers(int brokers)
     {
         await using var kafka = await KafkaServer.StartAsync(brokers: brokers);
         await using var cluster = await Cluster.StartOnAsync(kafka);
@@ -19,14 +19,14 @@ public sealed class SendAndResultsTests
         using var folder = new TestFolder();
         var node = cluster.StartNode("node-1");
         await cluster.StartedAsync(node);
-        using var following = Verb("results", "evaluation_model", "--follow");
+        using var following = StartCommand("results", "evaluation_model", "--follow");
 
         await File.WriteAllTextAsync(folder.File("feed.json"), """[{"stationId": "S1", "n": 5}]""");
         (await SendAsync()).ShouldStartWith($"1 record sent to {Cluster.Feed}");
         await following.LineAsync(line => line.StartsWith("  S1  ", StringComparison.Ordinal), Limit);
         following.Send(Signal.Terminate);
         (await following.ExitAsync(Limit)).ShouldBe(0, following.State());
-        using var newest = Verb("results", "evaluation_model", "--station", "S1");
+        using var newest = StartCommand("results", "evaluation_model", "--station", "S1");
         (await newest.ExitAsync(Limit)).ShouldBe(0, newest.State());
         newest.Output.ShouldContain($"{Cluster.Feed}:");
         (await admin.GroupsAsync()).ShouldNotContain(group => group.Contains("results", StringComparison.Ordinal));
@@ -42,12 +42,12 @@ public sealed class SendAndResultsTests
         await cluster.StartedAsync(node);
         (await SendAsync()).ShouldStartWith($"1 record sent to {Cluster.Feed}");
 
-        AnalyticsProcess Verb(params string[] arguments) =>
+        AnalyticsProcess StartCommand(params string[] arguments) =>
             AnalyticsProcess.Start(folder.Path, [.. arguments, "--bootstrap", kafka.Bootstrap, "--pipeline", cluster.Pipeline]);
 
         async Task<string> SendAsync()
         {
-            using var send = Verb("send", Cluster.Feed, "feed.json");
+            using var send = StartCommand("send", Cluster.Feed, "feed.json");
             (await send.ExitAsync(Limit)).ShouldBe(0, send.State());
             return send.Output;
         }

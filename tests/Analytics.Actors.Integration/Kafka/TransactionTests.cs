@@ -14,10 +14,10 @@ public sealed class TransactionTests(SharedKafka kafka)
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     [RealKafkaFact]
-    public async Task Committed_records_count_once_aborted_ones_never_and_a_log_that_ends_in_markers_is_read_to_its_end()
+    public async Task Committed_records_count_once_aborted_ones_never_and_a_log_that_ends_in_markers_is_fully_read()
     {
         await using var cluster = await Cluster.StartOnAsync(kafka.Server);
-        using var records = new CountedRecords(cluster, transactions: "platform");
+        using var records = new CountedRecords(cluster, transactionalId: "platform");
         // Partition 2 has only aborted records.
         var sent = (await records.SendTogetherAsync(true, 0, 1)).ToList();
         await records.SendTogetherAsync(false, 0, 2);
@@ -42,7 +42,7 @@ public sealed class TransactionTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
-    public async Task A_time_is_found_at_the_end_of_a_log_also_behind_a_marker()
+    public async Task A_timestamp_lookup_finds_the_end_of_a_log_that_ends_in_a_transaction_marker()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await Cluster.StartOnAsync(kafka.Server, readsFeed: false);
@@ -62,12 +62,12 @@ public sealed class TransactionTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
-    public async Task A_quiet_log_that_ends_in_a_marker_has_no_lag_and_goes_on_after_retention_has_emptied_it()
+    public async Task An_idle_log_that_ends_in_a_marker_has_no_lag_and_resumes_after_retention_has_emptied_it()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         using var groups = new TopicAdmin(new KafkaClientOptions { BootstrapServers = kafka.Server.Bootstrap });
         await using var cluster = await Cluster.StartOnAsync(kafka.Server, readsFeed: false);
-        using var records = new CountedRecords(cluster, transactions: "platform");
+        using var records = new CountedRecords(cluster, transactionalId: "platform");
         var node = cluster.StartNode("node-1");
         var sent = (await records.SendTogetherAsync(true, 0, 1)).ToList();
         await records.SendTogetherAsync(false, 1, 2);

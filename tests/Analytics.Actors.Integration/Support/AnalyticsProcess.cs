@@ -13,7 +13,7 @@ internal sealed class AnalyticsProcess : IDisposable
     private readonly Lock gate = new();
     private readonly List<string> output = [];
     private readonly List<string> errors = [];
-    private readonly List<(Predicate<string> IsMeant, TaskCompletionSource<string> Found)> waiting = [];
+    private readonly List<(Predicate<string> Matches, TaskCompletionSource<string> Found)> waiting = [];
 
     private AnalyticsProcess(Process process, string arguments)
     {
@@ -90,24 +90,24 @@ internal sealed class AnalyticsProcess : IDisposable
     }
 
     /// <summary>Returns the first matching line of standard output, and waits for it if necessary.</summary>
-    public Task<string> LineAsync(Predicate<string> isMeant, TimeSpan limit)
+    public Task<string> LineAsync(Predicate<string> matches, TimeSpan limit)
     {
         TaskCompletionSource<string> found;
         lock (gate)
         {
-            if (output.Find(isMeant) is { } line) return Task.FromResult(line);
+            if (output.Find(matches) is { } line) return Task.FromResult(line);
             found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-            waiting.Add((isMeant, found));
+            waiting.Add((matches, found));
         }
 
         return Wait.ForAsync(found.Task, limit, () => $"a line of 'analytics {arguments}', which {State()}");
     }
 
     /// <summary>Writes a line to standard input, and returns the first matching line of standard output.</summary>
-    public Task<string> AskAsync(string line, Predicate<string> isAnswer, TimeSpan limit)
+    public Task<string> AskAsync(string line, Predicate<string> isResponse, TimeSpan limit)
     {
         var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (gate) waiting.Add((isAnswer, found));
+        lock (gate) waiting.Add((isResponse, found));
         process.StandardInput.WriteLine(line);
         process.StandardInput.Flush();
         return Wait.ForAsync(found.Task, limit, () => $"the response to '{line}' from 'analytics {arguments}', which {State()}");
@@ -163,7 +163,7 @@ internal sealed class AnalyticsProcess : IDisposable
         {
             lines.Add(line);
             if (lines != output) return;
-            foreach (var (_, found) in waiting.Where(one => one.IsMeant(line))) found.TrySetResult(line);
+            foreach (var (_, found) in waiting.Where(one => one.Matches(line))) found.TrySetResult(line);
             waiting.RemoveAll(one => one.Found.Task.IsCompleted);
         }
     }

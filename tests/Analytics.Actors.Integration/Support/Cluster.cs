@@ -33,7 +33,7 @@ internal sealed partial class Cluster : IAsyncDisposable
     private const string Token = "integration-tests-of-several-hosts";
 
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(90);
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ResponseLimit = TimeSpan.FromSeconds(5);
 
     private const string PipelineText = """
         {
@@ -155,7 +155,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         if (found is null)
         {
             if (network is not null) Forward(name, network);
-            var http = network?.NewHttpClient(OperatorHost, AnswerLimit) ?? new HttpClient { Timeout = AnswerLimit };
+            var http = network?.NewHttpClient(OperatorHost, ResponseLimit) ?? new HttpClient { Timeout = ResponseLimit };
             if (network is not null) http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Token);
             nodes.Add(found = new ClusterNode(name, http));
         }
@@ -172,9 +172,9 @@ internal sealed partial class Cluster : IAsyncDisposable
     /// <summary>Changes the number of shards while no node runs. Returns the command's output.</summary>
     public async Task<string> ReshardAsync(int count)
     {
-        using var verb = AnalyticsProcess.Start(folder.Path, ["store", "reshard", Text(count), .. SettingsOf("reshard", null, [])]);
-        (await verb.ExitAsync(StartLimit)).ShouldBe(0, verb.State());
-        return verb.Output;
+        using var command = AnalyticsProcess.Start(folder.Path, ["store", "reshard", Text(count), .. SettingsOf("reshard", null, [])]);
+        (await command.ExitAsync(StartLimit)).ShouldBe(0, command.State());
+        return command.Output;
     }
 
     /// <summary>
@@ -334,9 +334,9 @@ internal sealed partial class Cluster : IAsyncDisposable
         {
             using var content = new StringContent(json, System.Text.Encoding.UTF8, "application/json");
             using var response = await http.PostAsync(new Uri((await ApiAsync()).ShouldNotBeNull(), path), content);
-            var answer = await response.Content.ReadAsStringAsync();
-            response.IsSuccessStatusCode.ShouldBeTrue(answer);
-            return JsonDocument.Parse(answer).RootElement;
+            var body = await response.Content.ReadAsStringAsync();
+            response.IsSuccessStatusCode.ShouldBeTrue(body);
+            return JsonDocument.Parse(body).RootElement;
         }
 
         public async Task<int> EndAsync(Signal signal)

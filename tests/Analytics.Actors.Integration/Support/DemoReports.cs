@@ -35,9 +35,9 @@ internal static class DemoReports
             module.GetProperty("called_share").GetDouble().ShouldBeGreaterThanOrEqualTo(0.95, module.GetProperty("module").GetString());
         }
 
-        var letters = report.GetProperty("dead_letter_differences");
-        letters.GetProperty("expected").GetInt64().ShouldBe(report.GetProperty("dead_letters").GetInt64());
-        foreach (var difference in new[] { "missing", "unexpected", "repeated" }) letters.GetProperty(difference).GetInt32().ShouldBe(0, difference);
+        var deadLetters = report.GetProperty("dead_letter_differences");
+        deadLetters.GetProperty("expected").GetInt64().ShouldBe(report.GetProperty("dead_letters").GetInt64());
+        foreach (var difference in new[] { "missing", "unexpected", "repeated" }) deadLetters.GetProperty(difference).GetInt32().ShouldBe(0, difference);
     }
 
     /// <summary>Checks the report of 200 simulated stations that have sent at least 20 bad records.</summary>

@@ -20,7 +20,7 @@ internal sealed class Forwarder : IDisposable
     private readonly CancellationTokenSource end = new();
     private readonly Lock gate = new();
     private readonly HashSet<Socket> open = [];
-    private TaskCompletionSource requestsFlow = Flowing(), answersFlow = Flowing();
+    private TaskCompletionSource requestsFlow = Flowing(), responsesFlow = Flowing();
     private volatile bool isCut;
     private long delayTicks;
 
@@ -51,7 +51,7 @@ internal sealed class Forwarder : IDisposable
     /// <summary>True to hold back responses while requests still pass.</summary>
     public bool HoldsResponses
     {
-        set => Hold(ref answersFlow, value);
+        set => Hold(ref responsesFlow, value);
     }
 
     /// <summary>True to close all connections, and to close each new connection immediately.</summary>
@@ -165,7 +165,7 @@ internal sealed class Forwarder : IDisposable
                 await far.WaitForNextTickAsync(end.Token);
             }
 
-            await Volatile.Read(ref isRequests ? ref requestsFlow : ref answersFlow).Task.WaitAsync(end.Token);
+            await Volatile.Read(ref isRequests ? ref requestsFlow : ref responsesFlow).Task.WaitAsync(end.Token);
             await to.SendAsync(bytes, end.Token);
         }
     }

@@ -22,11 +22,11 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
     private const string Calendar = "SCHEDULE-ENVIRONMENT-CALENDAR";
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(180);
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(90);
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ResponseLimit = TimeSpan.FromSeconds(60);
 
     private readonly TestFolder folder = new();
     private readonly AnalyticsProcess broker;
-    private readonly HttpClient http = new() { Timeout = AnswerLimit };
+    private readonly HttpClient http = new() { Timeout = ResponseLimit };
     private readonly IReadOnlyList<(string Name, string Value)> environment;
     private AnalyticsProcess? node;
     private Uri? api;
@@ -145,9 +145,9 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
         await Node.ExitAsync(StopLimit);
     }
 
-    public Task BrokerDownAsync(int number) => broker.AskAsync($"down {number}", line => line == $"broker {number} is down", AnswerLimit);
+    public Task BrokerDownAsync(int number) => broker.AskAsync($"down {number}", line => line == $"broker {number} is down", ResponseLimit);
 
-    public Task BrokerUpAsync(int number) => broker.AskAsync($"up {number}", line => line == $"broker {number} is up", AnswerLimit);
+    public Task BrokerUpAsync(int number) => broker.AskAsync($"up {number}", line => line == $"broker {number} is up", ResponseLimit);
 
     public async ValueTask DisposeAsync()
     {

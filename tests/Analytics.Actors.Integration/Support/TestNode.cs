@@ -118,9 +118,9 @@ internal sealed class TestNode : IAsyncDisposable
     /// Returns the number of applied station events per source topic. The counts survive restarts, because deduplication offsets are checkpointed.
     /// </summary>
     public async Task<Dictionary<string, long>> AppliedAsync() =>
-        (await Host.Running!.Shards.SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog)
-            .Select(mark => (mark.Source.Topic, mark.Mark.AppliedCount))))
-        .GroupBy(mark => mark.Topic).ToDictionary(topic => topic.Key, topic => topic.Sum(mark => mark.AppliedCount));
+        (await Host.Running!.Shards.SelectManyAsync(shard => shard.DedupOffsets.Sources.Where(entry => entry.Log != shard.BatchLog)
+            .Select(entry => (entry.Source.Topic, entry.Dedup.AppliedCount))))
+        .GroupBy(entry => entry.Topic).ToDictionary(topic => topic.Key, topic => topic.Sum(entry => entry.AppliedCount));
 
     public async ValueTask DisposeAsync()
     {

@@ -59,7 +59,7 @@ internal sealed class AppliedChecker(Cluster cluster, Workload workload, IReadOn
                     .SelectMany(fold => fold.Applied.Where(run => run.Key.Topic == source.Topic && run.Key.Partition == source.Partition))
                     .SelectMany(run => run.Value).ToList();
                 var expected = isShared
-                    ? [.. sent.Where(parts => parts.Key.Source == source).SelectMany(parts => parts.Value)]
+                    ? [.. sent.Where(events => events.Key.Source == source).SelectMany(events => events.Value)]
                     : sent.GetValueOrDefault((shard, source), []);
                 var lost = expected.Except(applied).Where(place => !cluster.Checkers.IsSkipped(source, place.Offset, hasResharded ? null : new ShardId(shard)))
                     .ToList();
@@ -80,9 +80,9 @@ internal sealed class AppliedChecker(Cluster cluster, Workload workload, IReadOn
         {
             // After resharding, a keyed source may have two deduplication offsets: one for what its shard has read, and one for what other shards
             // forwarded.
-            var marks = shard.DedupOffsets.Where(mark => mark.Source == $"p|{source.Topic}|{source.Incarnation}|{source.Partition}"
-                && !mark.Log.Topic.EndsWith("batch-results", StringComparison.Ordinal)).ToList();
-            var (count, witness) = (marks.Sum(mark => mark.AppliedCount), marks.Aggregate(0UL, (sum, mark) => sum ^ mark.AppliedHash));
+            var dedupOffsets = shard.DedupOffsets.Where(dedup => dedup.Source == $"p|{source.Topic}|{source.Incarnation}|{source.Partition}"
+                && !dedup.Log.Topic.EndsWith("batch-results", StringComparison.Ordinal)).ToList();
+            var (count, witness) = (dedupOffsets.Sum(dedup => dedup.AppliedCount), dedupOffsets.Aggregate(0UL, (sum, dedup) => sum ^ dedup.AppliedHash));
             var hash = places.Aggregate(0UL, (sum, place) => sum ^ place.Hash());
             if (count != places.Count || witness != hash)
                 report(new Finding($"shard {shard.Shard}: the mark of {source} witnesses {count} parts, {places.Count} were applied", $"shard {shard.Shard}",
@@ -117,19 +117,20 @@ internal sealed class AppliedChecker(Cluster cluster, Workload workload, IReadOn
 
     // A skipped record may still have been applied if another reader had already read it.
     private bool Skipped(string topic, string station) => Expected.Any(record =>
-        record.Partition.Topic == topic && cluster.Checkers.IsSkipped(record.Partition, record.Offset) && record.Events.Any(part => part.Station == station));
+        record.Partition.Topic == topic && cluster.Checkers.IsSkipped(record.Partition, record.Offset)
+            && record.Events.Any(stationEvent => stationEvent.Station == station));
 
     private void CheckWindows(RecoveredShard shard, ShardModel fold, Action<Finding> report)
     {
         var rows = shard.Entities.ToDictionary(entity => (entity.Kind, entity.Key), entity => entity.State!);
-        void Check(EntityKind kind, string key, string topic, string member, string value, params string[] concerns)
+        void Check(EntityKind kind, string key, string topic, string field, string value, params string[] concerns)
         {
             var fragment = rows.TryGetValue((kind, key), out var row)
                 ? TopicWindows.Load(cluster.Settings.Pipeline.Topics[topic], cluster.Settings.Pipeline.TimeZone, row).Shape()
                 : null;
             var held = fragment is null
                 ? "nothing"
-                : System.Text.Json.JsonDocument.Parse(Encoding.UTF8.GetString(fragment.GetJson(member).Span)).RootElement.ToString();
+                : System.Text.Json.JsonDocument.Parse(Encoding.UTF8.GetString(fragment.GetJson(field).Span)).RootElement.ToString();
             if (held != value)
                 report(new Finding($"{topic} of {(concerns.Length > 0 ? concerns[0] : $"shard {shard.Shard}")} holds {held}, its last record said {value}",
                     [$"shard {shard.Shard}", .. concerns]));

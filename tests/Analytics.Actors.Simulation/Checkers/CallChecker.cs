@@ -38,7 +38,7 @@ internal sealed class CallChecker(Cluster cluster)
     /// <summary>Reloads the station rows from the store after resharding has moved them.</summary>
     public void Resharded()
     {
-        var isReleased = released.Values.All(inOrder => inOrder);
+        var isReleased = released.Values.All(isGraceful => isGraceful);
         rows.Clear();
         released.Clear();
         for (var number = 0; number < cluster.Settings.ShardCount; number++)
@@ -59,7 +59,8 @@ internal sealed class CallChecker(Cluster cluster)
         if (call.Id.Epoch != cluster.Store.EpochOf(call.Id.Shard)) return;
         if (call.Module.HandlerOf is not null && !handlerCalls.Contains(call))
             report(new Finding($"{process.Name}: {call.Module.Name} is called for batch {station} before a checkpoint holds its input", station));
-        if (!writeAhead.TryGetValue((call.Id.Shard, call.Id.Epoch), out var care) || (call.Id.Trigger >= care.BelowTrigger && call.Input.Span is null)) return;
+        if (!writeAhead.TryGetValue((call.Id.Shard, call.Id.Epoch), out var progress) || (call.Id.Trigger >= progress.BelowTrigger && call.Input.Span is null))
+            return;
         var state = rows.TryGetValue((call.Id.Shard, station), out var row) ? StationState.Parser.ParseFrom(row) : null;
         var stored = call.Module.HandlerOf is not null ? handlerCalls.FailuresOf(call)
             : state?.Triggers.FirstOrDefault(trigger => trigger.Id == call.Id.Trigger && trigger.Attempts >= call.Id.Attempt)?.Failures;
@@ -97,7 +98,7 @@ internal sealed class CallChecker(Cluster cluster)
     {
         if (entry is not Committed committed)
         {
-            if (released.TryGetValue(entry.Shard, out var inOrder) && !inOrder) writeAhead[(entry.Shard, entry.Epoch)] = (0, long.MaxValue);
+            if (released.TryGetValue(entry.Shard, out var isGraceful) && !isGraceful) writeAhead[(entry.Shard, entry.Epoch)] = (0, long.MaxValue);
             released[entry.Shard] = false;
             return;
         }
@@ -106,11 +107,11 @@ internal sealed class CallChecker(Cluster cluster)
             report(new Finding($"shard {entry.Shard}: {entry.Process} committed checkpoint {committed.Checkpoint.Number} after its last one",
                 $"shard {entry.Shard}"));
         released[entry.Shard] = committed.Checkpoint.Release;
-        if (writeAhead.TryGetValue((entry.Shard, entry.Epoch), out var care))
+        if (writeAhead.TryGetValue((entry.Shard, entry.Epoch), out var progress))
         {
-            if (++care.Checkpoints == cluster.Settings.WriteAheadCheckpoints)
-                care.BelowTrigger = ShardState.Parser.ParseFrom(committed.Checkpoint.ShardState).NextTrigger;
-            writeAhead[(entry.Shard, entry.Epoch)] = care;
+            if (++progress.Checkpoints == cluster.Settings.WriteAheadCheckpoints)
+                progress.BelowTrigger = ShardState.Parser.ParseFrom(committed.Checkpoint.ShardState).NextTrigger;
+            writeAhead[(entry.Shard, entry.Epoch)] = progress;
         }
 
         handlerCalls.Apply(committed.Checkpoint);

@@ -82,8 +82,8 @@ internal sealed class Checkers(Cluster cluster)
         switch (happened)
         {
             case EventApplied: EventsApplied++; break;
-            case StationCommandExecuted { Order: StationCommand.Forget } forgotten: merges.Forgotten(forgotten.Station); break;
-            case RecordMisplaced misplaced: EventsForwarded += misplaced.PartsSentOn; break;
+            case StationCommandExecuted { Command: StationCommand.Forget } forgotten: merges.Forgotten(forgotten.Station); break;
+            case RecordMisplaced misplaced: EventsForwarded += misplaced.ForwardedCount; break;
             case BatchTimedOut: BatchesTimedOut++; break;
             case StationsPassivated passivated: Passivated += passivated.Count; break;
             // A skip does not count if the owner has lost the shard and does not know that yet.

@@ -26,16 +26,16 @@ internal sealed class CommandChecker(Cluster cluster)
         if (ended.Outcome is StationCommandOutcome.NotCarriedOut or StationCommandOutcome.UnknownStation) refused.Add(ended.Number);
         if (ended.Outcome != StationCommandOutcome.Done) return;
         Done++;
-        if (!Executed().Any(steered => steered.Number == ended.Number))
+        if (!Executed().Any(command => command.Number == ended.Number))
             report(new Finding($"{process.Name} says that order {ended.Number} is done, and no checkpoint holds it"));
     }
 
     public void Verify(Action<Finding> report)
     {
-        foreach (var twice in Executed().GroupBy(steered => steered.Number).Where(group => group.Count() > 1))
+        foreach (var twice in Executed().GroupBy(command => command.Number).Where(group => group.Count() > 1))
             report(new Finding($"order {twice.Key} was carried out {twice.Count()} times", twice.First().Station));
-        foreach (var steered in Executed().Where(steered => refused.Contains(steered.Number)))
-            report(new Finding($"order {steered.Number} was carried out, and its operator heard that it was not", steered.Station));
+        foreach (var command in Executed().Where(command => refused.Contains(command.Number)))
+            report(new Finding($"order {command.Number} was carried out, and its operator heard that it was not", command.Station));
         Walk(report);
     }
 
@@ -54,27 +54,27 @@ internal sealed class CommandChecker(Cluster cluster)
             foreach (var happened in committed.Events)
             {
                 if (happened is EventApplied applied) gone.Remove(applied.Station);
-                if (happened is not StationCommandExecuted steered) continue;
-                if (steered.Order == StationCommand.Pause) paused.Add(steered.Station);
-                else paused.Remove(steered.Station);
-                if (steered.Order != StationCommand.Forget) continue;
-                forgotten.Add(steered.Station);
-                gone.Add(steered.Station);
+                if (happened is not StationCommandExecuted command) continue;
+                if (command.Command == StationCommand.Pause) paused.Add(command.Station);
+                else paused.Remove(command.Station);
+                if (command.Command != StationCommand.Forget) continue;
+                forgotten.Add(command.Station);
+                gone.Add(command.Station);
             }
 
             void Wrong(string station, string text) =>
                 report(new Finding($"shard {committed.Shard}, checkpoint {committed.Checkpoint.Number} of epoch {committed.Epoch}: {text}", station));
-            var steeredNow = committed.Events.OfType<StationCommandExecuted>().Select(steered => steered.Station).ToHashSet();
-            foreach (var answer in Outcomes(committed))
+            var commanded = committed.Events.OfType<StationCommandExecuted>().Select(command => command.Station).ToHashSet();
+            foreach (var outcome in Outcomes(committed))
             {
-                var wasPaused = before.Contains(answer.Station);
-                if (wasPaused && !steeredNow.Contains(answer.Station) && answer.Outcome != Outcome.Nothing)
-                    Wrong(answer.Station, $"station {answer.Station} is paused and answered batch {answer.Module} {answer.BatchId} with {answer.Outcome}");
-                if (answer.Reason == Paused && !wasPaused
-                    && !committed.Events.OfType<StationCommandExecuted>().Any(steered => steered.Order == StationCommand.Pause && steered.Station == answer.Station))
-                    Wrong(answer.Station, $"station {answer.Station} answered that it is paused, and was not");
-                if (answer.Reason == Forgotten && !forgotten.Contains(answer.Station))
-                    Wrong(answer.Station, $"station {answer.Station} answered that it was forgotten, and was not");
+                var wasPaused = before.Contains(outcome.Station);
+                if (wasPaused && !commanded.Contains(outcome.Station) && outcome.Outcome != Outcome.Nothing)
+                    Wrong(outcome.Station, $"station {outcome.Station} is paused and answered batch {outcome.Module} {outcome.BatchId} with {outcome.Outcome}");
+                if (outcome.Reason == Paused && !wasPaused
+                    && !committed.Events.OfType<StationCommandExecuted>().Any(command => command.Command == StationCommand.Pause && command.Station == outcome.Station))
+                    Wrong(outcome.Station, $"station {outcome.Station} answered that it is paused, and was not");
+                if (outcome.Reason == Forgotten && !forgotten.Contains(outcome.Station))
+                    Wrong(outcome.Station, $"station {outcome.Station} answered that it was forgotten, and was not");
             }
 
             foreach (var row in committed.Checkpoint.Entities.Where(row => row.Kind is EntityKind.Station or EntityKind.Window))
@@ -92,7 +92,7 @@ internal sealed class CommandChecker(Cluster cluster)
     }
 
     // Outcomes wait for the checkpoint that sends them, so these were produced since the previous checkpoint.
-    private IEnumerable<Answer> Outcomes(Committed committed) => committed.Checkpoint.OutboxAdded
+    private IEnumerable<BatchOutcome> Outcomes(Committed committed) => committed.Checkpoint.OutboxAdded
         .Where(entry => entry.Destination.Topic.StartsWith(MessageChannel.Batches, StringComparison.Ordinal))
-        .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).Answers);
+        .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).Outcomes);
 }

@@ -21,14 +21,15 @@ internal sealed class DeadLetterChecker(Cluster cluster, Workload workload)
         var found = new HashSet<(string, int, long, int)>();
         foreach (var (_, record) in Outputs.Distinct(cluster.Log, cluster.Settings.DeadLetterTopic))
         {
-            var letter = JsonDocument.Parse(record.Value).RootElement;
-            var reason = letter.GetProperty("reason").GetString()!;
+            var deadLetter = JsonDocument.Parse(record.Value).RootElement;
+            var reason = deadLetter.GetProperty("reason").GetString()!;
             if (Explained.Contains(reason)) continue;
-            var place = (letter.GetProperty("topic").GetString()!, letter.GetProperty("partition").GetInt32(), letter.GetProperty("offset").GetInt64(),
-                letter.GetProperty("index").GetInt32());
+            var place = (deadLetter.GetProperty("topic").GetString()!, deadLetter.GetProperty("partition").GetInt32(), deadLetter.GetProperty("offset")
+                .GetInt64(),
+                deadLetter.GetProperty("index").GetInt32());
             _ = Origin.TryParse(record.Origin, out var origin);
             if (reason != "invalid-id" || !expected.Contains(place))
-                report(new Finding($"a dead letter that nothing explains: {letter}", $"{place.Item1}[{place.Item2}]"));
+                report(new Finding($"a dead letter that nothing explains: {deadLetter}", $"{place.Item1}[{place.Item2}]"));
             // An output may be repeated under another store id, which its origin shows.
             else if (!seen.Add((origin.Store, place))) report(new Finding($"two dead letters of item {place}", $"{place.Item1}[{place.Item2}]"));
             found.Add(place);

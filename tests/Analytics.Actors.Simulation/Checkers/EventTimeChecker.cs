@@ -55,18 +55,18 @@ internal sealed class EventTimeChecker(Cluster cluster)
                 case EventApplied { IsRemoval: false } applied:
                     Apply(applied, modules);
                     break;
-                case DeadLettered { Letter: { Reason.Code: "late-entry" } letter }:
-                    Reject(letter, report);
+                case DeadLettered { DeadLetter: { Reason.Code: "late-entry" } deadLetter }:
+                    Reject(deadLetter, report);
                     break;
-                case DeadLettered { Letter: { Reason.Code: "call-failed" } letter }:
-                    GiveUp(letter);
+                case DeadLettered { DeadLetter: { Reason.Code: "call-failed" } deadLetter }:
+                    GiveUp(deadLetter);
                     break;
                 case CallEnded { Span: { } span, IsFinal: true } ended:
                     var saw = End(committed, ended, span, report);
                     if (ended.Outcome == CallOutcomeKind.Result) results.Add($"{ended.Module} {ended.Station} {span.Start} {span.Revision} {saw}");
                     break;
-                case StationCommandExecuted steered:
-                    ApplyCommand(steered);
+                case StationCommandExecuted command:
+                    ApplyCommand(command);
                     break;
             }
         }
@@ -134,22 +134,23 @@ internal sealed class EventTimeChecker(Cluster cluster)
         return saw;
     }
 
-    private bool IsForwarded(DeadLetter letter) => cluster.Settings.ReaderOf(new TopicPartition(letter.Source.Topic, letter.Source.Partition)) is { } reader
-        && reader.Value != Murmur2.Partition(letter.Station, cluster.Settings.ShardCount);
+    private bool IsForwarded(DeadLetter deadLetter) =>
+        cluster.Settings.ReaderOf(new TopicPartition(deadLetter.Source.Topic, deadLetter.Source.Partition)) is { } reader
+        && reader.Value != Murmur2.Partition(deadLetter.Station, cluster.Settings.ShardCount);
 
     // Each dead letter means that one module did not receive the entry.
-    private void Reject(DeadLetter letter, Action<Finding> report)
+    private void Reject(DeadLetter deadLetter, Action<Finding> report)
     {
-        var entry = EntriesOf(letter.Source, letter.Offset, letter.Index).Single();
-        var key = (letter.Station, entry.Value);
+        var entry = EntriesOf(deadLetter.Source, deadLetter.Offset, deadLetter.Index).Single();
+        var key = (deadLetter.Station, entry.Value);
         deadLetters[key] = deadLetters.GetValueOrDefault(key) + 1;
         // The window may have closed under an earlier version. Also, an entry that another shard forwards may arrive after an outage.
-        if (!cluster.HasExactClocks || IsForwarded(letter)
+        if (!cluster.HasExactClocks || IsForwarded(deadLetter)
             || Enumerable.Range(1, 2).SelectMany(version => Workload.GatheringIn(cluster.Settings.Pipeline, version))
-            .Any(module => module.SpanTopics.Contains(letter.Source.Topic) && IsLate(letter.Station, module, entry)))
+            .Any(module => module.SpanTopics.Contains(deadLetter.Source.Topic) && IsLate(deadLetter.Station, module, entry)))
             return;
-        report(new Finding($"{entry.Value} of {letter.Station} is a dead letter, and was sent before its window was over: {letter.Reason.Detail}",
-            letter.Station));
+        report(new Finding($"{entry.Value} of {deadLetter.Station} is a dead letter, and was sent before its window was over: {deadLetter.Reason.Detail}",
+            deadLetter.Station));
     }
 
     // An entry is late if a newer entry, or the time that passed between the newest entry and this one, has closed its window.
@@ -161,24 +162,25 @@ internal sealed class EventTimeChecker(Cluster cluster)
     }
 
     // Handles a call that was given up because the process terminated during every attempt.
-    private void GiveUp(DeadLetter letter)
+    private void GiveUp(DeadLetter deadLetter)
     {
         foreach (var ((station, module), gathered) in all)
         {
-            if (station == letter.Station && letter.Reason.Detail.StartsWith(module + ": the process terminated", StringComparison.Ordinal)) gathered.Excuse();
+            if (station == deadLetter.Station && deadLetter.Reason.Detail.StartsWith(module + ": the process terminated", StringComparison.Ordinal))
+                gathered.Excuse();
         }
     }
 
-    private void ApplyCommand(StationCommandExecuted steered)
+    private void ApplyCommand(StationCommandExecuted command)
     {
-        if (steered.Order == StationCommand.Pause) paused.Add(steered.Station);
-        else paused.Remove(steered.Station);
-        if (steered.Order == StationCommand.Resume) return;
+        if (command.Command == StationCommand.Pause) paused.Add(command.Station);
+        else paused.Remove(command.Station);
+        if (command.Command == StationCommand.Resume) return;
         foreach (var ((station, _), gathered) in all)
         {
-            if (station != steered.Station) continue;
+            if (station != command.Station) continue;
             gathered.Excuse();
-            if (steered.Order == StationCommand.Forget) gathered.Forget();
+            if (command.Command == StationCommand.Forget) gathered.Forget();
         }
     }
 
@@ -189,17 +191,17 @@ internal sealed class EventTimeChecker(Cluster cluster)
             foreach (var value in revisions[revisions.Keys.Max()])
             {
                 if (!gathered.Entries.TryGetValue(value, out var entry)) continue;
-                if (entry.IsTold)
+                if (entry.IsReported)
                     report(new Finding($"{module} of {station}: {value} is in the results of two windows, {new EventSpan(startMs, 0, 0).Start} is one",
                         station));
-                entry.IsTold = true;
+                entry.IsReported = true;
             }
         }
     }
 
     private void CheckAll(Action<Finding> report)
     {
-        var missing = all.SelectMany(gathered => gathered.Value.Entries.Values.Where(entry => !entry.IsTold)
+        var missing = all.SelectMany(gathered => gathered.Value.Entries.Values.Where(entry => !entry.IsReported)
             .Select(entry => (gathered.Key.Station, gathered.Key.Module, Entry: entry)))
             .ToLookup(missing => (missing.Station, missing.Entry.Value));
         foreach (var entry in missing)
@@ -218,7 +220,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
                     entry.Key.Station));
         }
 
-        foreach (var ((station, value), count) in deadLetters.Where(letter => !missing.Contains(letter.Key)))
+        foreach (var ((station, value), count) in deadLetters.Where(deadLetter => !missing.Contains(deadLetter.Key)))
             report(new Finding($"{count} dead letters tell of {value} of {station}, which all modules have got", station));
     }
 
@@ -247,7 +249,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
     {
         using var read = JsonDocument.Parse(upload);
         var (root, module) = (read.RootElement, read.RootElement.GetProperty("module").GetString()!);
-        var saw = root.GetProperty("output").TryGetProperty(module + "_saw", out var told) ? told.GetString() : "nothing of its own";
+        var saw = root.GetProperty("output").TryGetProperty(module + "_saw", out var reported) ? reported.GetString() : "nothing of its own";
         return root.TryGetProperty("window", out var window)
             ? $"{module} {root.GetProperty("station_id")} {window.GetProperty("start")} {window.GetProperty("revision")} {saw}"
             : $"{module} without a window: {saw}";
@@ -257,7 +259,7 @@ internal sealed class EventTimeChecker(Cluster cluster)
     /// <param name="SentMs">When the producer sent the entry. The producer buffers entries while the brokers are down.</param>
     private sealed record Entry(string Topic, string Value, long TimeMs, long SentMs)
     {
-        public bool IsTold { get; set; }
+        public bool IsReported { get; set; }
 
         /// <summary>True if a station command, a version without the module, or a call that killed its process may have removed the entry.</summary>
         public bool IsExcused { get; set; }

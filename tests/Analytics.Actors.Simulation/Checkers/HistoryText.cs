@@ -11,13 +11,14 @@ internal static class HistoryText
         DuplicateDropped repeated => $"{repeated.Source} {repeated.Place} is a repeat",
         CallEnded ended => $"{ended.Module} of {ended.Station}: {ended.Outcome} {ended.Reason}{(ended.IsFinal ? "" : ", tried again")}",
         BatchOpened opened => $"batch {opened.Module} {opened.BatchId} opened for {opened.Expected}",
-        OutcomeAccepted answered => $"batch {answered.Module} {answered.BatchId} answered by {answered.Station}",
+        OutcomeAccepted accepted => $"batch {accepted.Module} {accepted.BatchId} answered by {accepted.Station}",
         BatchCompleted completed => $"batch {completed.Module} {completed.BatchId} complete with {completed.Results} of {completed.Expected} results",
         BatchTimedOut timedOut => $"batch {timedOut.Module} {timedOut.BatchId} at its deadline with {timedOut.Results} of {timedOut.Expected} results",
         OutcomeLate late => $"late answer of {late.Station} to batch {late.Module} {late.BatchId}",
-        StationCommandExecuted steered => $"{steered.Order} of {steered.Station}, order {steered.Number}",
+        StationCommandExecuted executed => $"{executed.Command} of {executed.Station}, order {executed.Number}",
         TimerFired fired => $"timer {fired.Kind} of {fired.Entity}",
-        DeadLettered lettered => $"dead letter of {lettered.Letter.Source} {lettered.Letter.Offset}, {lettered.Letter.Station}: {lettered.Letter.Reason}",
+        DeadLettered rejected =>
+            $"dead letter of {rejected.DeadLetter.Source} {rejected.DeadLetter.Offset}, {rejected.DeadLetter.Station}: {rejected.DeadLetter.Reason}",
         HandlerCallQueued queued => $"revision {queued.Revision} of batch {queued.Module} {queued.BatchId} waits for its handler",
         HandlerCallEnded ended =>
             $"{ended.Handler} of {ended.BatchId}, revision {ended.Revision}: {ended.Outcome} {ended.Reason}{(ended.IsFinal ? "" : ", retrying")}",

@@ -13,7 +13,7 @@ internal sealed class MessageChecker(Cluster cluster)
     private long lastBefore;
 
     // Keyed by the receiver and the key of its deduplication offset.
-    private readonly Dictionary<(ShardId Receiver, string Mark), long> received = [];
+    private readonly Dictionary<(ShardId Receiver, string Source), long> received = [];
     private int generation;
 
     public void Committed(ShardCheckpoint checkpoint, Action<Finding> report)
@@ -28,7 +28,7 @@ internal sealed class MessageChecker(Cluster cluster)
             last[checkpoint.Shard] = entry.Sequence;
         }
 
-        foreach (var mark in checkpoint.DedupOffsets) received[(checkpoint.Shard, mark.Source)] = mark.Highest.Offset;
+        foreach (var dedup in checkpoint.DedupOffsets) received[(checkpoint.Shard, dedup.Source)] = dedup.Highest.Offset;
         foreach (var removed in checkpoint.OutboxRemoved.Where(removed => MessageChannel.Is(removed.Destination)))
         {
             var upTo = ReceivedUpTo(checkpoint.Shard, removed.Destination);
@@ -61,8 +61,8 @@ internal sealed class MessageChecker(Cluster cluster)
         }
     }
 
-    private long ReceivedUpTo(ShardId sender, TopicPartition lane) =>
-        received.GetValueOrDefault((new ShardId(lane.Partition), $"o|{lane.Topic}||{sender.Value}|{lane.Partition}"), -1);
+    private long ReceivedUpTo(ShardId sender, TopicPartition channel) =>
+        received.GetValueOrDefault((new ShardId(channel.Partition), $"o|{channel.Topic}||{sender.Value}|{channel.Partition}"), -1);
 
     // Rebuilds the state after a backup was restored, without the work that was rolled back.
     private void Restore()
@@ -73,7 +73,7 @@ internal sealed class MessageChecker(Cluster cluster)
         foreach (var committed in cluster.Store.Timeline.OfType<Committed>().SkipLast(1))
         {
             foreach (var entry in committed.Checkpoint.OutboxAdded.Where(entry => MessageChannel.Is(entry.Destination))) last[committed.Shard] = entry.Sequence;
-            foreach (var mark in committed.Checkpoint.DedupOffsets) received[(committed.Shard, mark.Source)] = mark.Highest.Offset;
+            foreach (var dedup in committed.Checkpoint.DedupOffsets) received[(committed.Shard, dedup.Source)] = dedup.Highest.Offset;
         }
     }
 }

@@ -20,9 +20,9 @@ internal sealed class OutboxChecker(Cluster cluster)
     {
         var checkpoint = entry.Checkpoint;
         var settings = cluster.Settings;
-        var letters = checkpoint.OutboxAdded.Count(added => added.Destination.Topic == settings.DeadLetterTopic);
+        var deadLetters = checkpoint.OutboxAdded.Count(added => added.Destination.Topic == settings.DeadLetterTopic);
         var uploads = checkpoint.OutboxAdded.Count(added => added.Destination.Topic != settings.DeadLetterTopic && !MessageChannel.Is(added.Destination));
-        CompareCount(entry, "dead letters", entry.Events.OfType<DeadLettered>().Count(), letters, report);
+        CompareCount(entry, "dead letters", entry.Events.OfType<DeadLettered>().Count(), deadLetters, report);
         CompareCount(entry, "uploads", entry.Events.OfType<Uploaded>().Count(), uploads, report);
         messages.Committed(checkpoint, report);
         foreach (var added in checkpoint.OutboxAdded.Where(added => !MessageChannel.Is(added.Destination)))
@@ -45,7 +45,7 @@ internal sealed class OutboxChecker(Cluster cluster)
             committed[(added.Destination.Topic, text)] = added;
         }
 
-        foreach (var letter in checkpoint.DeadLettersAdded.Where(letter => letter.Reason.Code == "output-refused")) Refused(letter);
+        foreach (var deadLetter in checkpoint.DeadLettersAdded.Where(deadLetter => deadLetter.Reason.Code == "output-refused")) Refused(deadLetter);
         foreach (var removed in checkpoint.OutboxRemoved)
         {
             var run = runs.GetValueOrDefault((removed.Destination.Topic, settings.StoreId, checkpoint.Shard.Value, removed.Destination.Partition));
@@ -102,19 +102,19 @@ internal sealed class OutboxChecker(Cluster cluster)
     }
 
     // The checkpoint that turns a rejected entry into a dead letter also removes the entry, so later entries may be delivered.
-    private void Refused(DeadLetter letter)
+    private void Refused(DeadLetter deadLetter)
     {
-        var text = letter.Reason.Detail.Split(" output record ")[1].Split(':')[0];
-        if (!Origin.TryParse(text, out var origin) || !committed.TryGetValue((letter.Source.Topic, text), out var output)) return;
+        var text = deadLetter.Reason.Detail.Split(" output record ")[1].Split(':')[0];
+        if (!Origin.TryParse(text, out var origin) || !committed.TryGetValue((deadLetter.Source.Topic, text), out var output)) return;
         var run = RunOf(output.Destination, origin);
-        if (cluster.Network.HasRefused(output) && letter.Bytes.Span.SequenceEqual(output.Value) && run.LandedUpTo == origin.Sequence - 1)
+        if (cluster.Network.HasRefused(output) && deadLetter.Bytes.Span.SequenceEqual(output.Value) && run.LandedUpTo == origin.Sequence - 1)
             run.LandedUpTo = origin.Sequence;
     }
 
-    private static void CompareCount(Committed entry, string what, int told, int added, Action<Finding> report)
+    private static void CompareCount(Committed entry, string what, int reported, int added, Action<Finding> report)
     {
-        if (told != added)
-            report(new Finding($"shard {entry.Shard}: checkpoint {entry.Checkpoint.Number} holds {added} {what}, the shard told of {told}",
+        if (reported != added)
+            report(new Finding($"shard {entry.Shard}: checkpoint {entry.Checkpoint.Number} holds {added} {what}, the shard told of {reported}",
                 $"shard {entry.Shard}"));
     }
 

@@ -15,17 +15,17 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOnlyList<ShardModel> folds)
 {
-    private readonly Dictionary<(string Module, string BatchId, string Station), Answer> answers = [];
+    private readonly Dictionary<(string Module, string BatchId, string Station), BatchOutcome> outcomes = [];
     private readonly Dictionary<(string Module, string BatchId), List<JsonElement>> uploads = [];
     private readonly HashSet<(string Module, string BatchId)> forgotten = [];
     private readonly HashSet<string> skippedBatches = [];
 
     public void Verify(bool isAtRest, Action<Finding> report)
     {
-        foreach (var answer in folds.SelectMany(fold => fold.Outcomes))
+        foreach (var outcome in folds.SelectMany(fold => fold.Outcomes))
         {
-            if (!answers.TryAdd((answer.Module, answer.BatchId, answer.Station), answer))
-                report(new Finding($"station {answer.Station} answered batch {answer.Module} {answer.BatchId} twice", answer.Station, answer.BatchId));
+            if (!outcomes.TryAdd((outcome.Module, outcome.BatchId, outcome.Station), outcome))
+                report(new Finding($"station {outcome.Station} answered batch {outcome.Module} {outcome.BatchId} twice", outcome.Station, outcome.BatchId));
         }
 
         skippedBatches.UnionWith(workload.Expected.Where(record => cluster.Checkers.IsSkipped(record.Partition, record.Offset))
@@ -39,101 +39,103 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
     private void CheckPending(bool isAtRest, Action<Finding> report)
     {
         var named = new HashSet<(string, string, string)>();
-        foreach (var debt in folds.SelectMany(fold => fold.Pending))
+        foreach (var pending in folds.SelectMany(fold => fold.Pending))
         {
-            named.Add((debt.Module, debt.BatchId, debt.Station));
-            if (!answers.TryGetValue((debt.Module, debt.BatchId, debt.Station), out var answer))
+            named.Add((pending.Module, pending.BatchId, pending.Station));
+            if (!outcomes.TryGetValue((pending.Module, pending.BatchId, pending.Station), out var outcome))
             {
-                if (isAtRest) report(new Finding($"station {debt.Station} never answered batch {debt.Module} {debt.BatchId}", debt.Station, debt.BatchId));
+                if (isAtRest)
+                    report(new Finding($"station {pending.Station} never answered batch {pending.Module} {pending.BatchId}", pending.Station, pending.BatchId));
                 continue;
             }
 
-            if (FindMismatch(debt, answer) is { } wrong)
-                report(new Finding($"batch {debt.Module} {debt.BatchId}, station {debt.Station}: {wrong}", debt.Station, debt.BatchId));
+            if (FindMismatch(pending, outcome) is { } wrong)
+                report(new Finding($"batch {pending.Module} {pending.BatchId}, station {pending.Station}: {wrong}", pending.Station, pending.BatchId));
         }
 
-        foreach (var (module, batch, station) in answers.Keys.Where(key => !named.Contains(key)))
+        foreach (var (module, batch, station) in outcomes.Keys.Where(key => !named.Contains(key)))
         {
             if (isAtRest) report(new Finding($"station {station} answered batch {module} {batch}, and no part names it", station, batch));
         }
     }
 
-    private string? FindMismatch(in ExpectedOutcome debt, Answer answer)
+    private string? FindMismatch(in ExpectedOutcome pending, BatchOutcome outcome)
     {
         // A later version removed the module.
-        if (debt.Module == Workload.Extra && answer.Reason.StartsWith("the module was removed", StringComparison.Ordinal) && IsOutdated(debt.BatchId))
+        if (pending.Module == Workload.Extra && outcome.Reason.StartsWith("the module was removed", StringComparison.Ordinal) && IsOutdated(pending.BatchId))
             return null;
         // CommandChecker verifies whether the station was paused or forgotten at that time.
-        var isOrder = debt.BatchId.StartsWith(Workload.Orders, StringComparison.Ordinal);
-        var before = debt.Module == Workload.Second && !isOrder ? Workload.First : debt.Module == Workload.Third ? Workload.Second : null;
-        var given = before is null ? null : answers.GetValueOrDefault((before, debt.BatchId, debt.Station));
-        if (answer.Outcome == Outcome.Nothing)
+        var isOrder = pending.BatchId.StartsWith(Workload.Orders, StringComparison.Ordinal);
+        var before = pending.Module == Workload.Second && !isOrder ? Workload.First : pending.Module == Workload.Third ? Workload.Second : null;
+        var given = before is null ? null : outcomes.GetValueOrDefault((before, pending.BatchId, pending.Station));
+        if (outcome.Outcome == Outcome.Nothing)
         {
             // True if only the upstream module's output could have triggered the call.
-            var isOnlyCalledByIt = before is not null && !(debt.Module == Workload.Third && !isOrder);
-            if (answer.Reason == NoOutput && isOnlyCalledByIt && (given?.Outcome != Outcome.Result || cluster.Checkers.WasOverdue(before!, debt.Station))) return null;
-            return answer.Reason == "the module returned no result" || CommandChecker.IsReason(answer.Reason) ? null : $"nothing was answered: {answer.Reason}";
+            var isOnlyCalledByIt = before is not null && !(pending.Module == Workload.Third && !isOrder);
+            if (outcome.Reason == NoOutput && isOnlyCalledByIt && (given?.Outcome != Outcome.Result || cluster.Checkers.WasOverdue(before!, pending.Station))) return null;
+            return outcome.Reason == "the module returned no result"
+                || CommandChecker.IsReason(outcome.Reason) ? null : $"nothing was answered: {outcome.Reason}";
         }
 
-        if (answer.Outcome == Outcome.Error)
+        if (outcome.Outcome == Outcome.Error)
         {
-            var isExplained = answer.Reason == "simulated" || answer.Reason.StartsWith("the process terminated", StringComparison.Ordinal);
-            return isExplained ? null : $"an error was answered: {answer.Reason}";
+            var isExplained = outcome.Reason == "simulated" || outcome.Reason.StartsWith("the process terminated", StringComparison.Ordinal);
+            return isExplained ? null : $"an error was answered: {outcome.Reason}";
         }
 
-        using var result = JsonDocument.Parse(answer.Result.Memory);
-        if (!result.RootElement.TryGetProperty(debt.Module + "_saw", out var told)) return $"the answer is that of another module: {result.RootElement}";
-        var saw = told.GetString()!;
-        if (debt.Module == Workload.Echo) return null;
-        if (debt.Module == Workload.First) return saw == debt.Saw ? null : $"the call saw {saw}, the record gives {debt.Saw}";
-        if (given?.Outcome == Outcome.Result && !cluster.Checkers.WasOverdue(before!, debt.Station) && FieldOf(given!) is var member
-            && !saw.Contains(member, StringComparison.Ordinal) && !IsOfLater(debt, saw, member))
-            return $"the call saw {saw}, and {before} had answered {member}";
-        if (debt.Module == Workload.Third && !isOrder && !saw.Contains(ValueOf(debt.Saw), StringComparison.Ordinal))
-            return $"the call saw {saw}, the record gives {debt.Saw}";
+        using var result = JsonDocument.Parse(outcome.Result.Memory);
+        if (!result.RootElement.TryGetProperty(pending.Module + "_saw", out var sawValue)) return $"the answer is that of another module: {result.RootElement}";
+        var saw = sawValue.GetString()!;
+        if (pending.Module == Workload.Echo) return null;
+        if (pending.Module == Workload.First) return saw == pending.Saw ? null : $"the call saw {saw}, the record gives {pending.Saw}";
+        if (given?.Outcome == Outcome.Result && !cluster.Checkers.WasOverdue(before!, pending.Station) && FieldOf(given!) is var field
+            && !saw.Contains(field, StringComparison.Ordinal) && !IsOfLater(pending, saw, field))
+            return $"the call saw {saw}, and {before} had answered {field}";
+        if (pending.Module == Workload.Third && !isOrder && !saw.Contains(ValueOf(pending.Saw), StringComparison.Ordinal))
+            return $"the call saw {saw}, the record gives {pending.Saw}";
         // A node with a skewed clock may treat a charging order as older than it is.
-        if (debt.Gone.FirstOrDefault(order => saw.Contains($"\"order\":\"{order}\"", StringComparison.Ordinal)) is { } gone)
+        if (pending.Gone.FirstOrDefault(order => saw.Contains($"\"order\":\"{order}\"", StringComparison.Ordinal)) is { } gone)
             return $"the call saw order {gone}, which was forgotten before its record came";
-        return isOrder && debt.Module == Workload.Second && cluster.HasExactClocks && NewestOrder(saw) < Number(debt.Saw)
-            ? $"the call saw {saw}, older than order {debt.Saw}"
+        return isOrder && pending.Module == Workload.Second && cluster.HasExactClocks && NewestOrder(saw) < Number(pending.Saw)
+            ? $"the call saw {saw}, older than order {pending.Saw}"
             : null;
     }
 
     private const string NoOutput = "the module's dependencies returned no result";
 
     // Formats the result as downstream modules see it.
-    private static string FieldOf(Answer answer)
+    private static string FieldOf(BatchOutcome outcome)
     {
-        using var result = JsonDocument.Parse(answer.Result.Memory);
-        var member = result.RootElement.EnumerateObject().Single();
-        return $"{member.Name}={member.Value.GetRawText()}";
+        using var result = JsonDocument.Parse(outcome.Result.Memory);
+        var field = result.RootElement.EnumerateObject().Single();
+        return $"{field.Name}={field.Value.GetRawText()}";
     }
 
     // Coalesced calls may share the newest input.
-    private bool IsOfLater(in ExpectedOutcome debt, string saw, string member) =>
-        cluster.Settings.Pipeline.Modules[debt.Module].Coalesce == CoalescePolicy.Latest
-        && NumberAfter(saw, "value=\\u0022v") > NumberAfter(member, "value=\\u0022v");
+    private bool IsOfLater(in ExpectedOutcome pending, string saw, string field) =>
+        cluster.Settings.Pipeline.Modules[pending.Module].Coalesce == CoalescePolicy.Latest
+        && NumberAfter(saw, "value=\\u0022v") > NumberAfter(field, "value=\\u0022v");
 
-    private static int NumberAfter(string text, string mark) => text.IndexOf(mark, StringComparison.Ordinal) is >= 0 and var at
-        ? Number("v" + new string([.. text.Skip(at + mark.Length).TakeWhile(char.IsAsciiDigit)])) : -1;
+    private static int NumberAfter(string text, string prefix) => text.IndexOf(prefix, StringComparison.Ordinal) is >= 0 and var at
+        ? Number("v" + new string([.. text.Skip(at + prefix.Length).TakeWhile(char.IsAsciiDigit)])) : -1;
 
     private static string ValueOf(string saw) => saw[saw.IndexOf("value=", StringComparison.Ordinal)..];
 
     // A station's output window must hold the module's result for the last record that produced one. No result may be applied again or twice.
     private void CheckOutputs(Action<Finding> report)
     {
-        var last = new Dictionary<string, Answer>();
+        var last = new Dictionary<string, BatchOutcome>();
         foreach (var record in workload.Expected.Where(record => record.Partition.Topic == Workload.Meters))
         {
             foreach (var (station, _) in Workload.Under(cluster.Store.VersionAt(record.Partition, record.Offset), record).Events)
             {
-                if (answers.TryGetValue((Workload.First, $"{record.Partition.Topic}:{record.Partition.Partition}:{record.Offset}", station), out var answer)
-                    && answer.Outcome == Outcome.Result)
-                    last[station] = answer;
+                if (outcomes.TryGetValue((Workload.First, $"{record.Partition.Topic}:{record.Partition.Partition}:{record.Offset}", station), out var outcome)
+                    && outcome.Outcome == Outcome.Result)
+                    last[station] = outcome;
             }
         }
 
-        foreach (var (station, answer) in last)
+        foreach (var (station, outcome) in last)
         {
             if (folds.Any(fold => fold.Forgotten.Contains(station))) continue;
             var key = $"{station}\u001f{Workload.FirstOutput}";
@@ -142,8 +144,8 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
             var held = row?.State is null
                 ? "nothing"
                 : $"first_saw={System.Text.Encoding.UTF8.GetString(TopicWindows.Load(cluster.Settings.Pipeline.Topics[Workload.FirstOutput], cluster.Settings.Pipeline.TimeZone, row.State).Shape()!.GetJson("first_saw").Span)}";
-            if (held != FieldOf(answer))
-                report(new Finding($"{Workload.FirstOutput} of {station} holds {held}, the last answer was {FieldOf(answer)}", station));
+            if (held != FieldOf(outcome))
+                report(new Finding($"{Workload.FirstOutput} of {station} holds {held}, the last answer was {FieldOf(outcome)}", station));
         }
     }
 
@@ -239,7 +241,7 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
             return;
         }
 
-        var told = new Dictionary<string, Outcome>();
+        var reported = new Dictionary<string, Outcome>();
         var revisions = uploads.GetValueOrDefault(key, []);
         foreach (var upload in revisions)
         {
@@ -248,18 +250,18 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
             {
                 var station = item.GetProperty("station_id").GetString()!;
                 named.Add(station);
-                if (!told.TryAdd(station, Outcome.Result)) Wrong($"its uploads tell of {station} twice");
+                if (!reported.TryAdd(station, Outcome.Result)) Wrong($"its uploads tell of {station} twice");
                 CheckResult(key, station, item, Wrong);
             }
 
             foreach (var item in upload.GetProperty("failed").EnumerateArray())
             {
                 named.Add(item.GetString()!);
-                if (!told.TryAdd(named[^1], Outcome.Error)) Wrong($"its uploads tell of {named[^1]} twice");
+                if (!reported.TryAdd(named[^1], Outcome.Error)) Wrong($"its uploads tell of {named[^1]} twice");
             }
 
             named.AddRange(upload.GetProperty("missing").EnumerateArray().Select(item => item.GetString()!));
-            var before = told.Keys.Except(named);
+            var before = reported.Keys.Except(named);
             if (!named.Concat(before).Order(StringComparer.Ordinal).SequenceEqual(expected.Order(StringComparer.Ordinal)))
                 Wrong($"revision {upload.GetProperty("revision")} accounts for {string.Join(" ", named)}, expected were {string.Join(" ", expected)}");
         }
@@ -267,39 +269,39 @@ internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOn
         if (isComplete && revisions.Count > 1) Wrong("it was complete, and has a revision");
         foreach (var station in expected)
         {
-            var answered = OutcomeOf(key, station);
-            if (told.TryGetValue(station, out var outcome)
-                ? outcome == answered
-                : answered is Outcome.Nothing || (answered == Outcome.Error && revisions.Count == 0))
+            var actual = OutcomeOf(key, station);
+            if (reported.TryGetValue(station, out var outcome)
+                ? outcome == actual
+                : actual is Outcome.Nothing || (actual == Outcome.Error && revisions.Count == 0))
                 continue;
             // If retention deleted the record, its manifest may have been sent without its station events.
-            if (!told.ContainsKey(station)
-                && (!isAtRest || forgotten.Contains(key) || (answered == Outcome.Unspecified && skippedBatches.Contains(key.BatchId))))
+            if (!reported.ContainsKey(station)
+                && (!isAtRest || forgotten.Contains(key) || (actual == Outcome.Unspecified && skippedBatches.Contains(key.BatchId))))
                 continue;
-            Wrong($"its uploads tell {(told.ContainsKey(station) ? outcome : "nothing")} of {station}, the answer was {answered}");
+            Wrong($"its uploads tell {(reported.ContainsKey(station) ? outcome : "nothing")} of {station}, the answer was {actual}");
         }
     }
 
     private void CheckResult((string Module, string BatchId) key, string station, JsonElement item, Action<string> wrong)
     {
-        if (!answers.TryGetValue((key.Module, key.BatchId, station), out var answer) || answer.Outcome != Outcome.Result) return;
-        using var result = JsonDocument.Parse(answer.Result.Memory);
-        var member = key.Module + "_saw";
-        if (item.TryGetProperty(member, out var uploaded) && result.RootElement.TryGetProperty(member, out var given)
+        if (!outcomes.TryGetValue((key.Module, key.BatchId, station), out var outcome) || outcome.Outcome != Outcome.Result) return;
+        using var result = JsonDocument.Parse(outcome.Result.Memory);
+        var field = key.Module + "_saw";
+        if (item.TryGetProperty(field, out var uploaded) && result.RootElement.TryGetProperty(field, out var given)
             && uploaded.GetString() == given.GetString())
             return;
         wrong($"its upload holds another result of {station} than was answered");
     }
 
     private Outcome OutcomeOf((string Module, string BatchId) key, string station) =>
-        answers.TryGetValue((key.Module, key.BatchId, station), out var answer) ? answer.Outcome : Outcome.Unspecified;
+        outcomes.TryGetValue((key.Module, key.BatchId, station), out var outcome) ? outcome.Outcome : Outcome.Unspecified;
 
     private static int NewestOrder(string saw)
     {
         var newest = -1;
         for (var at = saw.IndexOf("\"order\":\"v", StringComparison.Ordinal); at >= 0; at = saw.IndexOf("\"order\":\"v", at + 1, StringComparison.Ordinal))
         {
-            newest = Math.Max(newest, Number(new string(saw.Skip(at + 9).TakeWhile(letter => letter != '"').ToArray())));
+            newest = Math.Max(newest, Number(new string(saw.Skip(at + 9).TakeWhile(character => character != '"').ToArray())));
         }
 
         return newest;

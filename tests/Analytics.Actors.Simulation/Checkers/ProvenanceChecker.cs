@@ -25,9 +25,9 @@ internal sealed class ProvenanceChecker(Cluster cluster)
             if (!cluster.Checkers.Versions.TryGetValue((committed.Shard, committed.Epoch), out var version)) continue;
             var forwarded = committed.Checkpoint.OutboxAdded
                 .Where(entry => entry.Destination.Topic.StartsWith(MessageChannel.Batches, StringComparison.Ordinal))
-                .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).Answers);
-            foreach (var answer in committed.Events.OfType<LocalOutcomeReported>().Select(local => local.Answer).Concat(forwarded))
-                ranIn[(answer.Module, answer.BatchId, answer.Station)] = version;
+                .SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).Outcomes);
+            foreach (var outcome in committed.Events.OfType<LocalOutcomeReported>().Select(local => local.Message).Concat(forwarded))
+                ranIn[(outcome.Module, outcome.BatchId, outcome.Station)] = version;
             foreach (var entry in committed.Checkpoint.OutboxAdded.Where(sent => sent.Destination.Topic.StartsWith("MODULE-OUTPUT-", StringComparison.Ordinal)))
             {
                 var upload = JsonElement.Parse(entry.Value);

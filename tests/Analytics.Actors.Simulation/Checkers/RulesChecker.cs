@@ -10,11 +10,11 @@ internal sealed class RulesChecker(Cluster cluster)
 {
     public void Verify(Action<Finding> report)
     {
-        var parts = cluster.Checkers.Messages.Events.SelectMany(envelope => envelope.Records)
+        var events = cluster.Checkers.Messages.Events.SelectMany(envelope => envelope.Records)
             .Select(record => (Source: new SourcePartition(record.Topic, record.Incarnation, record.Partition), record.Offset, record.Rules));
         var manifests = cluster.Checkers.Messages.Batches.SelectMany(envelope => envelope.Manifests)
             .Select(manifest => (Source: new SourcePartition(manifest.Topic, manifest.Incarnation, manifest.Partition), manifest.Offset, manifest.Rules));
-        foreach (var (source, offset, rules) in parts.Concat(manifests).Distinct())
+        foreach (var (source, offset, rules) in events.Concat(manifests).Distinct())
         {
             var partition = new TopicPartition(source.Topic, source.Partition);
             if (cluster.Store.VersionAt(partition, offset) is var ran && ran != rules && cluster.Store.Generation == 0)

@@ -22,24 +22,24 @@ internal sealed partial class ShardModel
             var to = change < changes.Count ? timeline.ToList().IndexOf(changes[change]) : timeline.Count;
             foreach (var fold in folds) fold.Walk(timeline.Take(to).Skip(from), report);
             if (change == changes.Count) break;
-            var told = timeline.Take(to).OfType<Committed>().SelectMany(committed => committed.Checkpoint.OutboxAdded)
+            var lastSequence = timeline.Take(to).OfType<Committed>().SelectMany(committed => committed.Checkpoint.OutboxAdded)
                 .Where(entry => MessageChannel.Is(entry.Destination)).Select(entry => entry.Sequence).DefaultIfEmpty(0).Max();
-            folds = [.. Enumerable.Range(0, changes[change].Shards).Select(shard => After(folds, cluster, shard, changes[change].Shards, told))];
+            folds = [.. Enumerable.Range(0, changes[change].Shards).Select(shard => After(folds, cluster, shard, changes[change].Shards, lastSequence))];
             from = to + 1;
         }
 
         return folds;
     }
 
-    private static ShardModel After(IReadOnlyList<ShardModel> before, Cluster cluster, int shard, int shards, long told)
+    private static ShardModel After(IReadOnlyList<ShardModel> before, Cluster cluster, int shard, int shards, long lastSequence)
     {
-        var fold = new ShardModel(cluster, new ShardId(shard), shards) { sentBefore = told };
+        var fold = new ShardModel(cluster, new ShardId(shard), shards) { sentBefore = lastSequence };
         bool IsOwn(string station) => Murmur2.Partition(station, shards) == shard;
         for (var number = 0; number < before.Count; number++)
         {
             var earlier = before[number];
-            foreach (var (key, place) in earlier.marks.Where(mark => !mark.Key.Source.Contains('/', StringComparison.Ordinal)))
-                if (place > fold.marks.GetValueOrDefault(key, EventOffset.None)) fold.marks[key] = place;
+            foreach (var (key, place) in earlier.dedupOffsets.Where(pair => !pair.Key.Source.Contains('/', StringComparison.Ordinal)))
+                if (place > fold.dedupOffsets.GetValueOrDefault(key, EventOffset.None)) fold.dedupOffsets[key] = place;
             foreach (var (source, next) in earlier.positions) fold.positions[source] = Math.Max(next, fold.positions.GetValueOrDefault(source));
             foreach (var (key, place) in earlier.appliedTo.Where(applied => IsOwn(applied.Key.Station))) fold.appliedTo[key] = place;
             Copy(earlier.orders, fold.orders, IsOwn);

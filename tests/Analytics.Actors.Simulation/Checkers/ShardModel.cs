@@ -22,13 +22,13 @@ internal readonly record struct ExpectedOutcome(string Module, string BatchId, s
 /// <param name="shards">The number of shards.</param>
 internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int shards)
 {
-    private readonly Dictionary<(string Topic, string Source), EventOffset> marks = [];
+    private readonly Dictionary<(string Topic, string Source), EventOffset> dedupOffsets = [];
     private readonly HashSet<(string Topic, string Source)> changed = [];
     private readonly Dictionary<SourcePartition, long> positions = [];
     private readonly Dictionary<(string Station, SourcePartition Source), EventOffset> appliedTo = [];
     // The events that must have been applied from each log since the last checkpoint. Only the shard knows how the logs were interleaved.
-    private readonly SortedDictionary<TopicPartition, Queue<(RecordParts Record, Part Part)>> toApply = [];
-    private readonly Queue<(int AfterParts, string Station)> forgotten = new();
+    private readonly SortedDictionary<TopicPartition, Queue<(RecordEvents Record, RecordEvent Part)>> toApply = [];
+    private readonly Queue<(int AfterEvents, string Station)> forgotten = new();
     private readonly Dictionary<string, List<string>> orders = [];
     private readonly Dictionary<string, IReadOnlyList<string>> goneOrders = [];
     private bool isRestored;
@@ -55,10 +55,10 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
     public List<ExpectedOutcome> Pending { get; } = [];
     /// <summary>The expected outcomes for event-time windows, where a station can report several outcomes to one batch.</summary>
     public List<ExpectedOutcome> WindowPending { get; } = [];
-    public List<Answer> WindowOutcomes { get; } = [];
+    public List<BatchOutcome> WindowOutcomes { get; } = [];
 
     /// <summary>The outcomes in order of arrival.</summary>
-    public List<Answer> Outcomes { get; } = [];
+    public List<BatchOutcome> Outcomes { get; } = [];
     public Dictionary<(string Module, string BatchId), IReadOnlyList<string>> Opened { get; } = [];
 
     /// <summary>The shard's committed events, each with the earliest and latest time at which it can have happened.</summary>
@@ -92,12 +92,12 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
         void Wrong(string text, params string[] concerns) =>
             report(new Finding($"shard {shard}, checkpoint {checkpoint.Number} of epoch {checkpoint.Epoch}: {text}", [$"shard {shard}", .. concerns]));
         changed.Clear();
-        foreach (var happened in committed.Events.OfType<LocalOutcomeReported>()) (happened.Answer.HasWindowStartMs ? WindowOutcomes : Outcomes).Add(happened.Answer);
-        var parts = 0;
+        foreach (var happened in committed.Events.OfType<LocalOutcomeReported>()) (happened.Message.HasWindowStartMs ? WindowOutcomes : Outcomes).Add(happened.Message);
+        var eventCount = 0;
         foreach (var happened in committed.Events)
         {
-            if (happened is EventApplied) parts++;
-            else if (happened is StationCommandExecuted { Order: StationCommand.Forget } steered) forgotten.Enqueue((parts, steered.Station));
+            if (happened is EventApplied) eventCount++;
+            else if (happened is StationCommandExecuted { Command: StationCommand.Forget } command) forgotten.Enqueue((eventCount, command.Station));
         }
 
         // No position is stored for an ended incarnation, but the records that were read from it still count.
@@ -120,40 +120,41 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
                 Wrong($"position {position.Next} of {source} tells another last record than the log has");
         }
 
-        foreach (var mark in checkpoint.DedupOffsets.Where(mark => mark.Source.Contains('/', StringComparison.Ordinal))) Receive(mark, Wrong);
-        foreach (var mark in checkpoint.DedupOffsets)
+        foreach (var dedup in checkpoint.DedupOffsets.Where(dedup => dedup.Source.Contains('/', StringComparison.Ordinal))) Receive(dedup, Wrong);
+        foreach (var dedup in checkpoint.DedupOffsets)
         {
-            var key = (mark.Log.Topic, mark.Source);
-            var expected = marks.GetValueOrDefault(key, EventOffset.None);
-            if (mark.Highest != expected)
-                Wrong($"the mark of {mark.Source} in {mark.Log} is {mark.Highest}, the records up to the position give {expected}", mark.Source);
+            var key = (dedup.Log.Topic, dedup.Source);
+            var expected = dedupOffsets.GetValueOrDefault(key, EventOffset.None);
+            if (dedup.Highest != expected)
+                Wrong($"the mark of {dedup.Source} in {dedup.Log} is {dedup.Highest}, the records up to the position give {expected}", dedup.Source);
             changed.Remove(key);
         }
 
-        foreach (var (topic, source) in changed) Wrong($"the mark of {source} in {topic} moved to {marks[(topic, source)]} and was not stored", source);
+        foreach (var (topic, source) in changed) Wrong($"the mark of {source} in {topic} moved to {dedupOffsets[(topic, source)]} and was not stored", source);
         CompareApplied(committed, Wrong);
     }
 
     private void CompareApplied(Committed committed, Action<string, string[]> wrong)
     {
-        var told = committed.Events.OfType<EventApplied>().Select(part => (part.Station, part.Source, part.Place)).ToList();
-        foreach (var part in told)
+        var applied = committed.Events.OfType<EventApplied>().Select(stationEvent => (stationEvent.Station, stationEvent.Source, stationEvent.Place)).ToList();
+        foreach (var stationEvent in applied)
         {
-            var key = (part.Station, part.Source);
-            if (appliedTo.TryGetValue(key, out var before) && part.Place <= before)
-                wrong($"{part.Source} {part.Place} was applied to {part.Station} after {before}", [part.Station]);
-            appliedTo[key] = part.Place;
+            var key = (stationEvent.Station, stationEvent.Source);
+            if (appliedTo.TryGetValue(key, out var before) && stationEvent.Place <= before)
+                wrong($"{stationEvent.Source} {stationEvent.Place} was applied to {stationEvent.Station} after {before}", [stationEvent.Station]);
+            appliedTo[key] = stationEvent.Place;
         }
 
-        for (var index = 0; index < told.Count; index++)
+        for (var index = 0; index < applied.Count; index++)
         {
-            var part = told[index];
-            var log = toApply.FirstOrDefault(log => log.Value.TryPeek(out var next) && PlaceOf(next) == part).Value;
+            var stationEvent = applied[index];
+            var log = toApply.FirstOrDefault(log => log.Value.TryPeek(out var next) && PlaceOf(next) == stationEvent).Value;
             if (log is null)
             {
                 var expected = toApply.Values.Where(log => log.Count > 0).Select(log => PlaceOf(log.Peek()))
                     .Select(next => $"{next.Source} {next.Place} of {next.Station}").DefaultIfEmpty("nothing");
-                wrong($"it applied {part.Source} {part.Place} of {part.Station} where its records say {string.Join(" or ", expected)}", [part.Station]);
+                wrong($"it applied {stationEvent.Source} {stationEvent.Place} of {stationEvent.Station} where its records say {string.Join(" or ", expected)}",
+                    [stationEvent.Station]);
                 break;
             }
 
@@ -190,11 +191,11 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
     }
 
     private IReadOnlyList<StoredRecord> LogOf(SourcePartition source) =>
-        cluster.Checkers.Incarnations.TryGetValue(source, out var life) ? cluster.Log.In(PartitionOf(source), life) : cluster.Log.AllRecords(PartitionOf(source));
+        cluster.Checkers.Incarnations.TryGetValue(source, out var incarnation) ? cluster.Log.In(PartitionOf(source), incarnation) : cluster.Log.AllRecords(PartitionOf(source));
 
     private static TopicPartition PartitionOf(SourcePartition source) => new(source.Topic, source.Partition);
 
-    private static (string Station, SourcePartition Source, EventOffset Place) PlaceOf((RecordParts Record, Part Part) of) =>
+    private static (string Station, SourcePartition Source, EventOffset Place) PlaceOf((RecordEvents Record, RecordEvent Part) of) =>
         (of.Part.Station, new SourcePartition(of.Record.Topic, of.Record.Incarnation, of.Record.Partition),
             new EventOffset(of.Record.Offset, of.Part.Index, of.Part.Ordinal));
 
@@ -215,28 +216,28 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
     }
 
     // Processes the messages from another shard up to the deduplication offset of their channel.
-    private void Receive(DedupState mark, Action<string, string[]> wrong)
+    private void Receive(DedupState dedup, Action<string, string[]> wrong)
     {
-        var (topic, from) = mark.Source.Split('|') is [_, var name, _, var sender, _]
+        var (topic, from) = dedup.Source.Split('|') is [_, var name, _, var sender, _]
             ? (name, int.Parse(sender, System.Globalization.CultureInfo.InvariantCulture))
             : default;
-        var lane = new TopicPartition(topic, shard.Value);
-        var before = marks.GetValueOrDefault((mark.Log.Topic, mark.Source), EventOffset.None);
-        var entries = cluster.Checkers.Messages.Between(from, lane, Math.Max(before.Offset, sentBefore), mark.Highest.Offset).ToList();
-        if (entries.Count == 0 || entries[^1].Sequence != mark.Highest.Offset)
-            wrong($"it heard {mark.Highest.Offset} of {topic} from shard {from}, which has committed nothing such", [$"shard {from}"]);
-        Advance(mark.Log.Topic, mark.Source, mark.Highest);
+        var channel = new TopicPartition(topic, shard.Value);
+        var before = dedupOffsets.GetValueOrDefault((dedup.Log.Topic, dedup.Source), EventOffset.None);
+        var entries = cluster.Checkers.Messages.Between(from, channel, Math.Max(before.Offset, sentBefore), dedup.Highest.Offset).ToList();
+        if (entries.Count == 0 || entries[^1].Sequence != dedup.Highest.Offset)
+            wrong($"it heard {dedup.Highest.Offset} of {topic} from shard {from}, which has committed nothing such", [$"shard {from}"]);
+        Advance(dedup.Log.Topic, dedup.Source, dedup.Highest);
         foreach (var entry in entries)
         {
             if (topic.StartsWith(MessageChannel.Events, StringComparison.Ordinal))
             {
-                foreach (var record in PartsEnvelope.Parser.ParseFrom(entry.Value).Records) Read(EventsLog, record, wrong, lane);
+                foreach (var record in EventsEnvelope.Parser.ParseFrom(entry.Value).Records) Read(EventsLog, record, wrong, channel);
                 continue;
             }
 
             var envelope = BatchEnvelope.Parser.ParseFrom(entry.Value);
             foreach (var manifest in envelope.Manifests) Read(manifest, wrong);
-            foreach (var answer in envelope.Answers) (answer.HasWindowStartMs ? WindowOutcomes : Outcomes).Add(answer);
+            foreach (var outcome in envelope.Outcomes) (outcome.HasWindowStartMs ? WindowOutcomes : Outcomes).Add(outcome);
         }
     }
 
@@ -258,35 +259,35 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
 
     /// <param name="log">The partition under which the deduplication offsets are stored.</param>
     /// <param name="readFrom">The partition whose records are applied in order, or null if it is the same partition.</param>
-    private void Read(TopicPartition log, RecordParts record, Action<string, string[]> wrong, TopicPartition? readFrom = null)
+    private void Read(TopicPartition log, RecordEvents record, Action<string, string[]> wrong, TopicPartition? readFrom = null)
     {
         var source = new SourcePartition(record.Topic, record.Incarnation, record.Partition);
-        foreach (var part in record.Parts)
+        foreach (var stationEvent in record.Events)
         {
-            var place = new EventOffset(record.Offset, part.Index, part.Ordinal);
+            var place = new EventOffset(record.Offset, stationEvent.Index, stationEvent.Ordinal);
             if (!Advance(log.Topic, SourceKey(record.Topic, record.Incarnation, record.Partition), place)) continue;
             if (Origin.TryParse(record.Origin, out var origin)
                 && (IsRolledBack(origin, record.Topic)
-                    || !Advance(log.Topic, RunKey(record.Topic, origin), new EventOffset(origin.Sequence, part.Index, part.Ordinal))))
+                    || !Advance(log.Topic, RunKey(record.Topic, origin), new EventOffset(origin.Sequence, stationEvent.Index, stationEvent.Ordinal))))
                 continue;
-            if (part.Rejected is not null) continue;
+            if (stationEvent.Rejected is not null) continue;
             foreach (var batch in record.Batches.Where(batch => batch.Home))
             {
-                if (!Opened.TryAdd((batch.Module, batch.BatchId), [part.Station]))
+                if (!Opened.TryAdd((batch.Module, batch.BatchId), [stationEvent.Station]))
                     wrong($"batch {batch.Module} {batch.BatchId} was opened twice", [batch.BatchId]);
             }
 
             if (!Applied.TryGetValue(source, out var places)) Applied.Add(source, places = []);
             places.Add(place);
             if (!toApply.TryGetValue(readFrom ?? log, out var waiting)) toApply.Add(readFrom ?? log, waiting = []);
-            waiting.Enqueue((record, part));
+            waiting.Enqueue((record, stationEvent));
         }
     }
 
     // Applies the forget commands that ran before this many station events of the checkpoint had been applied.
-    private void Forget(int appliedParts)
+    private void Forget(int appliedEvents)
     {
-        while (forgotten.TryPeek(out var next) && next.AfterParts <= appliedParts)
+        while (forgotten.TryPeek(out var next) && next.AfterEvents <= appliedEvents)
         {
             forgotten.Dequeue();
             Meters.Remove(next.Station);
@@ -297,16 +298,16 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
         }
     }
 
-    private void Apply((RecordParts Record, Part Part) next)
+    private void Apply((RecordEvents Record, RecordEvent Part) next)
     {
-        var (record, part) = next;
-        if (part.Removes)
+        var (record, stationEvent) = next;
+        if (stationEvent.Removes)
         {
-            States.Remove(part.Station);
+            States.Remove(stationEvent.Station);
             return;
         }
 
-        using var item = JsonDocument.Parse(part.Items[^1].Memory);
+        using var item = JsonDocument.Parse(stationEvent.Items[^1].Memory);
         var saw = "";
         switch (record.Topic)
         {
@@ -317,36 +318,36 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
                 LatestDay = Day;
                 break;
             case Workload.Meters:
-                Meters[part.Station] = item.RootElement.GetProperty("value").GetString()!;
-                saw = (Day is null ? "" : $"day=\"{Day}\";") + $"value=\"{Meters[part.Station]}\"";
+                Meters[stationEvent.Station] = item.RootElement.GetProperty("value").GetString()!;
+                saw = (Day is null ? "" : $"day=\"{Day}\";") + $"value=\"{Meters[stationEvent.Station]}\"";
                 break;
             case Workload.States:
-                States[part.Station] = item.RootElement.GetProperty("state").GetString()!;
+                States[stationEvent.Station] = item.RootElement.GetProperty("state").GetString()!;
                 break;
             // Readings are kept only for event-time windows. Tariffs show by themselves whether a call received the right one.
             case Workload.Readings or Workload.Tariffs: break;
             case Workload.SpanOutput:
-                saw = SpanSaw[part.Station] = item.RootElement.TryGetProperty("span_saw", out var told) ? told.GetString()! : "";
+                saw = SpanSaw[stationEvent.Station] = item.RootElement.TryGetProperty("span_saw", out var value) ? value.GetString()! : "";
                 break;
             default:
                 saw = item.RootElement.GetProperty("order").GetString()!;
-                if (!orders.TryGetValue(part.Station, out var known)) orders.Add(part.Station, known = []);
+                if (!orders.TryGetValue(stationEvent.Station, out var known)) orders.Add(stationEvent.Station, known = []);
                 known.Add(saw);
                 break;
         }
 
-        foreach (var batch in part.Batches)
-            WindowPending.Add(new ExpectedOutcome(batch.Module, batch.BatchId, part.Station, Meters.GetValueOrDefault(part.Station, ""), []));
+        foreach (var batch in stationEvent.Batches)
+            WindowPending.Add(new ExpectedOutcome(batch.Module, batch.BatchId, stationEvent.Station, Meters.GetValueOrDefault(stationEvent.Station, ""), []));
         foreach (var batch in record.Batches)
-            Pending.Add(new ExpectedOutcome(batch.Module, batch.BatchId, part.Station, saw, goneOrders.GetValueOrDefault(part.Station, [])));
+            Pending.Add(new ExpectedOutcome(batch.Module, batch.BatchId, stationEvent.Station, saw, goneOrders.GetValueOrDefault(stationEvent.Station, [])));
     }
 
     private bool IsRolledBack(Origin origin, string topic) => isRestored && cluster.Settings.EarlierStores.IsRolledBack(origin, topic);
 
     private bool Advance(string topic, string source, EventOffset place)
     {
-        if (place <= marks.GetValueOrDefault((topic, source), EventOffset.None)) return false;
-        marks[(topic, source)] = place;
+        if (place <= dedupOffsets.GetValueOrDefault((topic, source), EventOffset.None)) return false;
+        dedupOffsets[(topic, source)] = place;
         changed.Add((topic, source));
         return true;
     }

@@ -16,11 +16,11 @@ internal static class SourceRecords
 
     /// <summary>Returns the shard's own station events, including rejected ones, and its manifest if the shard owns a batch of the record.</summary>
     /// <param name="version">The configuration version that applies at the record's offset.</param>
-    public static (RecordParts Own, Manifest? Announced) Of(
+    public static (RecordEvents Own, Manifest? Announced) Of(
         int shards, int shard, bool isKeyed, TopicPartition partition, StoredRecord record, int incarnation, long version)
     {
         var (topic, origin) = (partition.Topic, record.Origin ?? "");
-        var own = new RecordParts { Topic = topic, Incarnation = incarnation, Partition = partition.Partition, Offset = record.Offset,
+        var own = new RecordEvents { Topic = topic, Incarnation = incarnation, Partition = partition.Partition, Offset = record.Offset,
             TimestampMs = record.TimestampMs, Origin = origin };
         var batchId = origin.Length > 0 ? $"{topic}:{origin}" : $"{topic}:{partition.Partition}:{record.Offset}";
         var announced = new Manifest { Topic = topic, Incarnation = incarnation, Partition = partition.Partition, Offset = record.Offset, BatchId = batchId,
@@ -28,7 +28,7 @@ internal static class SourceRecords
         if (record.IsEmpty)
         {
             var named = System.Text.Encoding.UTF8.GetString(record.Key!);
-            if (Murmur2.Partition(named, shards) == shard) own.Parts.Add(new Part { Station = named, Removes = true });
+            if (Murmur2.Partition(named, shards) == shard) own.Events.Add(new RecordEvent { Station = named, Removes = true });
             return (own, null);
         }
 
@@ -39,32 +39,32 @@ internal static class SourceRecords
             Workload.SpanOutput => read.RootElement.GetProperty("stations").EnumerateArray().ToList(),
             _ => [read.RootElement],
         };
-        var member = topic == Workload.SpanOutput ? "station_id" : topic is Workload.Meters or Workload.States && Workload.IsOther(version) ? "otherId"
+        var field = topic == Workload.SpanOutput ? "station_id" : topic is Workload.Meters or Workload.States && Workload.IsOther(version) ? "otherId"
             : "stationId";
         // Items without a station go to a single shard, which the partition determines.
         var rejecting = isKeyed ? partition.Partition : Murmur2.Partition($"{topic}:{partition.Partition}", shards);
         for (var index = 0; index < items.Count; index++)
         {
-            var station = items[index].TryGetProperty(member, out var id) && id.ValueKind == JsonValueKind.String ? id.GetString()! : null;
+            var station = items[index].TryGetProperty(field, out var id) && id.ValueKind == JsonValueKind.String ? id.GetString()! : null;
             if (station is not null) announced.Stations.Add(station);
             if (!Workload.IsGlobal(topic) && (station is null ? rejecting : Murmur2.Partition(station, shards)) != shard) continue;
-            var part = new Part { Index = index, Station = station ?? "",
-                Rejected = station is null && !Workload.IsGlobal(topic) ? new RejectedPart() : null };
-            part.Items.Add(ByteString.CopyFromUtf8(items[index].GetRawText()));
+            var stationEvent = new RecordEvent { Index = index, Station = station ?? "",
+                Rejected = station is null && !Workload.IsGlobal(topic) ? new RejectedEvent() : null };
+            stationEvent.Items.Add(ByteString.CopyFromUtf8(items[index].GetRawText()));
             if (topic == Workload.Meters && station is not null)
-                part.Batches.Add(
+                stationEvent.Batches.Add(
                     new BatchReference { Module = Workload.Span,
                         BatchId = Core.Routing.EventWindow.BatchId(topic, record.TimestampMs - (record.TimestampMs % SpanMs)) });
-            own.Parts.Add(part);
+            own.Events.Add(stationEvent);
         }
 
         // All items of a readings record belong to one station and form one station event.
-        if (topic == Workload.Readings && own.Parts.Count > 0)
+        if (topic == Workload.Readings && own.Events.Count > 0)
         {
-            var whole = own.Parts[0];
-            foreach (var part in own.Parts.Skip(1)) whole.Items.AddRange(part.Items);
-            own.Parts.Clear();
-            own.Parts.Add(whole);
+            var whole = own.Events[0];
+            foreach (var stationEvent in own.Events.Skip(1)) whole.Items.AddRange(stationEvent.Items);
+            own.Events.Clear();
+            own.Events.Add(whole);
         }
 
         var modules = Workload.ModulesOf(topic, version);

@@ -61,7 +61,7 @@ internal sealed class StateChecker(Cluster cluster)
                 Set((station, module), next == "{}" ? "" : next);
             }
 
-            if (happened is not StationCommandExecuted { Order: StationCommand.Forget } forgotten) continue;
+            if (happened is not StationCommandExecuted { Command: StationCommand.Forget } forgotten) continue;
             foreach (var key in expected.Keys.Where(key => key.Station == forgotten.Station).ToList()) Set(key, "");
         }
 

@@ -19,33 +19,33 @@ internal sealed class TimerChecker(Cluster cluster)
             var fired = committed.Events.OfType<TimerFired>().Where(timer => timer.Kind == "interval").Select(timer => timer.Entity).ToHashSet();
             var written = new HashSet<string>();
             // A forgotten station has no interval. Its next record starts a new one.
-            foreach (var gone in committed.Events.OfType<StationCommandExecuted>().Where(steered => steered.Order == StationCommand.Forget)) due.Remove(gone.Station);
+            foreach (var gone in committed.Events.OfType<StationCommandExecuted>().Where(command => command.Command == StationCommand.Forget)) due.Remove(gone.Station);
             foreach (var row in committed.Checkpoint.Entities.Where(entity => entity.Kind == EntityKind.Station))
             {
                 written.Add(row.Key);
                 var state = row.State is null ? null : StationState.Parser.ParseFrom(row.State);
-                var stands = state?.Intervals.FirstOrDefault(interval => interval.Module == Workload.Watch)?.DueMs;
+                var dueMs = state?.Intervals.FirstOrDefault(interval => interval.Module == Workload.Watch)?.DueMs;
                 var key = row.Key;
                 // An empty station is deleted with its interval. The window checks find a station that is deleted with data.
                 if (state is null) due.Remove(key);
                 if (due.TryGetValue(key, out var before))
                 {
-                    if (stands is null)
+                    if (dueMs is null)
                         report(new Finding($"the interval of station {row.Key} is gone in checkpoint {committed.Checkpoint.Number} of shard {committed.Shard}",
                             row.Key));
-                    else if (stands == before && fired.Contains(row.Key))
+                    else if (dueMs == before && fired.Contains(row.Key))
                         report(new Finding($"the interval of station {row.Key} fired and stands as it was", row.Key));
-                    else if ((stands > before || stands < before - cluster.ClockSpreadMs) && !fired.Contains(row.Key))
+                    else if ((dueMs > before || dueMs < before - cluster.ClockSpreadMs) && !fired.Contains(row.Key))
                         report(new Finding(
-                            $"the interval of station {row.Key} moved by {stands - before} ms and did not fire, in checkpoint {committed.Checkpoint.Number} "
+                            $"the interval of station {row.Key} moved by {dueMs - before} ms and did not fire, in checkpoint {committed.Checkpoint.Number} "
                                 + $"of shard {committed.Shard}", row.Key));
                 }
 
-                if (stands is not null) due[key] = stands.Value;
+                if (dueMs is not null) due[key] = dueMs.Value;
             }
 
             foreach (var station in fired.Where(station => !written.Contains(station)
-                && !committed.Events.OfType<StationCommandExecuted>().Any(steered => steered.Station == station)))
+                && !committed.Events.OfType<StationCommandExecuted>().Any(command => command.Station == station)))
                 report(new Finding($"the interval of station {station} fired and was not stored", station));
         }
     }

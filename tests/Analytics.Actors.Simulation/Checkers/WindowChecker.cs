@@ -15,19 +15,20 @@ internal sealed class WindowChecker(Cluster cluster, IReadOnlyList<ShardModel> f
     public void Verify(bool isAtRest, Action<Finding> report)
     {
         CheckEnds(isAtRest, report);
-        var told = ReadUploads(report);
-        var answers = folds.SelectMany(fold => fold.WindowOutcomes)
-            .ToLookup(answer => (answer.BatchId, answer.Station));
-        var debts = folds.SelectMany(fold => fold.WindowPending).ToLookup(debt => (debt.BatchId, debt.Station), debt => debt.Saw);
-        foreach (var (batch, station) in answers.Select(group => group.Key).Union(debts.Select(group => group.Key)))
+        var uploads = ReadUploads(report);
+        var outcomes = folds.SelectMany(fold => fold.WindowOutcomes)
+            .ToLookup(outcome => (outcome.BatchId, outcome.Station));
+        var pendingByKey = folds.SelectMany(fold => fold.WindowPending).ToLookup(expected => (expected.BatchId, expected.Station), expected => expected.Saw);
+        foreach (var (batch, station) in outcomes.Select(group => group.Key).Union(pendingByKey.Select(group => group.Key)))
         {
             void Wrong(string text) => report(new Finding($"window {batch}, station {station}: {text}", batch, station));
-            var given = answers[(batch, station)].ToList();
-            var owed = debts[(batch, station)].ToList();
-            if (given.Count > owed.Count || (isAtRest && given.Count < owed.Count)) Wrong($"{given.Count} answers were given for {owed.Count} parts");
-            var results = given.Where(answer => answer.Outcome == Outcome.Result).Select(answer => Saw(answer.Result.Memory)).ToList();
-            foreach (var result in results.Where(result => !owed.Contains(result))) Wrong($"a call saw {result}, its parts said {string.Join(" ", owed)}");
-            var uploaded = told.GetValueOrDefault((batch, station), []);
+            var given = outcomes[(batch, station)].ToList();
+            var pending = pendingByKey[(batch, station)].ToList();
+            if (given.Count > pending.Count || (isAtRest && given.Count < pending.Count)) Wrong($"{given.Count} answers were given for {pending.Count} parts");
+            var results = given.Where(outcome => outcome.Outcome == Outcome.Result).Select(outcome => Saw(outcome.Result.Memory)).ToList();
+            foreach (var result in results.Where(result => !pending.Contains(result)))
+                Wrong($"a call saw {result}, its parts said {string.Join(" ", pending)}");
+            var uploaded = uploads.GetValueOrDefault((batch, station), []);
             foreach (var result in uploaded.Where(result => !results.Contains(result))) Wrong($"an upload holds {result}, which was not answered");
             if (isAtRest && results.Count > 0 && uploaded.Count == 0 && !forgotten.Contains(batch) && !cluster.Checkers.HasSkipped)
                 Wrong("it has a result, and no upload tells of it");
@@ -57,7 +58,7 @@ internal sealed class WindowChecker(Cluster cluster, IReadOnlyList<ShardModel> f
 
     private Dictionary<(string Batch, string Station), List<string>> ReadUploads(Action<Finding> report)
     {
-        var told = new Dictionary<(string, string), List<string>>();
+        var uploads = new Dictionary<(string, string), List<string>>();
         var revisions = new Dictionary<string, int>();
         foreach (var entry in cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.Checkpoint.OutboxAdded)
             .Where(entry => entry.Destination.Topic == Workload.SpanOutput))
@@ -72,12 +73,12 @@ internal sealed class WindowChecker(Cluster cluster, IReadOnlyList<ShardModel> f
             foreach (var item in upload.RootElement.GetProperty("stations").EnumerateArray())
             {
                 var key = (batch, item.GetProperty("station_id").GetString()!);
-                if (!told.TryGetValue(key, out var results)) told.Add(key, results = []);
+                if (!uploads.TryGetValue(key, out var results)) uploads.Add(key, results = []);
                 results.Add(ValueOf(item.GetProperty("span_saw").GetString()!));
             }
         }
 
-        return told;
+        return uploads;
     }
 
     private static string Saw(ReadOnlyMemory<byte> json)

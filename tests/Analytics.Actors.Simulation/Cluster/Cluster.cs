@@ -208,7 +208,7 @@ internal sealed partial class Cluster
             return;
         }
 
-        var process = processes[node] = new SimulatedProcess(this, node, ++started, SettingsOf(Store.Version), linesUp: resharding is not null);
+        var process = processes[node] = new SimulatedProcess(this, node, ++started, SettingsOf(Store.Version), alignsShards: resharding is not null);
         World.Note($"{process.Name} starts");
         if (process.AlignsShards) PollBarrier(process, false);
         Rebalance();
@@ -251,7 +251,7 @@ internal sealed partial class Cluster
 
     private void Move(ShardId shard, SimulatedProcess owner, SimulatedProcess target)
     {
-        if (World.Chance(Faults.LoseWithoutNotice))
+        if (World.Chance(Faults.LoseSilently))
         {
             // The old owner is notified late, so two processes believe that they own the shard.
             World.Note($"shard {shard} moves from {owner.Name} to {target.Name} without notice");

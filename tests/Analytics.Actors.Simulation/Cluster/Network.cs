@@ -54,21 +54,21 @@ internal sealed class Network(Cluster cluster, int nodes)
         var link = ToLog(process.Node);
         if (!link.To || World.Chance(faults.SendLost))
         {
-            World.After(World.Between(100, 1_000), () => Answer(process, sending, false, -1));
+            World.After(World.Between(100, 1_000), () => Respond(process, sending, false, -1));
             return;
         }
 
         var delay = World.Chance(faults.SendLate) ? World.Between(50, World.Chance(0.1) ? 10_000 : 1_500) : World.Between(1, 10);
         var twice = World.Chance(faults.SendTwice);
-        var answerLost = World.Chance(faults.SendAnswerLost);
+        var isResponseLost = World.Chance(faults.SendResponseLost);
         World.After(delay, () =>
         {
             var offset = cluster.Log.Append(destination, timestampMs, key, value, origin);
-            var isHeard = !answerLost && link.From;
-            World.After(isHeard ? World.Between(1, 5) : World.Between(50, 500), () => Answer(process, sending, isHeard, offset));
+            var isAcknowledged = !isResponseLost && link.From;
+            World.After(isAcknowledged ? World.Between(1, 5) : World.Between(50, 500), () => Respond(process, sending, isAcknowledged, offset));
         });
         // The client times out, regardless of what happens to the message.
-        if (delay > 1_000) World.After(1_000, () => Answer(process, sending, false, -1));
+        if (delay > 1_000) World.After(1_000, () => Respond(process, sending, false, -1));
         // The same message is appended again, possibly much later.
         if (twice) World.After(delay + World.Between(0, 2_000), () => cluster.Log.Append(destination, timestampMs, key, value, origin));
     }
@@ -114,11 +114,11 @@ internal sealed class Network(Cluster cluster, int nodes)
     public void RestartProducer(SimulatedProcess process)
     {
         World.Note($"{process.Name}: its producer starts again with {process.Outstanding.Count} messages outstanding");
-        foreach (var sending in process.Outstanding.ToList()) Answer(process, sending, false, -1);
+        foreach (var sending in process.Outstanding.ToList()) Respond(process, sending, false, -1);
         process.EndProducer();
     }
 
-    private static void Answer(SimulatedProcess process, Sending sending, bool sent, long offset) => process.Post(() =>
+    private static void Respond(SimulatedProcess process, Sending sending, bool sent, long offset) => process.Post(() =>
     {
         if (process.Outstanding.Remove(sending)) sending.Report(sent, offset);
     });

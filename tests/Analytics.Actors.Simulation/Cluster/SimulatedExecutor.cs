@@ -86,16 +86,16 @@ internal sealed class SimulatedExecutor
         Observe(effects);
         foreach (var effect in effects)
         {
-            foreach (var ordered in cluster.Bug.OnEffect(process, effect))
+            foreach (var actual in cluster.Bug.OnEffect(process, effect))
             {
                 if (World.Chance(cluster.Faults.CrashAtEffect)) process.Crash();
                 if (!process.IsAlive) return;
-                switch (ordered)
+                switch (actual)
                 {
                     case TakeOver takeOver: store.TakeOverShard(takeOver.Shard); break;
                     case ShardLoad load: store.LoadRows(load); break;
                     case Commit commit: store.CommitCheckpoints(commit.Checkpoints); break;
-                    default: process.Execute(this, ordered); break;
+                    default: process.Execute(this, actual); break;
                 }
             }
         }

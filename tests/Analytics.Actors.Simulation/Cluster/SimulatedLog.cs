@@ -22,7 +22,7 @@ internal sealed class SimulatedLog
     private readonly Dictionary<TopicPartition, Partition> partitions = [];
 
     // The contents of deleted partitions by incarnation, for the checkers.
-    private readonly Dictionary<(TopicPartition Partition, int Life), Partition> gone = [];
+    private readonly Dictionary<(TopicPartition Partition, int Incarnation), Partition> gone = [];
 
     /// <summary>Occurs when a record is appended. Waiting readers and the checkers subscribe to it.</summary>
     public event Action<TopicPartition, StoredRecord>? Landed;
@@ -39,7 +39,7 @@ internal sealed class SimulatedLog
     public long End(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Records.Count : 0;
 
     /// <summary>Returns the incarnation of the partition, which increases when its topic is deleted and re-created.</summary>
-    public int Incarnation(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Life : 0;
+    public int Incarnation(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Incarnation : 0;
 
     /// <summary>Returns a record of the partition's current incarnation, even a trimmed one. Readers must check <see cref="Start"/> first.</summary>
     public StoredRecord At(TopicPartition partition, long offset) => partitions[partition].Records[(int)offset];
@@ -51,8 +51,8 @@ internal sealed class SimulatedLog
         : RecordDigest.Of(At(partition, offset).TimestampMs, At(partition, offset).Value);
 
     /// <summary>Returns the records of one incarnation of a partition, which may have been deleted.</summary>
-    public IReadOnlyList<StoredRecord> In(TopicPartition partition, int life) =>
-        gone.TryGetValue((partition, life), out var over) ? over.Records : life == Incarnation(partition) ? AllRecords(partition) : [];
+    public IReadOnlyList<StoredRecord> In(TopicPartition partition, int incarnation) =>
+        gone.TryGetValue((partition, incarnation), out var over) ? over.Records : incarnation == Incarnation(partition) ? AllRecords(partition) : [];
 
     /// <summary>Returns all records of the partition's current incarnation for the checkers, including trimmed records.</summary>
     public IReadOnlyList<StoredRecord> AllRecords(TopicPartition partition) =>
@@ -77,8 +77,8 @@ internal sealed class SimulatedLog
     /// <summary>Deletes and re-creates the partition, so its offsets restart at 0.</summary>
     public void Recreate(TopicPartition partition)
     {
-        if (partitions.TryGetValue(partition, out var over)) gone[(partition, over.Life)] = over;
-        partitions[partition] = new Partition { Life = Incarnation(partition) + 1 };
+        if (partitions.TryGetValue(partition, out var over)) gone[(partition, over.Incarnation)] = over;
+        partitions[partition] = new Partition { Incarnation = Incarnation(partition) + 1 };
     }
 
     private Partition Of(TopicPartition partition)
@@ -91,6 +91,6 @@ internal sealed class SimulatedLog
     {
         public List<StoredRecord> Records { get; } = [];
         public long Start { get; set; }
-        public int Life { get; init; }
+        public int Incarnation { get; init; }
     }
 }

@@ -47,7 +47,8 @@ internal sealed class SimulatedModules(Cluster cluster)
         if (World.Chance(faults.CallHangs)) CompleteLate(process, call, World.Between(2_000, 25_000));
         else if (World.Chance(faults.CallLate)) CompleteLate(process, call, World.Between(1, 2_000));
         else if (World.Chance(faults.CallFails)) Complete(process, call, new CallOutcome(CallOutcomeKind.Error, default, "simulated") { State = result.State });
-        else if (World.Chance(faults.CallSaysNothing)) Complete(process, call, new CallOutcome(CallOutcomeKind.Nothing, default, "") { State = result.State });
+        else if (World.Chance(faults.CallReturnsNothing))
+            Complete(process, call, new CallOutcome(CallOutcomeKind.Nothing, default, "") { State = result.State });
         else Complete(process, call, result);
     }
 

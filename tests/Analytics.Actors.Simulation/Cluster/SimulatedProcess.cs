@@ -26,9 +26,9 @@ internal sealed class SimulatedProcess
     private readonly Queue<Action> waiting = new();
     private long clockAtDeathMs;
 
-    public SimulatedProcess(Cluster cluster, int node, int number, ShardSettings settings, bool linesUp = false)
+    public SimulatedProcess(Cluster cluster, int node, int number, ShardSettings settings, bool alignsShards = false)
     {
-        AlignsShards = linesUp;
+        AlignsShards = alignsShards;
         this.cluster = cluster;
         this.settings = settings;
         Node = node;
@@ -129,10 +129,10 @@ internal sealed class SimulatedProcess
                 if (shard.Batches.WaitingRevisions > 0) yield return $"{Name}: shard {shard.Id} has {shard.Batches.WaitingRevisions} revisions to send";
                 if (shard.Handlers.PendingCount > 0) yield return $"{Name}: shard {shard.Id} has {shard.Handlers.PendingCount} handler calls";
                 if (shard.Calls.Stuck.Any()) yield return $"{Name}: shard {shard.Id} has calls past their time";
-                var owed = shard.Stations.Values.Sum(station => station.Calls.Queues.Where(queue => queue.Key != Workload.Watch).Sum(queue => queue.Value.Count));
+                var pending = shard.Stations.Values.Sum(station => station.Calls.Queues.Where(queue => queue.Key != Workload.Watch).Sum(queue => queue.Value.Count));
                 if (shard.Stations.Values.Any(station => station.Slots.All.Count > 0))
                     yield return $"{Name}: shard {shard.Id} waits for seconds to close";
-                if (owed > 0) yield return $"{Name}: shard {shard.Id} owes {owed} calls";
+                if (pending > 0) yield return $"{Name}: shard {shard.Id} owes {pending} calls";
             }
         }
     }
@@ -238,8 +238,8 @@ internal sealed class SimulatedProcess
     {
         World.Log(() =>
             $"{Name}: shard {message.From} "
-                + $"to {message.To}: {string.Join(", ", message.Told.Select(told => $"{told.Lane} {told.Sequence} after {told.After}"))} "
-                + $"heard {string.Join(", ", message.Heard.Select(heard => $"{heard.Lane} {heard.UpTo}"))}{(message.Asks ? " asks" : "")}");
+                + $"to {message.To}: {string.Join(", ", message.Entries.Select(entry => $"{entry.Channel} {entry.Sequence} after {entry.After}"))} "
+                + $"heard {string.Join(", ", message.Acks.Select(acknowledgement => $"{acknowledgement.Channel} {acknowledgement.UpTo}"))}{(message.Asks ? " asks" : "")}");
         cluster.Messenger.Send(this, message);
     }
 
@@ -303,13 +303,13 @@ internal sealed class SimulatedProcess
     }
 
     // For one planted bug.
-    private void SendWithoutWaiting(SendOutputs order)
+    private void SendWithoutWaiting(SendOutputs command)
     {
-        foreach (var entry in order.Entries)
+        foreach (var entry in command.Entries)
         {
             producer.Send(entry, Header.OriginOf(entry), end =>
             {
-                if (end == SendStatus.Acknowledged) Handle(new OutputsSent(order.Shard, order.Epoch, entry.Destination, entry.Sequence));
+                if (end == SendStatus.Acknowledged) Handle(new OutputsSent(command.Shard, command.Epoch, entry.Destination, entry.Sequence));
             });
         }
     }

@@ -86,28 +86,28 @@ internal sealed class SimulatedProducer(Cluster cluster, SimulatedProcess proces
         else partition.ArrivesMs = arrivesMs = Math.Max(arrivesMs, partition.ArrivesMs);
         World.After(arrivesMs - World.NowMs, () =>
         {
-            var answer = World.Chance(faults.SendAnswerLost)
+            var response = World.Chance(faults.SendResponseLost)
                 ? BatchResponse.Failed
                 : cluster.Network.Take(partition.Name, (process.Name, number), batch.First, batch.Messages);
             if (isLeft) return;
-            var isHeard = link.From && !World.Chance(faults.SendAnswerLost);
+            var isReceived = link.From && !World.Chance(faults.SendResponseLost);
             // Only faults reorder responses. Each reordering makes the sender repeat its unacknowledged entries, so a long outbox would hardly drain.
             var responseMs = World.Between(1, cluster.Faults == Faults.None ? 1 : 5);
-            World.After(isHeard ? responseMs : World.Between(50, 500), () => OnResponse(partition, batch, isHeard ? answer : BatchResponse.Failed));
+            World.After(isReceived ? responseMs : World.Between(50, 500), () => OnResponse(partition, batch, isReceived ? response : BatchResponse.Failed));
         });
     }
 
-    private void OnResponse(Partition partition, Batch batch, BatchResponse answer) => process.Post(() =>
+    private void OnResponse(Partition partition, Batch batch, BatchResponse response) => process.Post(() =>
     {
         partition.Flight--;
-        if (answer == BatchResponse.Taken)
+        if (response == BatchResponse.Taken)
         {
             foreach (var message in batch.Messages) message.Report(SendStatus.Acknowledged);
         }
-        else if (answer == BatchResponse.Refused || hasEnded)
+        else if (response == BatchResponse.Refused || hasEnded)
         {
             End("a batch was refused");
-            foreach (var message in batch.Messages) message.Report(answer == BatchResponse.Refused ? SendStatus.Refused : SendStatus.Interrupted);
+            foreach (var message in batch.Messages) message.Report(response == BatchResponse.Refused ? SendStatus.Refused : SendStatus.Interrupted);
         }
         else
         {

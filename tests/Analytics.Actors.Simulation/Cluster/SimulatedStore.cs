@@ -241,5 +241,5 @@ internal sealed class SimulatedStore
     }
 
     // The in-memory store completes synchronously.
-    private static T Now<T>(ValueTask<T> answered) => answered.AsTask().GetAwaiter().GetResult();
+    private static T Now<T>(ValueTask<T> task) => task.AsTask().GetAwaiter().GetResult();
 }

@@ -80,23 +80,24 @@ internal sealed class SourceHost
         foreach (var partition in Partitions) Open(partition);
     }
 
-    public void Read(ReadSource order)
+    public void Read(ReadSource command)
     {
-        World.Log(() => $"{process.Name} reads {order.Opening.Partition} from {order.From}, {order.Stream}");
-        var partition = order.Opening.Partition;
-        var reading = readings[(partition, order.Stream)] = new Reading { Opening = order.Opening, Next = order.From, Life = incarnations[partition] };
-        PlanFetch(partition, order.Stream, reading);
+        World.Log(() => $"{process.Name} reads {command.Opening.Partition} from {command.From}, {command.Stream}");
+        var partition = command.Opening.Partition;
+        var reading = readings[(partition, command.Stream)] =
+            new Reading { Opening = command.Opening, Next = command.From, Incarnation = incarnations[partition] };
+        PlanFetch(partition, command.Stream, reading);
     }
 
-    public void Pause(PauseSource order)
+    public void Pause(PauseSource command)
     {
-        if (!readings.TryGetValue((order.Partition, order.Stream), out var reading)) return;
-        reading.IsPaused = order.Pause;
-        World.Log(() => $"{process.Name} {(order.Pause ? "pauses" : "resumes")} {order.Partition} at {reading.Next}, {order.Stream}");
-        PlanFetch(order.Partition, order.Stream, reading);
+        if (!readings.TryGetValue((command.Partition, command.Stream), out var reading)) return;
+        reading.IsPaused = command.Pause;
+        World.Log(() => $"{process.Name} {(command.Pause ? "pauses" : "resumes")} {command.Partition} at {reading.Next}, {command.Stream}");
+        PlanFetch(command.Partition, command.Stream, reading);
     }
 
-    public void Stop(StopSource order) => readings.Remove((order.Partition, order.Stream));
+    public void Stop(StopSource command) => readings.Remove((command.Partition, command.Stream));
 
     // A host polls periodically to learn whether another node has detected a re-created topic.
     private void SchedulePoll() => World.After(World.Between(500, 2_000), () => process.Post(() =>
@@ -197,7 +198,7 @@ internal sealed class SourceHost
 
     private void PlanFetch(TopicPartition partition, FetchStream stream, Reading reading)
     {
-        var isAtEnd = reading.Next == cluster.Log.End(partition) && reading.Life == cluster.Log.Incarnation(partition);
+        var isAtEnd = reading.Next == cluster.Log.End(partition) && reading.Incarnation == cluster.Log.Incarnation(partition);
         if (reading.IsPlanned || reading.IsPaused || isAtEnd) return;
         reading.IsPlanned = true;
         World.After(World.Between(1, 30), () => process.Post(() =>
@@ -212,7 +213,7 @@ internal sealed class SourceHost
             }
 
             // The broker reports that the offset is out of range.
-            if (reading.Life != cluster.Log.Incarnation(partition) || reading.Next < cluster.Log.Start(partition))
+            if (reading.Incarnation != cluster.Log.Incarnation(partition) || reading.Next < cluster.Log.Start(partition))
             {
                 readings.Remove((partition, stream));
                 Open(partition);
@@ -239,9 +240,9 @@ internal sealed class SourceHost
                 IsWarm = record.IsWarm,
             };
             if (reading.Opening.Reader is null) cluster.Checkers.Fetches.Fetched(process, partition, record);
-            foreach (var heard in cluster.Bug.OnSource(process, given))
+            foreach (var received in cluster.Bug.OnSource(process, given))
             {
-                records.Add(PooledRecords.Of(heard));
+                records.Add(PooledRecords.Of(received));
                 cluster.Checkers.Buffers.Rented(process, records[^1].Chunk!);
             }
         }
@@ -264,7 +265,7 @@ internal sealed class SourceHost
     {
         public required SourceOpening Opening { get; init; }
         public long Next { get; set; }
-        public int Life { get; init; }
+        public int Incarnation { get; init; }
         public bool IsPlanned { get; set; }
         public bool IsPaused { get; set; }
     }

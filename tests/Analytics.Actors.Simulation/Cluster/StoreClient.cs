@@ -81,7 +81,7 @@ internal sealed class StoreClient(Cluster cluster, SimulatedProcess process, Sim
                 return;
             }
 
-            var isLost = !link.From || World.Chance(faults.CommitAnswerLost);
+            var isLost = !link.From || World.Chance(faults.CommitResponseLost);
             if (isLost && !isGivenUp && World.Chance(0.3))
             {
                 World.After(World.Between(1, 300), () => Report(new CommitUnknown("simulated, not committed")));

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class Disturbances(Cluster cluster)
 {
-    private int orders;
+    private int commandCount;
 
     private World World => cluster.World;
 
@@ -27,7 +27,7 @@ internal sealed class Disturbances(Cluster cluster)
         {
             if (!cluster.Store.IsDown) cluster.Store.Apply();
         });
-        Repeat(faults.SteerEveryMs, SendCommand);
+        Repeat(faults.CommandEveryMs, SendCommand);
         Repeat(faults.ProducerRestartEveryMs, () =>
         {
             if (AnyProcess() is { IsFrozen: false } process) cluster.Network.RestartProducer(process);
@@ -166,9 +166,10 @@ internal sealed class Disturbances(Cluster cluster)
         var shard = new Core.ShardId(Core.Records.Binary.Murmur2.Partition(station, cluster.Settings.ShardCount));
         var owner = cluster.Alive.FirstOrDefault(process => !process.IsFrozen && process.Executors.Find(shard) is not null);
         if (owner?.Executors.Find(shard) is not { } found) return;
-        var order = new Core.Nodes.StationCommandIssued(++orders, shard, found.Epoch, station, (Core.Outputs.StationCommand)World.Random.Next(1, 4), "sim");
-        World.Note($"{owner.Name} is told to {order.Command} {station}, order {order.Number}");
-        World.After(World.Between(0, 300), () => owner.Handle(order));
+        var command = new Core.Nodes.StationCommandIssued(
+            ++commandCount, shard, found.Epoch, station, (Core.Outputs.StationCommand)World.Random.Next(1, 4), "sim");
+        World.Note($"{owner.Name} is told to {command.Command} {station}, order {command.Number}");
+        World.After(World.Between(0, 300), () => owner.Handle(command));
     }
 
     private void SetClock()

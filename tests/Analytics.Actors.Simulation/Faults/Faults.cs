@@ -18,7 +18,7 @@ internal sealed record Faults
     /// <summary>The period of outages in which no broker responds for longer than a station may be silent.</summary>
     public int LogDownEveryMs { get; init; }
     public double SendTwice { get; init; }
-    public double SendAnswerLost { get; init; }
+    public double SendResponseLost { get; init; }
     public double SendLate { get; init; }
     public double SendLost { get; init; }
     public int ProducerRestartEveryMs { get; init; }
@@ -40,7 +40,7 @@ internal sealed record Faults
     public int StoreDownEveryMs { get; init; }
     public bool RestoresBackup { get; init; }
     public double CommitFails { get; init; }
-    public double CommitAnswerLost { get; init; }
+    public double CommitResponseLost { get; init; }
     public double CommitLandsLate { get; init; }
     public double CommitSlow { get; init; }
     public double TakeOverFails { get; init; }
@@ -65,14 +65,14 @@ internal sealed record Faults
     public double CallLate { get; init; }
     public double CallHangs { get; init; }
     public double CallSlow { get; init; }
-    public double CallSaysNothing { get; init; }
+    public double CallReturnsNothing { get; init; }
 
     // Operator commands that pause, resume and forget stations.
-    public int SteerEveryMs { get; init; }
+    public int CommandEveryMs { get; init; }
 
     // Shard ownership changes.
     public int RebalanceEveryMs { get; init; }
-    public double LoseWithoutNotice { get; init; }
+    public double LoseSilently { get; init; }
 
     public static readonly Faults None = new();
 
@@ -88,7 +88,7 @@ internal sealed record Faults
             ClockSkewMs = random.Next(3) == 0 ? random.Next(1, 3_000) : 0,
             CutLogEveryMs = Every(3, 2_000, 10_000),
             SendTwice = Rate(0.1),
-            SendAnswerLost = Rate(0.1),
+            SendResponseLost = Rate(0.1),
             SendLate = Rate(0.05),
             SendLost = Rate(0.05),
             ProducerRestartEveryMs = Every(4, 1_000, 8_000),
@@ -98,7 +98,7 @@ internal sealed record Faults
             StoreDownEveryMs = Every(4, 3_000, 12_000),
             RestoresBackup = random.Next(8) == 0,
             CommitFails = Rate(0.05),
-            CommitAnswerLost = Rate(0.05),
+            CommitResponseLost = Rate(0.05),
             CommitLandsLate = Rate(0.03),
             CommitSlow = Rate(0.03),
             TakeOverFails = Rate(0.2),
@@ -107,10 +107,10 @@ internal sealed record Faults
             CallLate = Rate(0.02),
             CallHangs = Rate(0.01),
             CallSlow = Rate(0.05),
-            CallSaysNothing = Rate(0.05),
-            SteerEveryMs = Every(2, 300, 3_000),
+            CallReturnsNothing = Rate(0.05),
+            CommandEveryMs = Every(2, 300, 3_000),
             RebalanceEveryMs = random.Next(2) == 0 ? 0 : random.Next(500, 4_000),
-            LoseWithoutNotice = random.NextDouble(),
+            LoseSilently = random.NextDouble(),
             RunLate = Rate(0.05),
             ApplyEveryMs = Every(2, 1_000, 10_000),
             BrokerBusy = Rate(0.1),

@@ -25,7 +25,7 @@ internal static class ForecastSimulator
         // The reference needs every record and the result of every call, so the faults that may discard them are left out.
         var faults = Faults.Draw(world.Random) with
         {
-            TrimEveryMs = 0, RecreateEveryMs = 0, SteerEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallSaysNothing = 0,
+            TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallReturnsNothing = 0,
         };
         var cluster = new Cluster(world, scenario, Simulator.SettingsOf(scenario, Pipeline), faults, bug)
         {

@@ -50,7 +50,7 @@ internal sealed class HandlerChecker(Cluster cluster)
             if (happened is not HandlerCallEnded { IsFinal: true } ended || ended.Module != module.Name || End(ended) is not { } call) continue;
             if (ended.Outcome == CallOutcomeKind.Result) CheckUpload(call, module, uploads);
             else if (ended.Outcome != CallOutcomeKind.Nothing && !entry.Checkpoint.DeadLettersAdded.Any(
-                letter => letter.Reason.Code == DeadLetter.HandlerFailed && letter.Bytes.Span.SequenceEqual(call.Upload.Span)))
+                deadLetter => deadLetter.Reason.Code == DeadLetter.HandlerFailed && deadLetter.Bytes.Span.SequenceEqual(call.Upload.Span)))
                 Report(call.BatchId, $"{ended.Handler} failed, and no dead letter holds the results");
         }
 

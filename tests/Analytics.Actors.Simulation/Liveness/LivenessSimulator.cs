@@ -14,7 +14,8 @@ internal static class LivenessSimulator
         // The checker needs every record, every result and exact clocks, so the faults that affect them are left out.
         var faults = Faults.Draw(world.Random) with
         {
-            TrimEveryMs = 0, RecreateEveryMs = 0, SteerEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallSaysNothing = 0, RestoresBackup = false,
+            TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallReturnsNothing = 0,
+            RestoresBackup = false,
             ClockJumpEveryMs = 0, ClockSkewMs = 0,
         };
         var isKeyed = world.Chance(0.5);

@@ -8,8 +8,8 @@ internal static class CallBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        LateAnswerIntoWrongBatch,
-        AnswerOfEarlierEpoch,
+        LateOutcomeIntoWrongBatch,
+        OutcomeOfEarlierEpoch,
         () => new("last-attempt-not-alone", "5: the last attempt after process deaths runs alone")
         {
             // The nodes allow more deaths than the checkers know of, so they do not isolate the attempt.
@@ -37,7 +37,7 @@ internal static class CallBugs
     ];
 
     // The result of a timed-out call is mistaken for the result of the next call of the same station and module.
-    private static PlantedBug LateAnswerIntoWrongBatch()
+    private static PlantedBug LateOutcomeIntoWrongBatch()
     {
         var calls = new Dictionary<CallId, ModuleCall>();
         var late = new Dictionary<(string Station, string Module), ModuleCall>();
@@ -61,21 +61,21 @@ internal static class CallBugs
     }
 
     // The outcome of a call from an earlier epoch is attributed to the current call of the same station and module.
-    private static PlantedBug AnswerOfEarlierEpoch()
+    private static PlantedBug OutcomeOfEarlierEpoch()
     {
         var calls = new Dictionary<CallId, ModuleCall>();
-        var now = new Dictionary<(string Process, string Station, string Module), CallId>();
+        var currentCalls = new Dictionary<(string Process, string Station, string Module), CallId>();
         return new PlantedBug("answer-of-earlier-epoch", "5: an answer comes back with its trigger, attempt and epoch")
         {
             OnEffect = (process, effect) =>
             {
                 if (effect is not BeginCall { Call: var call }) return [effect];
                 calls[call.Id] = call;
-                now[(process.Name, call.Input.Station, call.Module.Name)] = call.Id;
+                currentCalls[(process.Name, call.Input.Station, call.Module.Name)] = call.Id;
                 return [effect];
             },
             OnMessage = (process, message) => [message is CallReturned returned && calls.TryGetValue(returned.Call, out var call)
-                ? returned with { Call = now[(process.Name, call.Input.Station, call.Module.Name)] }
+                ? returned with { Call = currentCalls[(process.Name, call.Input.Station, call.Module.Name)] }
                 : message],
         };
     }

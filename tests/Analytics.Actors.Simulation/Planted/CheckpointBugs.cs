@@ -15,7 +15,7 @@ internal static class CheckpointBugs
         InCheckpoint("marks-not-stored", "3: marks are stored with the state", checkpoint => checkpoint with { DedupOffsets = [] }),
         InCheckpoint("mark-off-by-one", "3: a mark is the highest place seen, not the next",
             checkpoint =>
-                checkpoint with { DedupOffsets = checkpoint.DedupOffsets.Select(mark => mark with { Highest = mark.Highest with { Offset = mark.Highest.Offset + 1 } })
+                checkpoint with { DedupOffsets = checkpoint.DedupOffsets.Select(dedup => dedup with { Highest = dedup.Highest with { Offset = dedup.Highest.Offset + 1 } })
                     .ToList() }),
         InCheckpoint("positions-ahead", "2: a position is that of the state it is stored with",
             checkpoint => checkpoint with { Positions = checkpoint.Positions.Select(position => position with { Next = position.Next + 1 }).ToList() }),
@@ -43,10 +43,10 @@ internal static class CheckpointBugs
         InRows("deadline-not-stored", "timers: a batch's deadline survives its owner", EntityKind.Batch,
             row => row.Edit(BatchState.Parser, state => state.DeadlineMs = 0)),
         InRows("answers-of-batch-not-stored", "5: what a batch was answered is its state", EntityKind.Batch,
-            row => row.Edit(BatchState.Parser, state => state.Answers.Clear())),
+            row => row.Edit(BatchState.Parser, state => state.Outcomes.Clear())),
         InCheckpoint("release-flag-always-set", "5: after a crash the next owner is careful", checkpoint => checkpoint with { Release = true }),
         InCheckpoint("sequences-not-stored", "4: sequences are contiguous over owners",
-            checkpoint => checkpoint with { ShardState = Without(checkpoint.ShardState) }),
+            checkpoint => checkpoint with { ShardState = WithoutDestinations(checkpoint.ShardState) }),
     ];
 
     // Each checkpoint stores the positions of the previous one, as if state and positions were separate transactions.
@@ -67,7 +67,7 @@ internal static class CheckpointBugs
         };
     }
 
-    private static byte[] Without(byte[] state)
+    private static byte[] WithoutDestinations(byte[] state)
     {
         var message = ShardState.Parser.ParseFrom(state);
         message.Destinations.Clear();

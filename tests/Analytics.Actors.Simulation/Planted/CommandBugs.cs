@@ -24,18 +24,18 @@ internal static class CommandBugs
     // The operator receives the confirmation before the checkpoint has committed.
     private static PlantedBug DoneTooEarly()
     {
-        StationCommandIssued? order = null;
+        StationCommandIssued? command = null;
         return new PlantedBug("order-done-too-early", "steering: the order's effect is in a checkpoint before the operator hears of it")
         {
             OnMessage = (_, message) =>
             {
-                if (message is StationCommandIssued ordered) order = ordered;
+                if (message is StationCommandIssued issued) command = issued;
                 return [message];
             },
             OnEffect = (process, effect) =>
             {
-                if (order is not { } early || process.Executors.Find(early.Shard)?.Epoch != early.Epoch) return [effect];
-                order = null;
+                if (command is not { } early || process.Executors.Find(early.Shard)?.Epoch != early.Epoch) return [effect];
+                command = null;
                 return [new StationCommandEnded(early.Number, StationCommandOutcome.Done), effect];
             },
         };
@@ -49,7 +49,7 @@ internal static class CommandBugs
         {
             OnMessage = (_, message) =>
             {
-                if (message is StationCommandIssued ordered) last[ordered.Shard] = ordered;
+                if (message is StationCommandIssued issued) last[issued.Shard] = issued;
                 return message is ShardTakenOver { Recovered: var taken } && last.Remove(taken.Shard, out var again)
                     ? [message, again with { Epoch = taken.Epoch }]
                     : [message];

@@ -33,7 +33,7 @@ internal static class HandlerBugs
         InCheckpoint("handler-letter-truncated", "handlers: a dead letter holds all results", checkpoint => checkpoint with
         {
             DeadLettersAdded = [.. checkpoint.DeadLettersAdded
-                .Select(letter => letter.Reason.Code == DeadLetter.HandlerFailed ? letter with { Bytes = letter.Bytes[..100] } : letter)],
+                .Select(deadLetter => deadLetter.Reason.Code == DeadLetter.HandlerFailed ? deadLetter with { Bytes = deadLetter.Bytes[..100] } : deadLetter)],
         }),
         () => new("handler-calls-overlap", "handlers: a timed-out call blocks the next call until its code returns")
         {

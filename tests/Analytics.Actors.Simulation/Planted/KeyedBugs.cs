@@ -15,20 +15,20 @@ internal static class KeyedBugs
     [
         () => InOutbox("misplaced-dropped", "3: what lies in the wrong partition is sent to the right shard", MessageChannel.Events, value =>
         {
-            var envelope = PartsEnvelope.Parser.ParseFrom(value);
+            var envelope = EventsEnvelope.Parser.ParseFrom(value);
             // One in five.
             foreach (var record in envelope.Records.Where(record => record.Offset % 5 == 4).ToList()) envelope.Records.Remove(record);
             return envelope;
         }),
         () => InOutbox("misplaced-sent-twice", "3: a part is sent under one place", MessageChannel.Events, value =>
         {
-            var envelope = PartsEnvelope.Parser.ParseFrom(value);
+            var envelope = EventsEnvelope.Parser.ParseFrom(value);
             // Skip records that a new owner resends, because they were already changed.
-            foreach (var record in envelope.Records.Where(record => record.Parts[^1].Ordinal == 0))
+            foreach (var record in envelope.Records.Where(record => record.Events[^1].Ordinal == 0))
             {
-                var again = record.Parts[^1].Clone();
+                var again = record.Events[^1].Clone();
                 again.Ordinal++;
-                record.Parts.Add(again);
+                record.Events.Add(again);
             }
 
             return envelope;
@@ -60,8 +60,8 @@ internal static class KeyedBugs
         ShardMessage Change(ShardMessage message)
         {
             var changed = message.Clone();
-            foreach (var told in changed.Told.Where(told => told.Lane.StartsWith(kind, StringComparison.Ordinal)))
-                told.Value = change(told.Value.ToByteArray()).ToByteString();
+            foreach (var entry in changed.Entries.Where(entry => entry.Channel.StartsWith(kind, StringComparison.Ordinal)))
+                entry.Value = change(entry.Value.ToByteArray()).ToByteString();
             return changed;
         }
 

@@ -11,17 +11,18 @@ internal static class MessageBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        () => InReceived("taken-behind-a-missing-one", "5: a shard takes only the next message of a lane", (_, told) => told.After = 0),
+        () => InReceived("taken-behind-a-missing-one", "5: a shard takes only the next message of a lane", (_, entry) => entry.After = 0),
         TakenTwice,
         SentOnce,
         () => new("acknowledged-before-the-commit", "5: a message is acknowledged when what came of it has committed")
         {
             OnMessage = (process, message) =>
             {
-                if (message is MessageArrived { Message: { Told.Count: > 0 } arrived } && process.Executors.Find(new ShardId(arrived.To)) is { IsFull: false })
+                if (message is MessageArrived { Message: { Entries.Count: > 0 } arrived }
+                    && process.Executors.Find(new ShardId(arrived.To)) is { IsFull: false })
                 {
                     var early = new ShardMessage { StoreId = arrived.StoreId, From = arrived.To, To = arrived.From };
-                    foreach (var told in arrived.Told) early.Heard.Add(new Heard { Lane = told.Lane, UpTo = told.Sequence });
+                    foreach (var entry in arrived.Entries) early.Acks.Add(new MessageAck { Channel = entry.Channel, UpTo = entry.Sequence });
                     process.Send(early);
                 }
 
@@ -45,7 +46,7 @@ internal static class MessageBugs
                             process.Send(new ShardMessage
                             {
                                 StoreId = process.Settings.StoreId, From = checkpoint.Shard.Value, To = entry.Destination.Partition,
-                                Told = { new Told { Lane = entry.Destination.Topic, Sequence = entry.Sequence,
+                                Entries = { new MessageEntry { Channel = entry.Destination.Topic, Sequence = entry.Sequence,
                                     Value = Google.Protobuf.ByteString.CopyFrom(entry.Value) } },
                             });
                         }
@@ -57,13 +58,13 @@ internal static class MessageBugs
         },
     ];
 
-    private static PlantedBug InReceived(string name, string breaks, Action<ShardMessage, Told> change) => new(name, breaks)
+    private static PlantedBug InReceived(string name, string breaks, Action<ShardMessage, MessageEntry> change) => new(name, breaks)
     {
         OnMessage = (_, message) =>
         {
             if (message is not MessageArrived arrived) return [message];
             var changed = arrived.Message.Clone();
-            foreach (var told in changed.Told) change(changed, told);
+            foreach (var entry in changed.Entries) change(changed, entry);
             return [new MessageArrived(changed)];
         },
     };
@@ -72,10 +73,11 @@ internal static class MessageBugs
     private static PlantedBug TakenTwice()
     {
         var seen = new HashSet<(int, int, string, long)>();
-        return InReceived("repeated-message-taken", "5: a message that has come before is dropped", (message, told) =>
+        return InReceived("repeated-message-taken", "5: a message that has come before is dropped", (message, entry) =>
         {
-            if (!seen.Add((message.From, message.To, told.Lane, told.Sequence)) && told.Lane.StartsWith(MessageChannel.Batches, StringComparison.Ordinal))
-                told.Lane += "0";
+            if (!seen.Add((message.From, message.To, entry.Channel, entry.Sequence))
+                && entry.Channel.StartsWith(MessageChannel.Batches, StringComparison.Ordinal))
+                entry.Channel += "0";
         });
     }
 
@@ -88,7 +90,8 @@ internal static class MessageBugs
             {
                 if (effect is not SendMessage send) return [effect];
                 var changed = send.Message.Clone();
-                foreach (var told in send.Message.Told) if (!sent.Add((changed.From, told.Lane, changed.To, told.Sequence))) changed.Told.Remove(told);
+                foreach (var entry in send.Message.Entries)
+                    if (!sent.Add((changed.From, entry.Channel, changed.To, entry.Sequence))) changed.Entries.Remove(entry);
                 return [new SendMessage(changed)];
             },
         };

@@ -66,15 +66,15 @@ internal static class OutboxBugs
                 }
 
                 if (effect is not Commit commit) return [effect];
-                List<NodeEffect> ordered = [];
+                List<NodeEffect> effects = [];
                 foreach (var checkpoint in commit.Checkpoints)
                 {
                     var early = checkpoint.OutboxAdded.Where(entry => sent.Add((checkpoint.Shard, checkpoint.Epoch, entry.Destination, entry.Sequence)))
                         .ToList();
-                    if (early.Count > 0) ordered.Add(new SendOutputs(checkpoint.Shard, checkpoint.Epoch, early));
+                    if (early.Count > 0) effects.Add(new SendOutputs(checkpoint.Shard, checkpoint.Epoch, early));
                 }
 
-                return [.. ordered, commit];
+                return [.. effects, commit];
             },
         };
     }

@@ -14,23 +14,23 @@ internal static class ReshardBugs
             "6: a sequence is given once") { OnReshard = rows => new Rows(rows) { OnState = state => state.Destinations.Clear() } },
         () => new("reshard-hears-old-messages",
             "5: what was told before the number of shards changed is not heard again") { OnReshard = rows =>
-                new Rows(rows) { OnState = state => state.ToldBefore = 0 } },
+                new Rows(rows) { OnState = state => state.ReshardedSequence = 0 } },
         () => new("reshard-anywhere", "2: shards that are behind the others read on first") { SkipsAlignment = true,
-            OnReshard = rows => new Rows(rows) { OnRead = AtOnePlace } },
+            OnReshard = rows => new Rows(rows) { OnRead = AtFurthestPosition } },
         () => new("reshard-forgets-marks",
             "3: what was seen before is not taken again") { OnReshard = rows => new Rows(rows) { OnWrite = shards => shards with { Dedup = [] } } },
         () => new("reshard-drops-owed-calls", "7: a trigger is answered") { OnReshard = rows => new Rows(rows) { OnMove = WithoutTriggers } },
     ];
 
     // Falsely reports that all shards are at the position of the furthest shard.
-    private static StoredShards AtOnePlace(StoredShards shards)
+    private static StoredShards AtFurthestPosition(StoredShards shards)
     {
-        var most = shards.Positions.GroupBy(position => position.Position.Partition)
+        var furthest = shards.Positions.GroupBy(position => position.Position.Partition)
             .ToDictionary(group => group.Key, group => group.MaxBy(position => (position.Position.Incarnation, position.Position.Next)).Position);
         return shards with
         {
             Positions = [.. Enumerable.Range(0, shards.Count)
-                .SelectMany(shard => most.Values.Select(position => new ShardPosition(new ShardId(shard), position)))],
+                .SelectMany(shard => furthest.Values.Select(position => new ShardPosition(new ShardId(shard), position)))],
         };
     }
 

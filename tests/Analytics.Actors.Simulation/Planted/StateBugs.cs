@@ -37,7 +37,7 @@ internal static class StateBugs
         InBatches("version-not-stored", batch => batch.Version = ""),
         InBatches("versions-merged", batch =>
         {
-            foreach (var answer in batch.Answers) answer.ClearVersion();
+            foreach (var outcome in batch.Outcomes) outcome.ClearVersion();
         }),
         InBatches("pipeline-version-not-stored", batch => batch.ClearPipelineVersion()),
         InCalls("record-time-of-capture", call =>

@@ -36,7 +36,7 @@ internal static class TelemetryBugs
         InWindows("transactions-not-stored", "OCPP: a transaction keeps its connector on any owner", state => state.Charger?.Transactions.Clear()),
         InForwarded("forwarded-item-doubled", "lookups: an item reaches its station once", record => [record, record]),
         InForwarded("handover-lost", "lookups: the new station continues from the last reading at the old station",
-            record => record.Parts[0].Items[0].ToStringUtf8().Contains("\"begin\"", StringComparison.Ordinal) ? [] : [record]),
+            record => record.Events[0].Items[0].ToStringUtf8().Contains("\"begin\"", StringComparison.Ordinal) ? [] : [record]),
         InForwarded("call-per-window", "sources: a record calls a module once, however many windows it changes", OnePerItem),
     ];
 
@@ -52,26 +52,27 @@ internal static class TelemetryBugs
     private static Func<PlantedBug> InWindows(string name, string breaks, Action<WindowState> change) =>
         InRows(name, breaks, EntityKind.Window, row => row.Key[^2] == '#' ? row : row.Edit(WindowState.Parser, change));
 
-    private static Func<PlantedBug> InForwarded(string name, string breaks, Func<RecordParts, IEnumerable<RecordParts>> change) => () => new(name, breaks)
+    private static Func<PlantedBug> InForwarded(string name, string breaks, Func<RecordEvents, IEnumerable<RecordEvents>> change) => () => new(name, breaks)
     {
         OnMessage = (_, message) =>
         {
             if (message is not MessageArrived arrived) return [message];
             var changed = arrived.Message.Clone();
-            foreach (var told in changed.Told.Where(told => told.Lane.StartsWith(MessageChannel.Events, StringComparison.Ordinal)))
+            foreach (var entry in changed.Entries.Where(entry => entry.Channel.StartsWith(MessageChannel.Events, StringComparison.Ordinal)))
             {
-                var records = PartsEnvelope.Parser.ParseFrom(told.Value).Records.SelectMany(record => record.FromDevice ? change(record) : [record]);
-                told.Value = new PartsEnvelope { Records = { records } }.ToByteString();
+                var records = EventsEnvelope.Parser.ParseFrom(entry.Value).Records.SelectMany(record => record.FromDevice ? change(record) : [record]);
+                entry.Value = new EventsEnvelope { Records = { records } }.ToByteString();
             }
 
             return [new MessageArrived(changed)];
         },
     };
 
-    private static IEnumerable<RecordParts> OnePerItem(RecordParts record) => record.Parts[0].Items.Select((item, index) =>
+    private static IEnumerable<RecordEvents> OnePerItem(RecordEvents record) => record.Events[0].Items.Select((item, index) =>
     {
-        var (single, part) = (record.Clone(), record.Parts[0]);
-        single.Parts[0] = new Part { Station = part.Station, Index = part.Index + index, Items = { item }, ItemTopics = { part.ItemTopics[index] } };
+        var (single, stationEvent) = (record.Clone(), record.Events[0]);
+        single.Events[0] = new RecordEvent { Station = stationEvent.Station, Index = stationEvent.Index
+            + index, Items = { item }, ItemTopics = { stationEvent.ItemTopics[index] } };
         return single;
     });
 

@@ -46,11 +46,11 @@ internal static class WarmBugs
     private static MessageArrived WithoutFlag(MessageArrived arrived)
     {
         var changed = arrived.Message.Clone();
-        foreach (var told in changed.Told.Where(told => told.Lane.StartsWith(MessageChannel.Events, StringComparison.Ordinal)))
+        foreach (var entry in changed.Entries.Where(entry => entry.Channel.StartsWith(MessageChannel.Events, StringComparison.Ordinal)))
         {
-            var envelope = PartsEnvelope.Parser.ParseFrom(told.Value);
+            var envelope = EventsEnvelope.Parser.ParseFrom(entry.Value);
             foreach (var record in envelope.Records) record.Warm = false;
-            told.Value = envelope.ToByteString();
+            entry.Value = envelope.ToByteString();
         }
 
         return new MessageArrived(changed);

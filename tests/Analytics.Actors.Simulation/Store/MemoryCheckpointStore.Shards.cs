@@ -32,7 +32,7 @@ partial class MemoryCheckpointStore
         public StoredShards Read() => new(
             store.group!, store.count, [.. store.shards.Select((shard, number) => shard.Row(new ShardId(number)))],
             [.. store.shards.SelectMany((shard, number) => shard.Positions.Select(position => new ShardPosition(new ShardId(number), position)))],
-            [.. store.shards.SelectMany((shard, number) => shard.Marks.Select(mark => new ShardDedup(new ShardId(number), mark)))],
+            [.. store.shards.SelectMany((shard, number) => shard.DedupOffsets.Select(dedup => new ShardDedup(new ShardId(number), dedup)))],
             store.shards.Sum(shard => shard.Waiting), [.. store.rules.Select(rule => new RoutingRule(rule.Key, rule.Value))]);
 
         public IReadOnlyList<EntityState> ReadPage(ShardId shard, EntityKind kind, string? after, int limit) =>
@@ -52,16 +52,16 @@ partial class MemoryCheckpointStore
         {
             store.count = shards.Count;
             while (store.shards.Count < shards.Shards.Count) store.shards.Add(new Shard());
-            var (positions, marks) = (shards.Positions.ToLookup(position => position.Shard, position => position.Position),
-                shards.Dedup.ToLookup(mark => mark.Shard, mark => mark.Mark));
+            var (positions, offsets) = (shards.Positions.ToLookup(position => position.Shard, position => position.Position),
+                shards.Dedup.ToLookup(dedup => dedup.Shard, dedup => dedup.State));
             foreach (var row in shards.Shards)
-                store.shards[row.Shard.Value].Write(row, positions[row.Shard], marks[row.Shard], row.Shard.Value < shards.Count ? globals : []);
+                store.shards[row.Shard.Value].Write(row, positions[row.Shard], offsets[row.Shard], row.Shard.Value < shards.Count ? globals : []);
         }
     }
 
     private sealed partial class Shard
     {
-        public IEnumerable<DedupState> Marks => marks.Values;
+        public IEnumerable<DedupState> DedupOffsets => dedupOffsets.Values;
         public int Waiting => outbox.Values.Sum(entries => entries.Count);
 
         public Shard Copied()
@@ -69,9 +69,9 @@ partial class MemoryCheckpointStore
             var copy = new Shard { epoch = epoch, number = number, released = released, state = state, owner = owner, Rules = Rules };
             foreach (var (key, row) in entities) copy.entities.Add(key, row);
             foreach (var (key, position) in positions) copy.positions.Add(key, position);
-            foreach (var (key, mark) in marks) copy.marks.Add(key, mark);
+            foreach (var (key, dedup) in dedupOffsets) copy.dedupOffsets.Add(key, dedup);
             foreach (var (key, entries) in outbox) copy.outbox.Add(key, new SortedDictionary<long, OutboxEntry>(entries));
-            foreach (var (key, letter) in Letters) copy.Letters.Add(key, letter);
+            foreach (var (key, deadLetter) in DeadLetters) copy.DeadLetters.Add(key, deadLetter);
             return copy;
         }
 
@@ -82,13 +82,13 @@ partial class MemoryCheckpointStore
 
         public void Put(EntityKind kind, string key, byte[] row) => entities.Add((kind, key), Copy(row));
 
-        public void Write(StoredShard row, IEnumerable<PartitionPosition> newPositions, IEnumerable<DedupState> newMarks, IReadOnlyList<EntityState> globals)
+        public void Write(StoredShard row, IEnumerable<PartitionPosition> newPositions, IEnumerable<DedupState> newOffsets, IReadOnlyList<EntityState> globals)
         {
             (epoch, number, released, Rules, state, owner) = (row.Epoch.Value, row.CheckpointNumber, row.ReleasedGracefully, row.Rules, Copy(row.State), "");
             positions.Clear();
             foreach (var position in newPositions) positions.Add(position.Partition, position);
-            marks.Clear();
-            foreach (var mark in newMarks) marks.Add((mark.Log, mark.Source), mark);
+            dedupOffsets.Clear();
+            foreach (var dedup in newOffsets) dedupOffsets.Add((dedup.Log, dedup.Source), dedup);
             foreach (var old in entities.Keys.Where(key => key.Kind == EntityKind.Global).ToList()) entities.Remove(old);
             foreach (var global in globals) Put(global.Kind, global.Key, global.State!);
         }

@@ -147,9 +147,9 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         lock (gate)
         {
             RequireOpen();
-            return ValueTask.FromResult<IReadOnlyList<DeadLetterStation>>([.. shards.SelectMany(shard => shard.Letters.Values)
-                .Where(stored => stored is { State: DeadLetterState.Open, Letter: { Form: not Core.Records.RejectedForm.Internal, Station.Length: > 0 } })
-                .CountBy(stored => stored.Letter.Station).Where(station => string.CompareOrdinal(station.Key, from) >= 0)
+            return ValueTask.FromResult<IReadOnlyList<DeadLetterStation>>([.. shards.SelectMany(shard => shard.DeadLetters.Values)
+                .Where(stored => stored is { State: DeadLetterState.Open, DeadLetter: { Form: not Core.Records.RejectedForm.Internal, Station.Length: > 0 } })
+                .CountBy(stored => stored.DeadLetter.Station).Where(station => string.CompareOrdinal(station.Key, from) >= 0)
                 .OrderBy(station => station.Key, StringComparer.Ordinal).Take(limit).Select(station => new DeadLetterStation(station.Key, station.Value))]);
         }
     }
@@ -161,17 +161,19 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         lock (gate)
         {
             RequireOpen();
-            var all = shards.SelectMany(shard => shard.Letters.Values);
+            var all = shards.SelectMany(shard => shard.DeadLetters.Values);
             if (after is { } last)
             {
-                var from = Ever(last.Shard)?.Letters.GetValueOrDefault(last.Number);
-                all = from is null ? [] : all.Where(letter => (letter.Letter.TimeMs, letter.Id).CompareTo((from.Letter.TimeMs, from.Id)) < 0);
+                var from = FindIncludingRemoved(last.Shard)?.DeadLetters.GetValueOrDefault(last.Number);
+                all = from is null ? []
+                    : all.Where(deadLetter => (deadLetter.DeadLetter.TimeMs, deadLetter.Id).CompareTo((from.DeadLetter.TimeMs, from.Id)) < 0);
             }
 
             return ValueTask.FromResult<IReadOnlyList<StoredDeadLetter>>(
             [
-                .. all.Where(letter => Matches(filter, letter)).OrderByDescending(letter => (letter.Letter.TimeMs, letter.Id)).Take(limit)
-                    .Select(letter => letter with { Letter = letter.Letter with { Bytes = default } }),
+                .. all.Where(deadLetter => Matches(filter, deadLetter)).OrderByDescending(deadLetter => (deadLetter.DeadLetter.TimeMs, deadLetter.Id))
+                .Take(limit)
+                    .Select(deadLetter => deadLetter with { DeadLetter = deadLetter.DeadLetter with { Bytes = default } }),
             ]);
         }
     }
@@ -183,7 +185,8 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         lock (gate)
         {
             return ValueTask.FromResult<IReadOnlyList<StoredDeadLetter>>(
-                [.. (Ever(shard)?.Letters.Values ?? Enumerable.Empty<StoredDeadLetter>()).Where(letter => letter.Id.Number > above && Matches(filter, letter))
+                [.. (FindIncludingRemoved(shard)?.DeadLetters.Values ?? Enumerable.Empty<StoredDeadLetter>())
+                    .Where(deadLetter => deadLetter.Id.Number > above && Matches(filter, deadLetter))
                     .Take(limit).Select(Copied)]);
         }
     }
@@ -220,9 +223,9 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
     }
 
     // A removed shard is still found, so that its former owner is fenced.
-    private Shard OfOwner(ShardId shard) => Ever(shard) ?? Find(shard);
+    private Shard OfOwner(ShardId shard) => FindIncludingRemoved(shard) ?? Find(shard);
 
-    private Shard? Ever(ShardId shard)
+    private Shard? FindIncludingRemoved(ShardId shard)
     {
         RequireOpen();
         return (uint)shard.Value < (uint)shards.Count ? shards[shard.Value] : null;
@@ -233,7 +236,8 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         var outcome = OfOwner(checkpoint.Shard).Commit(checkpoint);
         if (outcome != CheckpointOutcome.Committed) return outcome;
         // Updates the dead letters of removed shards.
-        foreach (var change in checkpoint.DeadLettersChanged.Where(change => change.FormerShard is not null)) Ever(change.FormerShard!.Value)?.Change(change);
+        foreach (var change in checkpoint.DeadLettersChanged.Where(change => change.FormerShard is not null))
+            FindIncludingRemoved(change.FormerShard!.Value)?.Change(change);
         if (checkpoint.DeadLettersExpired is { } expired)
         {
             for (var gone = count; gone < shards.Count; gone++)
@@ -245,21 +249,22 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
 
     private static byte[] Copy(byte[] bytes) => [.. bytes];
 
-    private static StoredDeadLetter Copied(StoredDeadLetter stored) => stored with { Letter = stored.Letter with { Bytes = stored.Letter.Bytes.ToArray() } };
+    private static StoredDeadLetter Copied(StoredDeadLetter stored) =>
+        stored with { DeadLetter = stored.DeadLetter with { Bytes = stored.DeadLetter.Bytes.ToArray() } };
 
     /// <summary>The rows of one shard.</summary>
     private sealed partial class Shard
     {
         private readonly Dictionary<(EntityKind Kind, string Key), byte[]> entities = [];
         private readonly Dictionary<TopicPartition, PartitionPosition> positions = [];
-        private readonly Dictionary<(TopicPartition Log, string Source), DedupState> marks = [];
+        private readonly Dictionary<(TopicPartition Log, string Source), DedupState> dedupOffsets = [];
         private readonly Dictionary<TopicPartition, SortedDictionary<long, OutboxEntry>> outbox = [];
         private long epoch;
         private long number;
         private bool released = true;
         private byte[] state = [];
 
-        public SortedDictionary<long, StoredDeadLetter> Letters { get; } = [];
+        public SortedDictionary<long, StoredDeadLetter> DeadLetters { get; } = [];
         public IEnumerable<PartitionPosition> Positions => positions.Values;
         public ShardOwner Owner => new(owner, new Epoch(epoch));
         private string owner = "";
@@ -280,7 +285,7 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
         public RecoveredShard TakeOver(ShardId shard, string owner)
         {
             this.owner = owner;
-            var releasedInOrder = released;
+            var releasedGracefully = released;
             epoch++;
             released = false;
             return new RecoveredShard
@@ -288,12 +293,12 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
                 Shard = shard,
                 Epoch = new Epoch(epoch),
                 CheckpointNumber = number,
-                ReleasedGracefully = releasedInOrder,
+                ReleasedGracefully = releasedGracefully,
                 MinVersion = Rules,
                 ShardState = Copy(state),
                 Entities = [.. InOrder(entities.Where(row => row.Key.Kind is EntityKind.Batch or EntityKind.Global or EntityKind.HandlerCall))],
                 Positions = [.. positions.Values.OrderBy(position => position.Partition)],
-                DedupOffsets = [.. marks.Values.OrderBy(mark => mark.Log).ThenBy(mark => mark.Source, Utf8Order.Instance)],
+                DedupOffsets = [.. dedupOffsets.Values.OrderBy(dedup => dedup.Log).ThenBy(dedup => dedup.Source, Utf8Order.Instance)],
                 Outbox = [.. outbox.OrderBy(destination => destination.Key).SelectMany(destination => destination.Value.Values).Select(Copied)],
             };
         }
@@ -314,9 +319,9 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
                         $"Shard {checkpoint.Shard} gave the sequence {entry.Sequence} of {entry.Destination} to a second outbox entry.");
             }
 
-            foreach (var letter in checkpoint.DeadLettersAdded)
-                if (Letters.ContainsKey(letter.Id!.Value.Number))
-                    throw new InvalidOperationException($"Shard {checkpoint.Shard} gave the id {letter.Id} to a second dead letter.");
+            foreach (var deadLetter in checkpoint.DeadLettersAdded)
+                if (DeadLetters.ContainsKey(deadLetter.Id!.Value.Number))
+                    throw new InvalidOperationException($"Shard {checkpoint.Shard} gave the id {deadLetter.Id} to a second dead letter.");
         }
 
         public CheckpointOutcome Commit(ShardCheckpoint checkpoint)
@@ -332,38 +337,39 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
                 else entities[(entity.Kind, entity.Key)] = Copy(entity.State);
             }
             foreach (var position in checkpoint.Positions) positions[position.Partition] = position;
-            foreach (var mark in checkpoint.DedupOffsets) marks[(mark.Log, mark.Source)] = mark;
+            foreach (var dedup in checkpoint.DedupOffsets) dedupOffsets[(dedup.Log, dedup.Source)] = dedup;
             foreach (var acknowledged in checkpoint.OutboxRemoved) RemoveFromOutbox(acknowledged);
             foreach (var entry in checkpoint.OutboxAdded)
             {
                 if (!outbox.TryGetValue(entry.Destination, out var entries)) outbox.Add(entry.Destination, entries = []);
                 entries.Add(entry.Sequence, Copied(entry));
             }
-            WriteLetters(checkpoint);
+            WriteDeadLetters(checkpoint);
             return CheckpointOutcome.Committed;
         }
 
-        private void WriteLetters(ShardCheckpoint checkpoint)
+        private void WriteDeadLetters(ShardCheckpoint checkpoint)
         {
-            foreach (var letter in checkpoint.DeadLettersAdded)
-                Letters.Add(letter.Id!.Value.Number, MemoryCheckpointStore.Copied(new StoredDeadLetter(letter, DeadLetterState.Open, "", 0)));
+            foreach (var deadLetter in checkpoint.DeadLettersAdded)
+                DeadLetters.Add(deadLetter.Id!.Value.Number, MemoryCheckpointStore.Copied(new StoredDeadLetter(deadLetter, DeadLetterState.Open, "", 0)));
             foreach (var change in checkpoint.DeadLettersChanged.Where(change => change.FormerShard is null)) Change(change);
             if (checkpoint.DeadLettersExpired is not { } expired) return;
-            foreach (var number in Letters.Keys.TakeWhile(number => number < expired.BelowNumber).Take(expired.Most).ToList()) Letters.Remove(number);
+            foreach (var number in DeadLetters.Keys.TakeWhile(number => number < expired.BelowNumber).Take(expired.Most).ToList()) DeadLetters.Remove(number);
             DropOlder(expired);
         }
 
         public void Change(DeadLetterChange change)
         {
-            if (Letters.TryGetValue(change.Number, out var stored))
-                Letters[change.Number] = stored with { State = change.State, ChangedBy = change.By, ChangedMs = change.TimeMs };
+            if (DeadLetters.TryGetValue(change.Number, out var stored))
+                DeadLetters[change.Number] = stored with { State = change.State, ChangedBy = change.By, ChangedMs = change.TimeMs };
         }
 
         public void DropOlder(DeadLetterExpiry expired)
         {
-            foreach (var number in Letters.Where(letter => letter.Value.Letter.TimeMs < expired.BeforeMs).Take(expired.Most).Select(letter => letter.Key)
+            foreach (var number in DeadLetters.Where(deadLetter => deadLetter.Value.DeadLetter.TimeMs < expired.BeforeMs).Take(expired.Most)
+                .Select(deadLetter => deadLetter.Key)
                 .ToList())
-                Letters.Remove(number);
+                DeadLetters.Remove(number);
         }
 
         public List<EntityState> ReadEntities(EntityKind kind, IReadOnlyList<string>? keys)
@@ -395,10 +401,10 @@ internal sealed partial class MemoryCheckpointStore(string storeId, Func<long>? 
     }
 
     private static bool Matches(DeadLetterFilter filter, StoredDeadLetter stored) =>
-        (filter.Topic is null || stored.Letter.Source.Topic == filter.Topic)
-        && (filter.Reason is null || stored.Letter.Reason.Code == filter.Reason)
-        && (filter.Station is null || stored.Letter.Station == filter.Station)
-        && !(stored.Letter.TimeMs < filter.SinceMs) && !(stored.Letter.TimeMs >= filter.UntilMs)
+        (filter.Topic is null || stored.DeadLetter.Source.Topic == filter.Topic)
+        && (filter.Reason is null || stored.DeadLetter.Reason.Code == filter.Reason)
+        && (filter.Station is null || stored.DeadLetter.Station == filter.Station)
+        && !(stored.DeadLetter.TimeMs < filter.SinceMs) && !(stored.DeadLetter.TimeMs >= filter.UntilMs)
         && (filter.State is null || stored.State == filter.State);
 
     /// <summary>

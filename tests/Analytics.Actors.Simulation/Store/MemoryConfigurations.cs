@@ -19,13 +19,14 @@ internal sealed class MemoryConfigurations
 
     /// <param name="sources">All known source partitions.</param>
     /// <param name="positions">The positions of all shards.</param>
-    /// <param name="ask">Sets the minimum configuration version in every shard's row.</param>
-    public ConfigurationOutcome Apply(ConfigurationChange change, IEnumerable<PartitionRow> sources, IEnumerable<PartitionPosition> positions, Action<long> ask)
+    /// <param name="require">Sets the minimum configuration version in every shard's row.</param>
+    public ConfigurationOutcome Apply(
+        ConfigurationChange change, IEnumerable<PartitionRow> sources, IEnumerable<PartitionPosition> positions, Action<long> require)
     {
         if (change.Expected != Current) return new ConfigurationOutcome(false, Current);
         if (change.Reroutes && Current > 0)
         {
-            ask(Current + 1);
+            require(Current + 1);
             foreach (var source in sources) rules.TryAdd(Of(source.Partition, source.Incarnation), [new RulesFrom(Current, 0)]);
             var furthest = sources.Select(source => source.Position).Concat(positions).GroupBy(position => Of(position.Partition, position.Incarnation))
                 .ToDictionary(ofSource => ofSource.Key, ofSource => ofSource.Max(position => position.Next));

@@ -23,15 +23,15 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
     private readonly List<CommittedCall> calls = CommittedCall.AllIn(cluster.Store);
     private readonly List<ShardEvent> events = [.. cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.Events)];
 
-    private IEnumerable<DeadLetter> DeadLetters => events.OfType<DeadLettered>().Select(lettered => lettered.Letter);
+    private IEnumerable<DeadLetter> DeadLetters => events.OfType<DeadLettered>().Select(lettered => lettered.DeadLetter);
 
     public void Verify()
     {
         // A shard may already run a version without the declaration NOTES when it reads a record of the version before.
-        foreach (var letter in DeadLetters.Where(letter =>
-            (letter.Reason.Code, letter.Source.Topic) is not (("unknown-device", SiteGrid or Tickets or Receipts) or ("unknown-topic", "NOTES")
+        foreach (var deadLetter in DeadLetters.Where(deadLetter =>
+            (deadLetter.Reason.Code, deadLetter.Source.Topic) is not (("unknown-device", SiteGrid or Tickets or Receipts) or ("unknown-topic", "NOTES")
                 or ("output-refused", _))))
-            report(new Finding($"{letter.Source} offset {letter.Offset} is an unexpected dead letter: {letter.Reason}", letter.Station));
+            report(new Finding($"{deadLetter.Source} offset {deadLetter.Offset} is an unexpected dead letter: {deadLetter.Reason}", deadLetter.Station));
         VerifyClosedPeriods();
         VerifyCallsPerPeriod();
         VerifyCallsPerRecord();
@@ -109,7 +109,8 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
     // The grids of all sites together must equal the grid of the device.
     private void VerifyDeviceGrids()
     {
-        var rejected = DeadLetters.Where(letter => letter.Source.Topic == SiteGrid).Select(letter => (letter.Source.Partition, letter.Offset)).ToList();
+        var rejected = DeadLetters.Where(deadLetter => deadLetter.Source.Topic == SiteGrid)
+            .Select(deadLetter => (deadLetter.Source.Partition, deadLetter.Offset)).ToList();
         if (rejected.Distinct().Count() < rejected.Count) report(new Finding("a sample of a device has several dead letters"));
         var last = LastCallsOf("site");
         foreach (var device in workload.DeviceSamples.GroupBy(sent => sent.Sample.Owner))
@@ -133,7 +134,7 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
     private void VerifyTickets()
     {
         int Rejections(string topic, string field, string name) =>
-            DeadLetters.Count(letter => letter.Source.Topic == topic && (string?)JsonNode.Parse(letter.Bytes.Span)![field] == name);
+            DeadLetters.Count(deadLetter => deadLetter.Source.Topic == topic && (string?)JsonNode.Parse(deadLetter.Bytes.Span)![field] == name);
         foreach (var (name, device) in workload.TicketDevices)
         {
             // A full device rejects the ticket before the receipt of the same record, so every call has a new receipt.

@@ -14,7 +14,7 @@ internal static class TelemetrySimulator
         // The checker needs every record and the result of every call, so the faults that may discard them are left out.
         var faults = Faults.Draw(world.Random) with
         {
-            TrimEveryMs = 0, RecreateEveryMs = 0, SteerEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallSaysNothing = 0,
+            TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallReturnsNothing = 0,
         };
         var reshards = !faults.RestoresBackup && world.Chance(0.35);
         var isKeyed = !reshards && world.Chance(0.4);

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Simulation;
 /// <summary>The result of one round.</summary>
 /// <param name="Pauses">See <see cref="PauseWatch.Pauses"/>.</param>
 internal sealed record TortureResult(
-    int Seed, Verdict Verdict, IReadOnlyList<Finding> Findings, IReadOnlyList<long> Pauses, long PartsApplied, IReadOnlyList<string> History);
+    int Seed, Verdict Verdict, IReadOnlyList<Finding> Findings, IReadOnlyList<long> Pauses, long EventsApplied, IReadOnlyList<string> History);
 
 /// <summary>
 /// Runs one rebalancing round per seed. Under load, the cluster grows from one node to six and shrinks back to one at random times. Nodes leave
@@ -66,9 +66,9 @@ internal static class RebalanceTorture
 
             world.Run(World.StartMs + PhaseMs);
             cluster.Heal();
-            var isAtRest = Simulator.RunUntilIdle(world, cluster);
-            if (!isAtRest) verdict = Verdict.NoProgress;
-            cluster.Checkers.Verify(workload, isAtRest);
+            var isIdle = Simulator.RunUntilIdle(world, cluster);
+            if (!isIdle) verdict = Verdict.NoProgress;
+            cluster.Checkers.Verify(workload, isIdle);
             if (cluster.Checkers.Findings.Any(finding => finding.Text != Simulator.NotIdle)) verdict = Verdict.WrongData;
         }
         catch (Exception failure)
@@ -87,7 +87,7 @@ internal static class RebalanceTorture
         var begun = System.Diagnostics.Stopwatch.StartNew();
         var next = first - 1;
         List<long> pauses = [];
-        var parts = 0L;
+        var events = 0L;
         TortureResult? worst = null;
         Parallel.For(0, Environment.ProcessorCount, _ =>
         {
@@ -98,7 +98,7 @@ internal static class RebalanceTorture
                 lock (pauses)
                 {
                     pauses.AddRange(result.Pauses);
-                    parts += result.PartsApplied;
+                    events += result.EventsApplied;
                     if (result.Verdict != Verdict.Right && (worst is null || seed < worst.Seed)) worst = result;
                 }
             }
@@ -116,11 +116,11 @@ internal static class RebalanceTorture
 
         pauses.Sort();
         output.WriteLine(
-            $"{rounds} rounds of 1 to 6 to 1 nodes from seed {first}: 0 lost, 0 twice, 0 stuck, no shard that stayed paused; {parts} parts "
+            $"{rounds} rounds of 1 to 6 to 1 nodes from seed {first}: 0 lost, 0 twice, 0 stuck, no shard that stayed paused; {events} parts "
                 + $"applied, {pauses.Count} moves, a moved shard is run by nobody for {At(pauses, 0.5)} ms in the median, p99 {At(pauses, 0.99)} ms, at "
                 + $"most {At(pauses, 1)} ms; {begun.Elapsed.TotalSeconds:0} s");
         return 0;
     }
 
-    private static long At(List<long> sorted, double part) => sorted.Count == 0 ? 0 : sorted[Math.Min(sorted.Count - 1, (int)(sorted.Count * part))];
+    private static long At(List<long> sorted, double quantile) => sorted.Count == 0 ? 0 : sorted[Math.Min(sorted.Count - 1, (int)(sorted.Count * quantile))];
 }

@@ -20,11 +20,11 @@ internal sealed partial class WarmChecker(Cluster cluster, WarmWorkload workload
     {
         foreach (var call in events.OfType<CallEnded>().Where(call => WarmStations.Contains(call.Station)).Take(1))
             report(new Finding($"{call.Module} was called for {call.Station}, which has only warm records", call.Station));
-        foreach (var letter in events.OfType<DeadLettered>().Select(lettered => lettered.Letter))
+        foreach (var deadLetter in events.OfType<DeadLettered>().Select(lettered => lettered.DeadLetter))
         {
-            var isLiveEntry = letter.Reason.Code == "late-entry" && RecordsIn(Encoding.UTF8.GetString(letter.Bytes.Span)).Any(IsLive);
-            if (!isLiveEntry && letter.Reason.Code is not ("output-refused" or "late-answer"))
-                report(new Finding($"{letter.Source} offset {letter.Offset} is an unexpected dead letter: {letter.Reason}", letter.Station));
+            var isLiveEntry = deadLetter.Reason.Code == "late-entry" && RecordsIn(Encoding.UTF8.GetString(deadLetter.Bytes.Span)).Any(IsLive);
+            if (!isLiveEntry && deadLetter.Reason.Code is not ("output-refused" or "late-answer"))
+                report(new Finding($"{deadLetter.Source} offset {deadLetter.Offset} is an unexpected dead letter: {deadLetter.Reason}", deadLetter.Station));
         }
 
         var batches = events.OfType<Uploaded>().Select(upload => (string?)JsonNode.Parse(upload.Value.Span)!["batch_id"]).ToHashSet();

@@ -10,7 +10,8 @@ internal static class WarmSimulator
         // The checker needs every record, every result and one boundary per partition, so the faults that may discard them are left out.
         var faults = Faults.Draw(world.Random) with
         {
-            TrimEveryMs = 0, RecreateEveryMs = 0, SteerEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallSaysNothing = 0, RestoresBackup = false,
+            TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallReturnsNothing = 0,
+            RestoresBackup = false,
         };
         var reshards = world.Chance(0.35);
         var isKeyed = !reshards && world.Chance(0.5);

@@ -12,7 +12,7 @@ internal sealed partial class Workload
     public const string Readings = "READINGS", Tally = "tally", Revise = "revise", Both = "both";
 
     // The length of the phases in which a station sends or is silent.
-    private const int SpellMs = 3_000;
+    private const int PhaseMs = 3_000;
 
     private readonly Queue<(string Value, long SentMs)> kept = [];
 
@@ -76,8 +76,8 @@ internal sealed partial class Workload
     private void SendReadings(string value, long sentMs)
     {
         if (IsQuiet) return;
-        var speaking = stations.Where((_, index) => (sentMs / SpellMs + index) % 3 > 0).ToList();
-        var station = speaking[world.Random.Next(speaking.Count)];
+        var active = stations.Where((_, index) => (sentMs / PhaseMs + index) % 3 > 0).ToList();
+        var station = active[world.Random.Next(active.Count)];
         var items = Enumerable.Range(0, Math.Max(1, world.Random.Next(-2, 4)))
             .Select(index => new { stationId = station, at = Text(sentMs - Delay()), reading = index == 0 ? value : $"{value}.{index}" }).ToList();
         Append(new TopicPartition(Readings, MetersPartitionOf(station)), items, false, [(station, 0)], [], value, settings.IsKeyed(Readings) ? station : null,

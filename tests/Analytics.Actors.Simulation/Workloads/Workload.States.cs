@@ -26,5 +26,5 @@ internal sealed partial class Workload
     }
 
     /// <summary>Returns the module version of a result. It follows from the result, so that a checker can verify an upload by itself.</summary>
-    public static string ModuleVersionOf(string saw) => saw.Sum(letter => letter) % 4 == 0 ? "old" : "new";
+    public static string ModuleVersionOf(string saw) => saw.Sum(character => character) % 4 == 0 ? "old" : "new";
 }

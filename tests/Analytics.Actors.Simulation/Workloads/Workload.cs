@@ -88,7 +88,7 @@ internal sealed partial class Workload
     /// <summary>Returns the expected station events of a record under the version that routes it.</summary>
     public static ExpectedRecord Under(long version, ExpectedRecord record) =>
         record.Partition.Topic is Meters or States && IsOther(version) && !record.IsRemoval
-        ? record with { Events = [.. record.Events.Select(part => (Other(part.Station), part.Index))] }
+        ? record with { Events = [.. record.Events.Select(stationEvent => (Other(stationEvent.Station), stationEvent.Index))] }
         : record;
 
     private static string Other(string station) => "T" + station[1..];
@@ -125,9 +125,9 @@ internal sealed partial class Workload
     public ExpectedRecord UploadAt(SimulatedLog from, TopicPartition partition, long offset)
     {
         using var upload = JsonDocument.Parse(from.At(partition, offset).Value);
-        var parts = upload.RootElement.GetProperty("stations").EnumerateArray().Select((item, index) => (item.GetProperty("station_id").GetString()!, index))
+        var events = upload.RootElement.GetProperty("stations").EnumerateArray().Select((item, index) => (item.GetProperty("station_id").GetString()!, index))
             .ToList();
-        return new ExpectedRecord(partition, from.Incarnation(partition), offset, false, parts, [], "");
+        return new ExpectedRecord(partition, from.Incarnation(partition), offset, false, events, [], "");
     }
 
     private static int MetersPartitions(ShardSettings settings) => settings.IsKeyed(Meters) ? settings.ShardCount : 2;
@@ -180,7 +180,7 @@ internal sealed partial class Workload
             .ToList();
         if (chosen.Count == 0) return;
         List<object> items = [];
-        List<(string, int)> parts = [];
+        List<(string, int)> events = [];
         List<int> bad = [];
         foreach (var station in chosen)
         {
@@ -190,11 +190,11 @@ internal sealed partial class Workload
                 items.Add(new { stationId = 0, otherId = 0, value });
             }
 
-            parts.Add((station, items.Count));
+            events.Add((station, items.Count));
             items.Add(MeterOf(station, value));
         }
 
-        Append(new TopicPartition(Meters, partition), items, false, parts, bad, value, settings.IsKeyed(Meters) ? chosen[0] : null);
+        Append(new TopicPartition(Meters, partition), items, false, events, bad, value, settings.IsKeyed(Meters) ? chosen[0] : null);
     }
 
     // An item updates at most one of two fields and repeats the latest value of both, so each input can be verified on its own.
@@ -240,11 +240,14 @@ internal sealed partial class Workload
     }
 
     private void Append(
-        TopicPartition partition, object? value, bool isGlobal, List<(string, int)> parts, List<int> bad, string named, string? key = null, long? sentMs = null)
+        TopicPartition partition, object? value, bool isGlobal, List<(string, int)> events, List<int> bad, string named, string? key = null,
+        long? sentMs = null)
     {
-        var expected = new ExpectedRecord(partition, log.Incarnation(partition), log.End(partition), isGlobal, parts, bad, named) { IsRemoval = value is null };
+        var expected = new ExpectedRecord(
+            partition, log.Incarnation(partition), log.End(partition), isGlobal, events, bad, named) { IsRemoval = value is null };
         Expected.Add(expected);
-        world.Log(() => $"{partition} {expected.Offset}: {named} for {(isGlobal ? "all" : string.Join(" ", parts.Select(part => part.Item1)))}");
+        world.Log(() =>
+            $"{partition} {expected.Offset}: {named} for {(isGlobal ? "all" : string.Join(" ", events.Select(stationEvent => stationEvent.Item1)))}");
         log.Append(partition, sentMs ?? world.NowMs, key is null ? null : System.Text.Encoding.UTF8.GetBytes(key),
             value is null ? [] : JsonSerializer.SerializeToUtf8Bytes(value), null, isTransactional, isEmpty: value is null);
     }

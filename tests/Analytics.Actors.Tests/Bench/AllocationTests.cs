@@ -14,7 +14,7 @@ namespace Analytics.Actors.Tests.Bench;
 public sealed class AllocationTests(ITestOutputHelper output)
 {
     private const int WarmUps = 12, Runs = 6, Samples = 3;
-    private const long RoomForARun = 64 * 1024 * 1024;
+    private const long NoGcBytes = 64 * 1024 * 1024;
 
     public static TheoryData<string> Paths => [.. HotPath.All.Keys];
 
@@ -42,7 +42,7 @@ public sealed class AllocationTests(ITestOutputHelper output)
         for (var run = 0; run < Runs; run++)
         {
             path.Prepare();
-            var isUndisturbed = GC.TryStartNoGCRegion(RoomForARun);
+            var isUndisturbed = GC.TryStartNoGCRegion(NoGcBytes);
             var before = GC.GetAllocatedBytesForCurrentThread();
             path.Run();
             bytes += GC.GetAllocatedBytesForCurrentThread() - before;

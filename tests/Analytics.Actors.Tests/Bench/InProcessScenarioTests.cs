@@ -15,7 +15,7 @@ public sealed class InProcessScenarioTests
 
     [Theory]
     [MemberData(nameof(Scenarios))]
-    public async Task A_small_run_gives_its_figures(string name, int figures)
+    public async Task A_small_run_reports_the_expected_figures(string name, int figures)
     {
         var scenario = InProcessScenario.All.Single(scenario => scenario.Name == name);
         var options = new BenchOptions { Runs = 1, Records = 1_000, Stations = name switch { "recovery" => 1_000, "memory" => 500, _ => 20 } };

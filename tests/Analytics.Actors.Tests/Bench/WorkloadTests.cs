@@ -45,7 +45,7 @@ public sealed class WorkloadTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void Its_pipeline_declares_its_topics(string name)
+    public void The_pipeline_of_a_workload_declares_its_topics(string name)
     {
         var workload = Of(name);
         foreach (var isKeyed in (bool[])[false, true])
@@ -99,7 +99,7 @@ public sealed class WorkloadTests
     }
 
     [Fact]
-    public void A_push_holds_168_hours_of_8_guns_and_a_day_all_that_load_prediction_reads()
+    public void A_grid_record_holds_168_hours_of_8_guns_and_a_day_has_all_inputs_of_load_prediction()
     {
         var workload = new GridWorkload(3);
         var day = Enumerable.Range(0, (int)workload.Day).Select(number => workload.At(number)).ToList();
@@ -117,7 +117,7 @@ public sealed class WorkloadTests
     }
 
     [Fact]
-    public void A_fifth_of_the_shuffled_records_match_and_a_tenth_of_those_ask_for_an_output()
+    public void A_fifth_of_the_shuffled_records_match_and_a_tenth_of_those_request_an_output()
     {
         var workload = new ShuffleWorkload();
         var (matches, outputs) = (0, 0);
@@ -137,7 +137,7 @@ public sealed class WorkloadTests
     }
 
     [Fact]
-    public void A_small_record_is_of_another_station_than_those_before_it()
+    public void The_scale_workload_sends_small_records_for_distinct_stations()
     {
         var workload = new ScaleWorkload(1_000);
         Enumerable.Range(0, 1_000).Select(number => Encoding.ASCII.GetString(workload.At(number).Key)).Distinct().Count().ShouldBe(1_000);

@@ -13,12 +13,12 @@ public sealed class BenchCommandTests
 {
     private static readonly BenchFigure Fast = new("sums", "fast", 812_345.6, "records/s", 1_000_000, 0.8123456, 5) { Goal = BenchGoal.RatioAtLeast(0.8) };
     private static readonly BenchFigure Slow = new("sums", "slow", 312.49, "ms", null, null, 5) { Goal = BenchGoal.AtMost(250) };
-    private static readonly BenchFigure Told = new("sums", "told", 2.345, "us/record", 1.2, 1.954, 3);
+    private static readonly BenchFigure NoGoal = new("sums", "told", 2.345, "us/record", 1.2, 1.954, 3);
 
     [Fact]
-    public async Task The_figures_are_a_table_with_goals_and_whether_they_are_met()
+    public async Task The_table_shows_each_figure_with_its_goal_and_whether_the_goal_is_met()
     {
-        var run = await RunAsync([new Fixed("sums", Fast, Slow, Told)], "bench");
+        var run = await RunAsync([new Fixed("sums", Fast, Slow, NoGoal)], "bench");
         run.Code.ShouldBe(0);
         run.Row("scenario").ShouldBe(["scenario", "variant", "value", "limit", "unit", "ratio", "goal", "met", "runs"]);
         run.Row("sums      fast").ShouldBe(["sums", "fast", "812,346", "1,000,000", "records/s", "0.81", ">=", "0.8", "x", "yes", "5"]);
@@ -28,14 +28,14 @@ public sealed class BenchCommandTests
     }
 
     [Fact]
-    public async Task As_JSON_they_are_a_list_and_nothing_else()
+    public async Task JSON_output_is_only_a_list_of_figures()
     {
         var run = await RunAsync([new Fixed("sums", Fast, Slow)], "bench", "--json");
         using var document = JsonDocument.Parse(run.Output);
         var figures = document.RootElement.EnumerateArray().ToList();
         figures.Count.ShouldBe(2);
         foreach (var figure in figures)
-            figure.EnumerateObject().Select(member => member.Name).ShouldBe(["scenario", "variant", "value", "unit", "limit", "ratio", "runs"]);
+            figure.EnumerateObject().Select(property => property.Name).ShouldBe(["scenario", "variant", "value", "unit", "limit", "ratio", "runs"]);
         figures[0].GetProperty("value").GetDouble().ShouldBe(812_350);
         figures[0].GetProperty("ratio").GetDouble().ShouldBe(0.81235);
         figures[1].GetProperty("limit").ValueKind.ShouldBe(JsonValueKind.Null);
@@ -43,7 +43,7 @@ public sealed class BenchCommandTests
     }
 
     [Fact]
-    public async Task A_file_takes_the_JSON_and_the_table_is_still_shown()
+    public async Task JSON_is_written_to_a_file_while_the_table_is_still_printed()
     {
         var file = Path.GetTempFileName();
         try
@@ -60,15 +60,15 @@ public sealed class BenchCommandTests
     }
 
     [Fact]
-    public async Task Check_fails_where_a_goal_is_missed()
+    public async Task Check_fails_if_a_goal_is_missed()
     {
-        (await RunAsync([new Fixed("sums", Fast, Told)], "bench", "--check")).Code.ShouldBe(0);
+        (await RunAsync([new Fixed("sums", Fast, NoGoal)], "bench", "--check")).Code.ShouldBe(0);
         (await RunAsync([new Fixed("sums", Fast, Slow)], "bench", "--check")).Code.ShouldBe(1);
         (await RunAsync([new Fixed("sums", Fast, Slow)], "bench")).Code.ShouldBe(0);
     }
 
     [Fact]
-    public async Task What_went_wrong_fails_and_the_others_are_still_told()
+    public async Task A_failed_scenario_fails_the_command_and_the_other_scenarios_are_still_reported()
     {
         var run = await RunAsync([new Fixed("broken"), new Fixed("sums", Fast)], "bench");
         run.Code.ShouldBe(1);
@@ -77,7 +77,7 @@ public sealed class BenchCommandTests
     }
 
     [Fact]
-    public async Task Scenarios_are_chosen_by_name_in_their_own_order_and_hear_the_options()
+    public async Task Scenarios_are_selected_by_name_and_receive_the_options()
     {
         var (first, second, third) = (new Fixed("first", Fast), new Fixed("second", Fast), new Fixed("third", Fast));
         await RunAsync([first, second, third], "bench", "third", "first", "--runs", "7", "--records", "5000", "--stations", "10", "--seconds", "3",
@@ -111,14 +111,14 @@ public sealed class BenchCommandTests
     }
 
     [Fact]
-    public async Task Brokers_that_do_not_answer_are_told_of_once_and_at_once()
+    public async Task Unreachable_brokers_are_reported_once_and_immediately()
     {
         var run = await CommandRun.InWorkshopAsync("bench", "mix", "uc2", "--bootstrap", "127.0.0.1:1");
         (run.Code, run.Output, run.Error.TrimEnd()).ShouldBe((1, "", "Cannot reach a broker at 127.0.0.1:1: the connection was refused."));
     }
 
     [Fact]
-    public void A_pipeline_follows_its_topics_to_other_names()
+    public void Renaming_topics_updates_all_references_in_a_pipeline()
     {
         const string Pipeline = """{"topics":{"A":{"station":["A"]},"B":{}},"modules":{"m":{"topics":["A","B"]},"n":{"topics":["B"],"output":"A"}}}""";
         BenchPipelines.Rename(Pipeline, new Dictionary<string, string> { ["A"] = "r.A", ["MODULE-OUTPUT-M"] = "r.M" })
@@ -144,7 +144,7 @@ public sealed class BenchCommandTests
     }
 
     [Fact]
-    public async Task Its_help_has_examples()
+    public async Task The_help_has_examples()
     {
         var run = await CommandRun.InWorkshopAsync("bench", "--help");
         run.Output.ShouldContain("Examples:");
@@ -152,17 +152,17 @@ public sealed class BenchCommandTests
     }
 
     [Fact]
-    public void A_log_notices_a_record_that_is_missing_or_applied_twice()
+    public void The_log_detects_a_record_that_is_missing_or_applied_twice()
     {
         var partition = new TopicPartition("METER", 3);
         var log = new BenchLog([partition], _ => partition);
         var workload = new ScaleWorkload(1);
-        for (var number = 0; number < 3; number++) log.Add(workload.At(number), hasPart: number != 1);
+        for (var number = 0; number < 3; number++) log.Add(workload.At(number), hasEvent: number != 1);
         (log.Records, log.Events).ShouldBe((3, 2));
         AppliedChecksum Applied(params int[] offsets)
         {
-            var witness = offsets.Aggregate(default(EventChecksum), (sum, offset) => sum.With(new EventOffset(offset, 0, 0)));
-            return new AppliedChecksum(partition.Partition, partition.Topic, partition.Partition, witness.Count, witness.Hash);
+            var checksum = offsets.Aggregate(default(EventChecksum), (sum, offset) => sum.With(new EventOffset(offset, 0, 0)));
+            return new AppliedChecksum(partition.Partition, partition.Topic, partition.Partition, checksum.Count, checksum.Hash);
         }
 
         log.Difference([Applied(0, 2)]).ShouldBeEmpty();
@@ -173,7 +173,7 @@ public sealed class BenchCommandTests
     }
 
     [Fact]
-    public void Medians_are_of_runs_and_ratios_run_by_run()
+    public void A_figure_is_the_median_of_its_runs_and_ratios_are_computed_per_run()
     {
         var figure = Medians.Figure("s", "v", [10, 40, 30], "x", [10, 20, 60]);
         (figure.Value, figure.Limit, figure.Ratio, figure.Runs).ShouldBe((30, 20, 1, 3));

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Tests.CommandLines;
 public sealed class BrokerCommandTests
 {
     [Fact]
-    public async Task It_ends_by_a_signal_while_nobody_types()
+    public async Task A_signal_stops_the_broker_while_it_waits_for_console_input()
     {
         using var silence = new ManualResetEventSlim();
         using var stop = new CancellationTokenSource();
@@ -24,7 +24,7 @@ public sealed class BrokerCommandTests
     }
 
     [Fact]
-    public async Task Where_nobody_can_ever_order_it_stays()
+    public async Task The_broker_keeps_running_without_standard_input()
     {
         using var stop = new CancellationTokenSource();
         using var output = new FlushedText();
@@ -38,7 +38,7 @@ public sealed class BrokerCommandTests
     [Theory]
     [InlineData(BrokerCommand.DefaultPort, "the default address for nodes and commands")]
     [InlineData(18_100, "KAFKA_BOOTSTRAP_SERVERS=127.0.0.1:18100")]
-    public void Where_it_is_found_is_said_for_the_port_that_it_has(int port, string expected) =>
+    public void The_address_hint_depends_on_the_port(int port, string expected) =>
         BrokerCommand.DescribeAddress($"127.0.0.1:{port}", port).ShouldContain(expected);
 
     private sealed class FlushedText : StringWriter

@@ -32,7 +32,7 @@ public sealed class DerivedTopicNodeTests : IDisposable
             await SendAsync("CP2", """{"kw": 3}""");
             await SendAsync("CP2", """{"kw": 4}""");
             await node.WaitUntilAsync("two dead letters", async () => (await node.ReadAsync("/api/v1/dead-letters")).AsArray().Count == 2);
-            (await node.ReadAsync("/api/v1/dead-letters")).AsArray().Select(letter => $"{letter!["topic"]} {letter["reason"]}")
+            (await node.ReadAsync("/api/v1/dead-letters")).AsArray().Select(deadLetter => $"{deadLetter!["topic"]} {deadLetter["reason"]}")
                 .ShouldBe(["POWER transform-failed", "POWER unknown-device"], ignoreOrder: true);
             (await node.ScrapeAsync()).Families["data_analysis_skipped_records_total"].Samples.Select(sample => sample.Labels["topic"]).ShouldBe(["ALARMS"]);
             await CheckDevicesAsync(node);

@@ -16,16 +16,16 @@ public class HelpTests
 
     [Theory, MemberData(nameof(Commands))]
     [Trait("Tier", "Full")]
-    public async Task No_line_of_a_verbs_help_is_wider_than_a_terminal(string verb)
+    public async Task No_line_of_the_help_of_a_command_is_wider_than_a_terminal(string name)
     {
-        var run = await CommandRun.InWorkshopAsync([.. verb.Split(' '), "--help"]);
+        var run = await CommandRun.InWorkshopAsync([.. name.Split(' '), "--help"]);
         run.Code.ShouldBe(0);
-        run.Output.ShouldStartWith($"analytics {verb}");
+        run.Output.ShouldStartWith($"analytics {name}");
         run.Lines.Where(line => Screen.Cells(line) > Width).ShouldBeEmpty("shorten the example, or break it with \\; paragraphs are folded by themselves");
     }
 
     [Fact]
-    public async Task The_programs_own_help_is_one_screen_with_every_verb()
+    public async Task The_root_help_lists_every_command_on_one_screen()
     {
         var run = await CommandRun.RunAsync("--help");
         run.Lines.Where(line => Screen.Cells(line) > Width).ShouldBeEmpty();
@@ -50,11 +50,11 @@ public class HelpTests
     }
 
     [Fact]
-    public async Task Wrong_arguments_name_the_help_that_says_more()
+    public async Task An_argument_error_refers_to_the_relevant_help()
     {
         (await CommandRun.RunAsync("cluster", "down", "--yse")).Error.ShouldBe(
             "Unknown option \"--yse\". Did you mean \"--yes\"?\nRun \"analytics cluster down --help\" for usage.\n");
-        foreach (var (line, says) in new[]
+        foreach (var (line, expected) in new[]
         {
             ("clustre status", "Unknown command \"clustre\". Did you mean \"cluster\"?\nRun \"analytics --help\" for usage.\n"),
             ("cluster stauts --json", "Unknown command \"stauts\". Did you mean \"status\"?\nRun \"analytics cluster --help\" for usage.\n"),
@@ -66,7 +66,7 @@ public class HelpTests
         })
         {
             var run = await CommandRun.RunAsync(line.Split(' '));
-            (run.Code, run.Error).ShouldBe((2, says));
+            (run.Code, run.Error).ShouldBe((2, expected));
         }
 
         (await CommandRun.RunAsync()).Error.ShouldStartWith("analytics COMMAND");

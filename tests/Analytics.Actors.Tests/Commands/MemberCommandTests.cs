@@ -14,7 +14,7 @@ public sealed class MemberCommandTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_node_leaves_in_order_and_another_is_declared_down()
+    public async Task A_node_leaves_gracefully_and_another_is_declared_down()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         using var broker = LiveNode.StartBroker(pipeline);
@@ -64,7 +64,7 @@ public sealed class MemberCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Events_are_followed_as_they_come()
+    public async Task Cluster_tail_follows_new_events()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         using var broker = LiveNode.StartBroker(pipeline);

@@ -24,7 +24,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_new_module_has_code_test_and_entry_and_gives_a_result()
+    public async Task A_new_module_has_code_a_test_and_a_pipeline_entry_and_returns_a_result()
     {
         var before = File.ReadAllLines(pipeline);
         var made = await CommandRun.RunAsync("modules", "new", "peak_power", "--pipeline", pipeline);
@@ -71,7 +71,7 @@ public sealed class ModuleCommandTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task It_runs_alone_by_the_Python_that_the_node_is_told_within_its_time()
+    public async Task Try_runs_a_module_with_the_configured_Python_interpreter_and_call_timeout()
     {
         await CommandRun.RunAsync("modules", "new", "mine", "--pipeline", pipeline);
         var code = Path.Combine(folder, "modules", "mine.py");
@@ -96,7 +96,7 @@ public sealed class ModuleCommandTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task Watched_it_is_called_again_when_a_file_is_saved_whatever_was_wrong()
+    public async Task Watch_calls_the_module_again_when_a_file_is_saved_even_after_an_error()
     {
         await CommandRun.RunAsync("modules", "new", "mine", "--pipeline", pipeline);
         var (code, helper) = (Path.Combine(folder, "modules", "mine.py"), Path.Combine(folder, "modules", "helper.py"));
@@ -119,7 +119,7 @@ public sealed class ModuleCommandTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_module_that_builds_on_another_gets_its_result_and_the_station_that_is_asked_for()
+    public async Task A_dependent_module_receives_the_upstream_result_for_the_requested_station()
     {
         await File.WriteAllTextAsync(pipeline, """
             { "topics": { "T": { "fields": ["kw"] } }, "modules": {
@@ -165,7 +165,7 @@ public sealed class ModuleCommandTests : IDisposable
     [InlineData("{ \"topics\": { \"T\": {} }, \"modules\": {} }")]
     [InlineData("{\n  \"topics\": { \"T\": {} },\n  \"modules\": { // mine\n    \"a\": { \"topics\": [\"T\"] },\n  },\n}\n")]
     [Trait("Tier", "Full")]
-    public async Task An_entry_fits_into_any_pipeline(string text)
+    public async Task A_module_entry_can_be_added_to_any_pipeline_layout(string text)
     {
         await File.WriteAllTextAsync(pipeline, text);
         var run = await CommandRun.RunAsync("modules", "new", "extra", "--csharp", "--pipeline", pipeline);
@@ -177,7 +177,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task The_test_of_a_module_in_csharp_has_all_that_lies_beside_a_node()
+    public async Task The_test_project_of_a_CSharp_module_includes_the_files_that_ship_with_a_node()
     {
         (await CommandRun.RunAsync("modules", "new", "extra", "--csharp", "--pipeline", pipeline)).Code.ShouldBe(0);
         var tests = Path.Combine(folder, "modules", "Extra.Tests");
@@ -192,7 +192,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_module_that_no_record_calls_says_what_it_reads()
+    public async Task Try_lists_the_topics_of_a_module_that_no_record_triggers()
     {
         var records = Path.Combine(folder, "meter.jsonl");
         await File.WriteAllTextAsync(records,

@@ -11,16 +11,16 @@ public class NodeClientTests
     [InlineData(HttpStatusCode.ServiceUnavailable, "{\"error\":\"\"}", "returned HTTP 503 without a reason")]
     [InlineData(HttpStatusCode.ServiceUnavailable, "{\"error\":\"the node is starting\"}", "the node is starting")]
     [InlineData(HttpStatusCode.BadGateway, "", "is not an Analytics.Actors node")]
-    public async Task No_answer_goes_by_without_a_word(HttpStatusCode status, string body, string says)
+    public async Task An_unusable_response_always_prints_a_reason(HttpStatusCode status, string body, string expected)
     {
-        using var handler = new Answering(status, body);
+        using var handler = new FixedResponseHandler(status, body);
         using var http = new HttpClient(handler) { BaseAddress = new Uri("http://node:8000/") };
         using var error = new StringWriter();
         (await new NodeClient(http, error).GetAsync("/api/v1/status", default)).ShouldBeNull();
-        error.ToString().ShouldContain(says);
+        error.ToString().ShouldContain(expected);
     }
 
-    private sealed class Answering(HttpStatusCode status, string body) : HttpMessageHandler
+    private sealed class FixedResponseHandler(HttpStatusCode status, string body) : HttpMessageHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
             Task.FromResult(new HttpResponseMessage(status) { Content = new StringContent(body) });

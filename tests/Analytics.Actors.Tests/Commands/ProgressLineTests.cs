@@ -9,7 +9,7 @@ public class ProgressLineTests
     [Theory]
     [InlineData(true, 500, "\r2 done\u001b[K\r\u001b[K")]
     [InlineData(false, 10_000, "2 done\n")]
-    public void It_is_said_when_some_time_has_passed(bool isRedrawn, int everyMs, string written)
+    public void Progress_is_printed_only_after_the_interval_has_passed(bool isRedrawn, int everyMs, string written)
     {
         var time = new ManualTime();
         using var error = new StringWriter();

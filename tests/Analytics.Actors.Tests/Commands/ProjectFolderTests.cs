@@ -13,7 +13,7 @@ public sealed class ProjectFolderTests : IDisposable
     private readonly string folder = Directory.CreateTempSubdirectory("analytics-own-").FullName;
 
     [Fact]
-    public async Task In_an_empty_folder_a_new_module_gets_a_configuration_around_it()
+    public async Task Creating_a_module_in_an_empty_folder_also_creates_a_configuration()
     {
         var (code, output) = await RunAsync("modules", "new", "peak_power");
         code.ShouldBe(0, output);
@@ -29,7 +29,7 @@ public sealed class ProjectFolderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_refused_name_makes_nothing()
+    public async Task A_rejected_module_name_creates_no_files()
     {
         (await RunAsync("modules", "new", "load_prediction")).Code.ShouldBe(2);
         Directory.EnumerateFileSystemEntries(folder).ShouldBeEmpty();

@@ -42,7 +42,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task Stations_by_id_by_prefix_and_by_how_long_they_have_waited()
+    public async Task Stations_are_listed_by_id_by_prefix_and_by_staleness()
     {
         var run = await Look("stations");
         run.Code.ShouldBe(0, run.Error);
@@ -70,7 +70,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task A_module_is_tried_with_what_the_cluster_has_of_a_station()
+    public async Task Try_uses_the_station_data_from_the_cluster()
     {
         var run = await CommandRun.AtAsync(node, "modules", "try", "load_prediction", "--station", LiveNodeFixture.Odd);
         run.Code.ShouldBe(0, run.Error);
@@ -83,7 +83,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task A_station_with_its_windows_modules_and_answers()
+    public async Task Station_shows_windows_modules_and_outcomes()
     {
         var run = await Look("station", LiveNodeFixture.Odd);
         run.Code.ShouldBe(0, run.Error);
@@ -109,7 +109,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task Batches_that_are_over()
+    public async Task Completed_batches_are_not_listed()
     {
         var run = await Look("batches", "--module", "load_prediction");
         run.Code.ShouldBe(0, run.Error);
@@ -119,7 +119,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task Sources_with_their_last_record_and_rate()
+    public async Task Sources_shows_the_last_record_and_the_rate()
     {
         var run = await Look("sources");
         run.Code.ShouldBe(0, run.Error);
@@ -133,7 +133,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task Positions_as_all_tables_are()
+    public async Task Positions_are_printed_as_a_standard_table()
     {
         var run = await Look("positions", "show");
         run.Code.ShouldBe(0, run.Error);
@@ -142,7 +142,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task The_log_of_the_node()
+    public async Task Log_tail_prints_and_filters_the_log_of_the_node()
     {
         var run = await Look("log", "tail", "--lines", "1000");
         run.Code.ShouldBe(0, run.Error);
@@ -162,7 +162,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public async Task The_cluster_at_a_glance()
+    public async Task Cluster_status_summarizes_the_cluster()
     {
         var run = await Look("cluster", "status");
         run.Lines[0].ShouldBe("healthy", run.Output + run.Error);
@@ -176,7 +176,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public void A_node_that_should_be_there_and_is_not_heard_of_is_told_as_vanished()
+    public void A_running_node_without_a_recent_heartbeat_is_reported_as_vanished()
     {
         NodeRow Row(string name, NodeState state, long ageMs) => new(
             new NodeEntry(name, "s", "http://10.0.0.1:8000", "1.0.0", ["router", "shard", "api"], state, 1_763_000_000_000, 3,
@@ -192,7 +192,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public void Of_a_node_that_is_gone_nothing_is_shown_that_was_so_once()
+    public void A_node_that_has_left_shows_no_stale_metrics()
     {
         var nodes = (JsonArray)JsonNode.Parse("""
             [{"node":"a","address":"http://10.0.0.1:8000","version":"1.0.0","roles":["router","shard"],"state":"running","shards":3,"records_per_second":12.3,"calls_running":2,"cpu":0.25,"memory_bytes":100000000,"configuration_version":7,"started":0,"age_seconds":0.5,"member":"up","reachable":false,"leader":true,"oldest":true},
@@ -207,7 +207,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public void What_is_not_well_is_told_with_its_reason()
+    public void An_unhealthy_cluster_is_reported_with_its_reasons()
     {
         static JsonArray Lines(string json) => (JsonArray)JsonNode.Parse(json)!;
         var status = Analytics.Actors.Tool.Cli.Administration.ClusterCommands.EvaluateHealth(
@@ -238,7 +238,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     }
 
     [Fact]
-    public void The_cause_stands_first_and_nobody_is_told_to_take_down_a_node_that_answers()
+    public void The_root_cause_is_listed_first_and_a_responding_node_is_not_suggested_for_cluster_down()
     {
         static JsonArray Lines(string json) => (JsonArray)JsonNode.Parse(json)!;
         var status = Analytics.Actors.Tool.Cli.Administration.ClusterCommands.EvaluateHealth(
@@ -258,14 +258,14 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task What_is_watched_is_shown_again_until_it_is_stopped(bool isTerminal)
+    public async Task Watch_repeats_the_output_until_it_is_stopped(bool isTerminal)
     {
-        static int Pictures(string text) => text.Split("waiting  calls").Length - 1;
-        var run = await CommandRun.UntilAsync(node, isTerminal, text => Pictures(text) >= 3, "shards", "--watch", "0.1");
+        static int Frames(string text) => text.Split("waiting  calls").Length - 1;
+        var run = await CommandRun.UntilAsync(node, isTerminal, text => Frames(text) >= 3, "shards", "--watch", "0.1");
         run.Code.ShouldBe(0, "Ctrl-C is how watching ends");
-        Pictures(run.Output).ShouldBe(3);
+        Frames(run.Output).ShouldBe(3);
         run.Output.Split("\u001b[H").Length.ShouldBe(isTerminal ? 4 : 1, "in place in a terminal, below each other in a pipe");
-        run = await CommandRun.UntilAsync(node, isTerminal, text => text.Count(letter => letter == '\n') >= 2, "stations", "--json", "--watch", "0.1");
+        run = await CommandRun.UntilAsync(node, isTerminal, text => text.Count(character => character == '\n') >= 2, "stations", "--json", "--watch", "0.1");
         run.Lines.ShouldAllBe(line => JsonNode.Parse(line)!["station_count"]!.GetValue<int>() == 2);
     }
 
@@ -280,7 +280,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     [InlineData("cluster", "down", "node-1")]
     [InlineData("cluster", "tail", "--once", "--since", "yesterday")]
     [InlineData("log", "tail", "--level", "loud")]
-    public async Task Bad_arguments_end_with_2_and_say_what_would_be_right(params string[] arguments)
+    public async Task Bad_arguments_exit_with_2_and_print_an_error(params string[] arguments)
     {
         var run = await CommandRun.AtAsync(node, arguments);
         run.Code.ShouldBe(2, run.Output + run.Error);
@@ -292,11 +292,11 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     [InlineData("show x: The value must be a whole number", "config", "show", "x", "--address", "127.0.0.1:9")]
     [InlineData("--rate much: The value must be a number", "demo", "--rate", "much")]
     [InlineData("--address 8002: The value must be HOST:PORT, such as 127.0.0.1:8002", "shards", "--address", "8002")]
-    public async Task Bad_arguments_are_told_in_the_words_of_the_command_line(string says, params string[] arguments)
+    public async Task Argument_errors_use_command_line_terms_instead_of_type_names(string expected, params string[] arguments)
     {
         var run = await CommandRun.RunAsync(arguments);
         run.Code.ShouldBe(2, run.Output + run.Error);
-        run.Error.ShouldStartWith(says);
+        run.Error.ShouldStartWith(expected);
         run.Error.ShouldNotContain("System.");
     }
 
@@ -309,7 +309,7 @@ public sealed class ReadOnlyCommandTests(LiveNodeFixture fixture) : IClassFixtur
     [InlineData("sources")]
     [InlineData("positions", "show")]
     [InlineData("log", "tail")]
-    public async Task Without_a_node_they_fail_with_1(params string[] arguments)
+    public async Task Commands_exit_with_1_if_no_node_is_reachable(params string[] arguments)
     {
         var run = await CommandRun.RunAsync([.. arguments, "--address", "127.0.0.1:9"]);
         run.Code.ShouldBe(1);

@@ -31,7 +31,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    public async Task What_it_writes_every_reader_of_records_takes_unchanged()
+    public async Task Every_reader_of_recorded_records_accepts_the_output_unchanged()
     {
         byte[][] values =
         [
@@ -58,7 +58,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         var other = fixture.NewTopic(2);
         (await RunAsync("send", Write("other.jsonl", run.Output.Replace(topic, other, StringComparison.Ordinal)))).Code.ShouldBe(0);
         (await RunAsync("records", other)).Output.Replace(other, topic, StringComparison.Ordinal).ShouldBe(run.Output);
-        values[1] = [.. values[1].Select(letter => letter is (byte)'\n' or (byte)'\r' ? (byte)' ' : letter)];
+        values[1] = [.. values[1].Select(character => character is (byte)'\n' or (byte)'\r' ? (byte)' ' : character)];
         new Analytics.Actors.Node.Tracing.RecordedLines("", isSent: true).Read(new MemoryStream(Encoding.UTF8.GetBytes(run.Output)))
             .Select(line => line.Value).Take(5).ShouldBe(values);
 
@@ -71,7 +71,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    public async Task Of_a_record_with_many_stations_only_what_is_said_of_the_one_is_written()
+    public async Task The_station_filter_keeps_only_the_items_of_that_station_in_a_record()
     {
         using (var producer = new PartitionProducer(fixture.Options))
         {
@@ -90,7 +90,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_station_and_a_time_choose_among_them()
+    public async Task Records_are_filtered_by_station_and_time()
     {
         using (var producer = new PartitionProducer(fixture.Options))
         {
@@ -115,7 +115,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    public async Task A_partitions_records_stay_in_the_order_of_its_log()
+    public async Task The_records_of_a_partition_stay_in_log_order()
     {
         using (var producer = new PartitionProducer(fixture.Options))
         {
@@ -127,7 +127,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    public async Task A_topic_is_declared_by_its_records_and_can_be_applied()
+    public async Task A_topic_declaration_is_suggested_from_records_and_written_to_the_pipeline()
     {
         var unknown = fixture.NewTopic(2, "unknown");
         var sent = string.Join('\n', Enumerable.Range(0, 50).Select(number => $$"""{"siteId": "S{{number % 5}}", "power": {{number}}}"""));
@@ -154,7 +154,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    public async Task What_is_not_there_is_said()
+    public async Task An_empty_topic_an_unknown_topic_and_invalid_options_are_reported()
     {
         var run = await RunAsync("records", fixture.NewTopic(3));
         (run.Code, run.Output, run.Error.Contains("has no record", StringComparison.Ordinal)).ShouldBe((0, "", true), run.Error);

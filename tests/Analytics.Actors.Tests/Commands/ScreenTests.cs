@@ -14,7 +14,7 @@ public class ScreenTests
     [InlineData("    deep one two three", "    deep one two|      three")]
     [InlineData("abcdefghijklmnopqrstuvwxyz", "abcdefghijklmnopqrst|  uvwxyz")]
     [InlineData("充电站充电站充电站充电站充电站", "充电站充电站充电站充|  电站充电站")]
-    public void A_long_line_goes_on_below_itself(string text, string folded)
+    public void A_long_line_wraps_with_an_indent(string text, string folded)
     {
         Screen.Fit(text, 20).ShouldBe(folded.Replace('|', '\n'));
         Screen.Fit(text, null).ShouldBe(text);
@@ -31,7 +31,7 @@ public class ScreenTests
     }
 
     [Fact]
-    public void A_table_that_is_too_wide_leaves_out_what_matters_less_and_shortens_texts()
+    public void A_wide_table_hides_optional_columns_and_truncates_text()
     {
         string[] columns = ["node", ">shards", "address…", "?>lag", "detail…"];
         string[][] rows =
@@ -59,12 +59,12 @@ public class ScreenTests
     }
 
     [Fact]
-    public void A_long_last_text_that_is_not_shortened_is_folded_beside_the_rest() =>
+    public void A_long_last_column_wraps_within_its_column() =>
         Tables.Render(["id", "why"], [["1", "all is well, and nothing else has to be said"]], 30).Split('\n')
             .ShouldBe(["id  why", "1   all is well, and nothing", "    else has to be said"]);
 
     [Fact]
-    public void What_all_rows_have_in_common_is_said_once_where_room_is_short()
+    public void Values_common_to_all_rows_are_printed_once_if_space_is_short()
     {
         string[] columns = [">shard", "node", "phase", ">epoch", ">lag"];
         string[][] rows = [["0", "node-1", "running", "1", "7"], ["1", "node-1", "running", "1", "12"]];
@@ -81,15 +81,15 @@ public class ScreenTests
     [InlineData("./analytics", null, "./analytics cluster status")]
     [InlineData("/usr/local/bin/analytics", null, "analytics cluster status")]
     [InlineData("/opt/clone/analytics", null, "/opt/clone/analytics cluster status")]
-    public void Commands_in_messages_can_be_typed_as_the_program_was_called(string? script, string? tool, string typed)
+    public void Commands_in_messages_use_the_name_by_which_the_program_was_started(string? script, string? tool, string typed)
     {
         var name = ProgramName.Of(script, tool, "/usr/bin:/usr/local/bin");
         HelpText.AsTyped("it is down: analytics cluster status", name).ShouldBe($"it is down: {typed}");
         HelpText.AsTyped("/var/lib/analytics node.json, group analytics: nothing", name).ShouldBe("/var/lib/analytics node.json, group analytics: nothing");
 
         // The same applies to text from a node's response.
-        var look = new ApiView(new CliContext(TimeProvider.System, false) { Program = name }, new Command("sources"));
-        look.Fit("METERS  STOPPED: trimmed. Say where to go on: analytics cluster status").ShouldBe($"METERS  STOPPED: trimmed. Say where to go on: {typed}");
+        var view = new ApiView(new CliContext(TimeProvider.System, false) { Program = name }, new Command("sources"));
+        view.Fit("METERS  STOPPED: trimmed. Say where to go on: analytics cluster status").ShouldBe($"METERS  STOPPED: trimmed. Say where to go on: {typed}");
     }
 
     [Theory]
@@ -98,6 +98,6 @@ public class ScreenTests
     [InlineData(true, "dumb", null, false)]
     [InlineData(true, "xterm", "1", false)]
     [InlineData(false, "xterm", null, false)]
-    public void Pictures_are_drawn_in_place_only_where_that_is_wanted_and_possible(bool isTerminal, string? term, string? noColor, bool isLive) =>
+    public void Output_is_redrawn_in_place_only_if_the_terminal_supports_and_allows_it(bool isTerminal, string? term, string? noColor, bool isLive) =>
         Screen.CanRedraw(isTerminal, term, noColor).ShouldBe(isLive);
 }

@@ -50,7 +50,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    public async Task Values_arrive_as_they_stand_and_in_their_order()
+    public async Task Values_arrive_unchanged_and_in_order()
     {
         var topic = fixture.NewTopic(4);
         var run = await RunAsync("send", topic, Write("values.json", "{ \"a\": 1.0 }\n{\n  \"b\": 2\n}\n"));
@@ -79,7 +79,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    public async Task In_a_topic_keyed_by_station_each_record_finds_its_stations_partition()
+    public async Task A_record_of_a_keyed_topic_is_sent_to_the_partition_of_its_station()
     {
         fixture.Broker.CreateTopic("METERS", 8);
         var run = await RunAsync("send", "METERS",
@@ -91,7 +91,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    public async Task Recorded_records_go_where_they_say()
+    public async Task Recorded_records_are_sent_to_their_recorded_topic_and_partition()
     {
         var (one, other) = (fixture.NewTopic(4), fixture.NewTopic(2));
         var file = Write("recorded.jsonl", $$"""
@@ -112,7 +112,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task What_cannot_be_sent_is_named_and_the_rest_is_sent()
+    public async Task A_record_that_cannot_be_sent_is_reported_and_the_others_are_sent()
     {
         var topic = fixture.NewTopic(2);
         var large = Write("large.jsonl", $"{{\"a\":1}}\n\"{new string('x', 17 * 1024 * 1024)}\"\n{{\"a\":2}}");
@@ -128,7 +128,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    public async Task What_is_wrong_is_said_with_what_would_be_right()
+    public async Task Errors_name_the_problem_and_suggest_a_fix()
     {
         var file = Write("one.json", "{}");
         var run = await RunAsync("send", "METRES", file);
@@ -146,7 +146,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task Uploads_of_every_format_are_read_the_newest_first()
+    public async Task Uploads_of_every_format_are_listed_newest_first()
     {
         var run = await RunAsync("results", "peak_power");
         run.Code.ShouldBe(0, run.Error);

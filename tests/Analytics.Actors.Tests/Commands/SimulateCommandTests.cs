@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tests.CommandLines;
 public sealed class SimulateCommandTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task Stations_talk_into_topics_that_are_there()
+    public async Task Simulated_stations_send_records_to_existing_topics()
     {
         foreach (var topic in ScheduleTopics.All) fixture.Broker.CreateTopic(topic, 2);
         var run = await CommandRun.RunAsync("simulate", "--bootstrap", fixture.Broker.BootstrapServers, "--stations", "5", "--duration", "1s");

@@ -28,7 +28,7 @@ public sealed class StationCommandTests : IDisposable
         using var broker = LiveNode.StartBroker(pipeline);
         // The limit passivates idle stations.
         var options = LiveNode.Options(broker.BootstrapServers, folder.FullName) with { Limits = new LimitOptions { Entities = 1 } };
-        await using var node = new LiveNode(options, pipeline, TestModuleThatSaysValue());
+        await using var node = new LiveNode(options, pipeline, EchoModule());
         await node.StartAsync();
         await node.WaitReadyAsync();
         await using var platform = new Platform(broker, pipeline);
@@ -71,7 +71,7 @@ public sealed class StationCommandTests : IDisposable
     /// <summary>Earlier releases treated padding as part of a station id.</summary>
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_station_that_was_stored_with_blanks_behind_its_id_can_be_forgotten()
+    public async Task A_station_that_was_stored_with_trailing_spaces_in_its_id_can_be_forgotten()
     {
         const string Padded = "CP1  ";
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
@@ -94,7 +94,7 @@ public sealed class StationCommandTests : IDisposable
         }
 
         using var broker = LiveNode.StartBroker(pipeline);
-        await using var node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName), pipeline, TestModuleThatSaysValue());
+        await using var node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName), pipeline, EchoModule());
         await node.StartAsync();
         await node.WaitReadyAsync();
         (await CommandRun.AtAsync(node, "station", "CP1")).Code.ShouldBe(1, "it is another one");
@@ -106,12 +106,12 @@ public sealed class StationCommandTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task Stations_that_are_not_in_memory_are_listed_too_and_the_ones_that_waited_longest_found()
+    public async Task Passivated_stations_are_listed_and_included_in_the_search_for_stale_stations()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule(topicOptions: "\"start\": \"earliest\""));
         using var broker = LiveNode.StartBroker(pipeline);
         var options = LiveNode.Options(broker.BootstrapServers, folder.FullName) with { Limits = new LimitOptions { Entities = 1 } };
-        await using var node = new LiveNode(options, pipeline, TestModuleThatSaysValue());
+        await using var node = new LiveNode(options, pipeline, EchoModule());
         await node.StartAsync();
         await node.WaitReadyAsync();
         await using var platform = new Platform(broker, pipeline);
@@ -139,7 +139,7 @@ public sealed class StationCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task An_order_is_refused_where_it_could_come_from_a_page_of_another_site_or_says_too_little()
+    public async Task A_command_is_rejected_if_it_could_be_a_cross_site_request_or_is_incomplete()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         await using var node = new LiveNode(LiveNode.Options("127.0.0.1:9", folder.FullName), pipeline);
@@ -147,8 +147,8 @@ public sealed class StationCommandTests : IDisposable
         async Task<HttpStatusCode> PostAsync(string body, string type = "application/json")
         {
             using var content = new StringContent(body, Encoding.UTF8, type);
-            using var answer = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/station/pause"), content);
-            return answer.StatusCode;
+            using var response = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/station/pause"), content);
+            return response.StatusCode;
         }
 
         (await PostAsync("""{"id":"S1","by":"anna"}""", "text/plain")).ShouldBe(HttpStatusCode.UnsupportedMediaType);
@@ -158,6 +158,6 @@ public sealed class StationCommandTests : IDisposable
         (await PostAsync("""{"id":"S1","by":"anna"}""")).ShouldBe(HttpStatusCode.ServiceUnavailable, "the node is starting");
     }
 
-    private static TestModule TestModuleThatSaysValue() =>
+    private static TestModule EchoModule() =>
         new("m", (input, _) => Analytics.Actors.Core.Modules.ModuleResult.Write(writer => writer.WriteNumber("value", input.GetElement("value").GetInt32())));
 }

@@ -35,7 +35,7 @@ public class AccessConfigurationTests
     }
 
     [Fact]
-    public void How_nodes_know_each_other_stands_beside_where_they_meet()
+    public void The_cluster_token_is_configured_in_the_same_section_as_the_cluster_address()
     {
         using var folder = new ConfigurationFolder(
             $$"""{ {{ConfigurationFolder.Minimal}}, "cluster": { "token": "{{Token}}", "port": 8012, "host": "10.0.0.1", "seeds": ["10.0.0.2:8012"] } }""");
@@ -44,7 +44,7 @@ public class AccessConfigurationTests
     }
 
     [Fact]
-    public void Certificates_give_rights_by_their_names()
+    public void Client_certificates_grant_rights_by_name()
     {
         using var folder = new ConfigurationFolder($$"""
             { {{ConfigurationFolder.Minimal}}, "http": { "host": "::", "tls": { "certificate": "/c.pem", "key": "/k.pem", "clientCa": "/ca.pem", "clients": { "ops": "steer" } } },
@@ -73,7 +73,7 @@ public class AccessConfigurationTests
     [InlineData("\"http\": { \"tls\": { \"certificate\": \"c\", \"key\": \"k\", \"clientCa\": \"a\" } }", "http.tls.clients", "", "common names")]
     [InlineData("\"cluster\": { \"token\": \"hunter2\" }", "cluster.token", "***", "16 to 500")]
     [InlineData("\"cluster\": { \"tokken\": \"hunter2\" }", "cluster.tokken", "***", "unknown key")]
-    public void What_is_wrong_is_said_without_the_token(string option, string path, string value, string rule)
+    public void An_invalid_option_is_reported_without_revealing_the_token(string option, string path, string value, string rule)
     {
         using var folder = new ConfigurationFolder($$"""{ {{ConfigurationFolder.Minimal}}, {{option}} }""");
         var (exitCode, error) = folder.Check();
@@ -144,8 +144,8 @@ public class AccessConfigurationTests
     [InlineData("\"rateLimit\": { \"burst\": 3 }", "http.rateLimit.requestsPerSecond", "", "the number of requests per second")]
     [InlineData("\"rateLimit\": { \"requestsPerSecond\": 0 }", "http.rateLimit.requestsPerSecond", "0", "from 0.01")]
     [InlineData("\"rateLimit\": { \"requestsPerSecond\": 10, \"burst\": 3 }", "http.rateLimit.burst", "3", "at least \"requestsPerSecond\"")]
-    public void What_back_ends_need_is_checked_at_the_start(string option, string path, string value, string rule) =>
-        What_is_wrong_is_said_without_the_token($"\"http\": {{ {option} }}", path, value, rule);
+    public void JWT_CORS_and_rate_limit_options_are_validated_at_startup(string option, string path, string value, string rule) =>
+        An_invalid_option_is_reported_without_revealing_the_token($"\"http\": {{ {option} }}", path, value, rule);
 
     [Theory]
     [InlineData("""[{"name":"a","token":"hunter2-hunter2-hunter2","rights":"read"},{"name":"a","token":"hunter2-hunter2-hunter3","rights":"read"}]""",
@@ -155,7 +155,7 @@ public class AccessConfigurationTests
     [InlineData("""[{"name":"a b","token":"hunter2-hunter2-hunter2","rights":"read"}]""", "letters, digits")]
     [InlineData("""[{"name":"hunter2" """, "must be a list of tokens")]
     [InlineData("hunter2", "must be a list of tokens")]
-    public void A_list_from_the_environment_is_read_as_strictly(string tokens, string rule)
+    public void A_token_list_from_the_environment_is_validated_as_strictly_as_one_from_the_file(string tokens, string rule)
     {
         using var folder = new ConfigurationFolder();
         var (exitCode, error) = folder.Check($"ANALYTICS__Http__Tokens={tokens}");

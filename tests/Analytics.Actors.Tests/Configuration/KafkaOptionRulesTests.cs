@@ -40,7 +40,7 @@ public class KafkaOptionRulesTests
     }
 
     [Fact]
-    public void Refused_from_the_environment_and_from_set_too()
+    public void Forbidden_options_are_also_rejected_from_the_environment_and_from_set()
     {
         using var folder = new ConfigurationFolder();
         folder.Read(["ANALYTICS__Kafka__Consumer__enable_auto_commit=true"]).Problems.ShouldHaveSingleItem().Path.ShouldBe("kafka.consumer.enable.auto.commit");
@@ -55,7 +55,7 @@ public class KafkaOptionRulesTests
     [InlineData("isolation.level", "read_committed")]
     [InlineData("security.protocol", "SASL_SSL")]
     [InlineData("compression.type", "zstd")]
-    public void What_the_system_does_anyway_and_what_concerns_no_invariant_passes(string name, string value)
+    public void Options_that_match_the_required_value_or_affect_no_invariant_are_accepted(string name, string value)
     {
         using var folder = new ConfigurationFolder();
         folder.Valid(settings: [$"kafka.common.{name}={value}"]).Kafka.Common[name].ShouldBe(value);

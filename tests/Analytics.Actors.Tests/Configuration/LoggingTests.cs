@@ -23,10 +23,10 @@ public class LoggingTests
         return JsonDocument.Parse(text).RootElement;
     }
 
-    private static string[] NamesOf(JsonElement line) => [.. line.EnumerateObject().Select(member => member.Name)];
+    private static string[] NamesOf(JsonElement line) => [.. line.EnumerateObject().Select(property => property.Name)];
 
     [Fact]
-    public void A_plain_message_has_four_members()
+    public void A_plain_message_has_four_fields()
     {
         var before = DateTime.UtcNow.AddMilliseconds(-1);
         var line = OneLine(Log(new LogOptions(), logger => logger.LogInformation("Shard {Shard} taken over", 7)));
@@ -38,7 +38,7 @@ public class LoggingTests
     }
 
     [Fact]
-    public void Station_batch_time_event_and_exception_are_there_where_they_apply()
+    public void Station_batch_time_event_and_exception_fields_appear_when_present()
     {
         var line = OneLine(Log(new LogOptions(), logger => logger.Log(
             LogLevel.Error, new EventId(3, "BatchAnswer"), new InvalidOperationException("no\nluck"),
@@ -54,7 +54,7 @@ public class LoggingTests
     }
 
     [Fact]
-    public void A_scope_gives_them_too_and_an_id_that_is_a_number_is_text()
+    public void A_scope_also_supplies_fields_and_a_numeric_id_is_written_as_a_string()
     {
         var line = OneLine(Log(new LogOptions(), logger =>
         {
@@ -67,7 +67,7 @@ public class LoggingTests
     }
 
     [Fact]
-    public void What_has_no_number_in_JSON_and_what_is_no_text_does_no_harm()
+    public void NaN_null_and_invalid_characters_still_produce_valid_JSON()
     {
         var line = OneLine(Log(new LogOptions(), logger => logger.LogInformation("{ProcessingTime} {StationId} 充电站\u001b\ud800", double.NaN, null)));
         NamesOf(line).ShouldBe(["timestamp", "level", "name", "message"]);
@@ -133,7 +133,7 @@ public class LoggingTests
     public void The_defaults_are_10_MB_and_5_files() => (new LogOptions().FileBytesMax, new LogOptions().FilesKept).ShouldBe((10L * 1024 * 1024, 5));
 
     [Fact]
-    public void A_file_that_cannot_be_written_is_said_at_once()
+    public void An_unwritable_log_file_is_reported_at_startup()
     {
         using var folder = new ConfigurationFolder();
         Should.Throw<IOException>(() => LoggingSetup.Create(new LogOptions { File = folder.In(".") })).Message.ShouldContain("log.file: value ");

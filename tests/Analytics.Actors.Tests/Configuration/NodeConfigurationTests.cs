@@ -50,7 +50,7 @@ public class NodeConfigurationTests
     [InlineData("fd00::1", "http://[fd00::1]:8000")]
     [InlineData("[fd00::1]:9000", "http://[fd00::1]:9000")]
     [InlineData("https://node-1", "https://node-1:8000")]
-    public void What_is_advertised_is_completed_by_what_the_node_listens_on(string given, string expected)
+    public void The_advertised_address_is_completed_from_the_listen_address(string given, string expected)
     {
         using var folder = new ConfigurationFolder();
         var options = folder.Valid(["ANALYTICS__Advertise=" + given]);
@@ -58,7 +58,7 @@ public class NodeConfigurationTests
     }
 
     [Fact]
-    public void What_the_file_leaves_out_has_its_default()
+    public void Omitted_options_have_their_defaults()
     {
         using var folder = new ConfigurationFolder();
         var options = folder.Valid();
@@ -99,7 +99,7 @@ public class NodeConfigurationTests
     }
 
     [Fact]
-    public void The_file_is_the_arguments_else_the_variables()
+    public void The_file_argument_takes_precedence_over_the_environment_variable()
     {
         using var folder = new ConfigurationFolder();
         using var other = new ConfigurationFolder($$"""{ {{ConfigurationFolder.Minimal}}, "shards": 5 }""");
@@ -109,7 +109,7 @@ public class NodeConfigurationTests
     }
 
     [Fact]
-    public void A_database_from_outside_takes_the_place_of_the_files()
+    public void A_database_from_the_environment_or_from_set_replaces_the_one_in_the_file()
     {
         using var folder = new ConfigurationFolder();
         var fromVariable = folder.Valid(["DATABASE_URL=postgres://u:p@h:5432/d"]).Store;
@@ -140,7 +140,7 @@ public class NodeConfigurationTests
     }
 
     [Fact]
-    public void Pools_come_from_all_three()
+    public void Pools_are_merged_from_file_environment_and_set()
     {
         using var folder = new ConfigurationFolder($$"""{ {{ConfigurationFolder.Minimal}}, "pools": { "default": 3, "python_workers": 2 } }""");
         folder.Valid(["ANALYTICS__Pools__python_workers=5"], ["pools.gpu=1"]).Pools
@@ -211,7 +211,7 @@ public class NodeConfigurationTests
         "cannot be combined with")]
     [InlineData("[]", "(file)", "must be an object")]
     [InlineData("{", "line 1", "must be valid JSON")]
-    public void What_a_node_cannot_do_without_is_asked_for(string text, string path, string rule)
+    public void Missing_required_options_are_reported(string text, string path, string rule)
     {
         using var folder = new ConfigurationFolder(text);
         var (exitCode, error) = folder.Check();
@@ -221,7 +221,7 @@ public class NodeConfigurationTests
     }
 
     [Fact]
-    public void A_wrong_value_from_outside_names_where_it_came_from()
+    public void An_invalid_value_from_the_environment_or_from_set_names_its_source()
     {
         using var folder = new ConfigurationFolder();
         var lines = folder.Read(
@@ -253,7 +253,7 @@ public class NodeConfigurationTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Every_node_of_the_shipped_files_may_be_wrong_without_an_exception()
+    public void An_invalid_value_anywhere_in_the_shipped_files_causes_no_exception()
     {
         using var folder = new ConfigurationFolder();
         foreach (var name in (string[])["development.json", "test.json", "production.json"])

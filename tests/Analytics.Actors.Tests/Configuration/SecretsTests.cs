@@ -34,7 +34,7 @@ public class SecretsTests
     [InlineData("Host=h;Username=u;Password=hunter2;Database=d")]
     [InlineData("Host=h;Username=u;PWD='a;hunter2';Database=d")]
     [InlineData("Host=h;Passfile=hunter2;SSL Password=hunter2;Options=-c x=hunter2")]
-    public void A_database_url_shows_where_and_who_but_no_password(string url)
+    public void A_database_url_shows_host_and_user_but_no_password(string url)
     {
         using var folder = new ConfigurationFolder();
         var text = folder.Valid([$"DATABASE_URL={url}"]).Describe();
@@ -69,7 +69,7 @@ public class SecretsTests
     [InlineData("\"kafka\": { \"bootstrapServers\": \"k:1\", \"sasl\": \"hunter2\" }")]
     [InlineData("\"kafka\": { \"bootstrapServers\": \"k:1\", \"common\": { \"sasl.password\": \"hunter2\" \"x\": 1 } }")]
     [InlineData("\"kafka\": { \"bootstrapServers\": \"k:1\", \"common\": \"sasl.password=hunter2\" }")]
-    public void Nor_does_one_about_the_file(string kafka)
+    public void An_error_about_the_file_does_not_show_a_secret(string kafka)
     {
         using var folder = new ConfigurationFolder($$"""{ "store": { "path": "a" }, {{kafka}} }""");
         var (exitCode, error) = folder.Check();
@@ -81,7 +81,7 @@ public class SecretsTests
     [Theory]
     [InlineData("--set:kafka.common.sasl.password:hunter2")]
     [InlineData("--set:kafka.comon.sasl.password=hunter2")]
-    public void Nor_does_one_about_an_argument(string setting)
+    public void An_error_about_an_argument_does_not_show_a_secret(string setting)
     {
         using var folder = new ConfigurationFolder();
         var problems = folder.Read(settings: [setting["--set:".Length..]]).Problems;
@@ -95,5 +95,5 @@ public class SecretsTests
     [InlineData("ssl.key.location", false)]
     [InlineData("sasl.username", false)]
     [InlineData("shards", false)]
-    public void Secrets_are_known_by_name(string path, bool secret) => Secrets.IsSecret(path).ShouldBe(secret);
+    public void Secrets_are_recognized_by_name(string path, bool secret) => Secrets.IsSecret(path).ShouldBe(secret);
 }

@@ -48,7 +48,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void A_station_named_twice_in_a_record_is_one_member()
+    public void A_station_that_appears_twice_in_a_record_is_expected_once()
     {
         var node = new CoreNode(OneModule());
         node.Produce(Meters, """[{"stationId":"S1","value":1},{"stationId":"S2","value":2},{"stationId":"S1","value":3}]""");
@@ -88,7 +88,7 @@ public class BatchTests
     [InlineData("""{"station_id":"S9","x":1}""")]
     [InlineData("""{"x":1,"station_id":[1,{"station_id":2}]}""")]
     [InlineData("""{"station\u005fid":"S9","x":1}""")]
-    public void The_station_id_in_a_result_is_always_ours(string result)
+    public void The_station_id_in_a_result_is_always_overwritten(string result)
     {
         var node = new CoreNode(OneModule()).Module("m", _ => Result(result));
         node.Produce(Meters, Values(1, "S1"));
@@ -105,7 +105,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void At_the_deadline_the_upload_goes_with_what_there_is()
+    public void At_the_deadline_the_batch_is_uploaded_with_the_available_results()
     {
         var node = new CoreNode(OneModule("\"batch\": { \"deadline\": \"5s\", \"kind\": \"record\" }")).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2", "S3"));
@@ -139,21 +139,21 @@ public class BatchTests
     [InlineData("0.55", 100, 55)]
     [InlineData("0.51", 4, 3)]
     [InlineData("1.0", 3, 3)]
-    public void Complete_at_a_share_of_the_expected(string share, int expected, int answers)
+    public void A_batch_completes_at_the_configured_share_of_the_expected_stations(string share, int expected, int outcomes)
     {
         var node = new CoreNode(OneModule($"\"batch\": {{ \"kind\": \"record\", \"completeAt\": {share} }}")).Hold("m");
         var stations = Enumerable.Range(0, expected).Select(number => $"S{number}").ToArray();
         node.Produce(Meters, Values(1, stations));
-        foreach (var station in stations.Take(answers - 1)) node.Complete("m", station, Result("{}"));
+        foreach (var station in stations.Take(outcomes - 1)) node.Complete("m", station, Result("{}"));
         node.Uploads("m").ShouldBeEmpty();
-        node.Complete("m", stations[answers - 1], Result("{}"));
+        node.Complete("m", stations[outcomes - 1], Result("{}"));
         var upload = node.Upload("m");
-        ((int)upload["station_count"]!).ShouldBe(answers);
-        upload["missing"]!.AsArray().Count.ShouldBe(expected - answers);
+        ((int)upload["station_count"]!).ShouldBe(outcomes);
+        upload["missing"]!.AsArray().Count.ShouldBe(expected - outcomes);
     }
 
     [Fact]
-    public void Failed_calls_and_missing_results_are_told_apart()
+    public void Failed_calls_and_missing_results_are_listed_separately()
     {
         var node = new CoreNode(OneModule("\"retries\": 0")).Module("m", call => call.Station switch
         {
@@ -181,7 +181,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void A_station_whose_part_is_invalid_answers_at_once()
+    public void A_station_with_an_invalid_event_completes_immediately_with_no_result()
     {
         var node = new CoreNode(
             OneModule(topicOptions: "\"shape\": \"fields\"").Replace("\"fields\": [\"value\"]", "\"fields\": [{ \"from\": \"value\", \"type\": \"number\" }]"));
@@ -193,10 +193,10 @@ public class BatchTests
     }
 
     [Fact]
-    public void Answers_that_come_before_their_manifest_are_held()
+    public void Outcomes_that_arrive_before_their_manifest_are_buffered()
     {
         var node = new CoreNode(OneModule());
-        ReceiveAnswers(node, 0, Answer("S1", 0), Answer("S3", 0));
+        ReceiveOutcomes(node, 0, OutcomeOf("S1", 0), OutcomeOf("S3", 0));
         node.Run();
         node.Uploads("m").ShouldBeEmpty();
         node.Restart();
@@ -204,7 +204,7 @@ public class BatchTests
         node.Run();
         node.Uploads("m").ShouldBeEmpty();
         // S3 is not in this batch, so its outcome does not complete the batch.
-        ReceiveAnswers(node, 1, Answer("S2", 0));
+        ReceiveOutcomes(node, 1, OutcomeOf("S2", 0));
         node.Run();
         Stations(node.Upload("m")).ShouldBe(["S1", "S2"]);
         node.Shard.Batches.Batches.ShouldBeEmpty();
@@ -212,10 +212,10 @@ public class BatchTests
     }
 
     [Fact]
-    public void Held_answers_whose_manifest_will_not_come_any_more_go()
+    public void Buffered_outcomes_are_dropped_once_their_manifest_cannot_arrive()
     {
         var node = new CoreNode(OneModule());
-        ReceiveAnswers(node, 0, Answer("S1", 3));
+        ReceiveOutcomes(node, 0, OutcomeOf("S1", 3));
         node.Run();
         node.Shard.Batches.Batches.Count.ShouldBe(1);
         ReceiveManifest(node, 4, "S1");
@@ -225,7 +225,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void Repeated_manifests_and_answers_change_nothing()
+    public void Duplicate_manifests_and_outcomes_change_nothing()
     {
         // The batches and stations are on several shards, which exchange messages.
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 3 }).Hold("m");
@@ -248,7 +248,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void A_deadline_waits_for_a_shard_that_has_still_to_read_the_record_as_long_as_it_moves()
+    public void A_deadline_waits_for_a_lagging_shard_as_long_as_that_shard_makes_progress()
     {
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"deadline\": \"5s\" }"), new CoreNodeOptions { Shards = 2 })
             .Module("m", call => call.Station == "S1" ? null : Result("""{"x":1}"""));
@@ -272,7 +272,7 @@ public class BatchTests
     [Theory]
     [InlineData("record")]
     [InlineData("window")]
-    public void Of_a_large_batch_a_checkpoint_writes_only_what_changed(string kind)
+    public void A_checkpoint_writes_only_the_changes_of_a_large_batch(string kind)
     {
         var batch = kind == "record" ? "" : ", \"batch\": { \"kind\": \"window\", \"length\": \"1min\" }";
         var node = new CoreNode(OneModule("\"retries\": 9" + batch)).Hold("m");
@@ -302,7 +302,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void The_batch_of_one_station_is_written_with_what_the_station_owes()
+    public void A_single_station_batch_is_stored_with_the_pending_call_of_its_station()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -314,7 +314,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void One_that_its_deadline_has_ended_does_not_end_again_with_a_new_owner()
+    public void A_single_station_batch_that_timed_out_does_not_end_again_after_a_takeover()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -327,7 +327,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void One_whose_module_has_gone_is_not_answered_too_late()
+    public void A_single_station_batch_of_a_removed_module_counts_no_late_outcome()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -338,11 +338,11 @@ public class BatchTests
     }
 
     [Fact]
-    public void Answers_of_another_store_are_dead_lettered()
+    public void Outcomes_of_another_store_become_dead_letters()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
-        var envelope = new BatchEnvelope { Origin = "ffffffffffff.0.0.0", Answers = { Answer("S1", 0) } };
+        var envelope = new BatchEnvelope { Origin = "ffffffffffff.0.0.0", Outcomes = { OutcomeOf("S1", 0) } };
         node.Receive(MessageChannel.Batches, envelope);
         node.Receive(MessageChannel.Batches, ByteString.CopyFromUtf8("no protobuf"));
         node.Receive(MessageChannel.Events, ByteString.CopyFromUtf8("no protobuf"));
@@ -356,7 +356,7 @@ public class BatchTests
     [Theory]
     [InlineData(MessageChannel.Events)]
     [InlineData(MessageChannel.Batches)]
-    public void An_envelope_on_which_the_library_runs_out_of_its_buffer_is_a_dead_letter(string kind)
+    public void An_envelope_that_overruns_the_protobuf_buffer_becomes_a_dead_letter(string kind)
     {
         var node = new CoreNode(OneModule());
         node.Receive(kind, ByteString.CopyFrom(Convert.FromHexString("0AFFFFFFFF071801")));
@@ -383,7 +383,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void An_upload_that_no_topic_takes_is_a_dead_letter()
+    public void An_upload_that_exceeds_the_record_size_limit_becomes_a_dead_letter()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { RecordBytesMax = 5_000, EnvelopeBytesMax = 2_000 } })
             .Module("m", _ => Result("""{"x":""" + new string('1', 1_500) + "}"));
@@ -395,7 +395,7 @@ public class BatchTests
     }
 
     [Fact]
-    public void A_result_that_no_envelope_takes_is_an_error()
+    public void A_result_that_exceeds_the_message_size_limit_is_an_error()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { RecordBytesMax = 8_000, EnvelopeBytesMax = 2_000 } })
             .Module("m", call => Result("""{"x":""" + new string('1', call.Station == "S1" ? 4_000 : 10) + "}"));
@@ -407,7 +407,7 @@ public class BatchTests
 
     internal static IEnumerable<string> Texts(JsonNode? list) => list!.AsArray().Select(item => (string)item!);
 
-    internal static Answer Answer(string station, long offset) => new()
+    internal static BatchOutcome OutcomeOf(string station, long offset) => new()
     {
         Module = "m",
         BatchId = $"METERS:0:{offset}",
@@ -420,10 +420,10 @@ public class BatchTests
         Attempt = 1,
     };
 
-    internal static void ReceiveAnswers(CoreNode node, long sequence, params Answer[] answers)
+    internal static void ReceiveOutcomes(CoreNode node, long sequence, params BatchOutcome[] outcomes)
     {
         var envelope = new BatchEnvelope { Origin = $"c0decafe0123.7.0.{sequence}" };
-        envelope.Answers.AddRange(answers);
+        envelope.Outcomes.AddRange(outcomes);
         node.Receive(MessageChannel.Batches, envelope);
     }
 

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Tests.CoreRules;
 public class BatchTimersTests
 {
     [Fact]
-    public void Batches_are_due_by_time_and_key_and_none_is_overslept_however_they_are_set()
+    public void Batches_become_due_in_order_of_time_and_key_and_no_timer_is_missed()
     {
         var (random, timers, set) = (TestSeed.Random(28), new BatchTimers(), new Dictionary<Batch, long>());
         var batches = Enumerable.Range(10, 30).Select(id => new Batch(new PendingBatch($"{id}", new SourcePartition("T", 0, 0), id), "m")).ToList();

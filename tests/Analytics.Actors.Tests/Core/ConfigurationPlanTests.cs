@@ -23,7 +23,7 @@ public class ConfigurationPlanTests
     [InlineData("\"retries\": 5")]
     [InlineData("\"callTimeout\": \"7s\"")]
     [InlineData("\"requires\": \"any\"")]
-    public void How_a_module_is_called_counts_for_its_next_calls(string option) => Plan(Text(Topic, $"{Module}, {option}")).Changes.ShouldHaveSingleItem()
+    public void A_changed_call_option_applies_to_subsequent_calls(string option) => Plan(Text(Topic, $"{Module}, {option}")).Changes.ShouldHaveSingleItem()
         .ShouldSatisfyAllConditions(change => change.What.ShouldBe("module m"),
             change => change.Effect.ShouldBe("applies to subsequent calls. Pending calls are kept"));
 
@@ -36,7 +36,7 @@ public class ConfigurationPlanTests
     [InlineData("\"mode\": \"append\", \"window\": 3, \"shape\": \"fields\", \"fields\": [\"a\"]",
         "\"mode\": \"second\", \"window\": 3, \"shape\": { \"kind\": \"orders\", \"member\": \"car_order\" }",
         "windows are cleared, because their type changes")]
-    public void What_changes_windows_routes_nothing_otherwise(string old, string changed, string effect)
+    public void Window_changes_do_not_reroute_records(string old, string changed, string effect)
     {
         var plan = Plan(Text(Topic.Replace(old, changed, StringComparison.Ordinal), Module));
         plan.Changes.ShouldContain(change => change.What == "topic METERS" && change.Effect.Contains(effect));
@@ -49,7 +49,7 @@ public class ConfigurationPlanTests
     [InlineData("\"envelope\": \"object\"", "\"envelope\": \"list\"", "topic METERS")]
     [InlineData("\"station\": \"stationId\"", "\"station\": \"id\"", "topic METERS")]
     [InlineData("\"window\": 3", "\"window\": 3, \"triggers\": false", "batches of METERS")]
-    public void What_routes_otherwise_is_named(string old, string changed, string rule) =>
+    public void A_changed_routing_rule_is_named(string old, string changed, string rule) =>
         Plan(Text(Topic.Replace(old, changed, StringComparison.Ordinal),
             """ "topics": ["METERS"], "trigger": { "event": true, "interval": "1h" } """)).Rerouted.ShouldContain(changed => changed.Name == rule);
 
@@ -60,19 +60,19 @@ public class ConfigurationPlanTests
     [InlineData("\"window\": 3,", "", "window 3 -> default")]
     [InlineData("\"fields\": [\"a\"]", "\"fields\": [\"a\", \"功率\"]", """fields ["a"] -> ["a","功率"]""")]
     [InlineData("\"mode\": \"append\"", "\"mode\": \"replace\"", """mode "append" -> "replace" """)]
-    public void A_topics_change_is_told_in_the_files_own_words(string old, string changed, string told) =>
-        Plan(Text(Topic.Replace(old, changed, StringComparison.Ordinal), Module)).Changes.ShouldHaveSingleItem().Change.ShouldBe(told.Trim());
+    public void A_topic_change_is_described_with_the_keys_and_values_of_the_file(string old, string changed, string expected) =>
+        Plan(Text(Topic.Replace(old, changed, StringComparison.Ordinal), Module)).Changes.ShouldHaveSingleItem().Change.ShouldBe(expected.Trim());
 
     [Theory]
     [InlineData("\"callTimeout\": \"7s\", \"onIncomplete\": \"wait\"", """callTimeout default -> "7s", onIncomplete default -> "wait" """)]
     [InlineData("\"code\": \"python:m:m\", \"python\": \"torch\"", """code default -> "python:m:m", python default -> "torch" """)]
     [InlineData("\"batch\": { \"deadline\": \"9s\" }", """batch default -> {"deadline":"9s"}""")]
     [InlineData("\"settings\": { \"password\": \"x\" }, \"code\": \"python:m:m\"", "settings")]
-    public void So_is_a_modules(string options, string told) =>
-        Plan(Text(Topic, $"{Module}, {options}")).Changes.ShouldContain(change => change.Change == told.Trim());
+    public void A_module_change_is_described_with_the_keys_and_values_of_the_file(string options, string expected) =>
+        Plan(Text(Topic, $"{Module}, {options}")).Changes.ShouldContain(change => change.Change == expected.Trim());
 
     [Fact]
-    public void Modules_come_and_go_by_their_batches()
+    public void Adding_or_disabling_a_module_changes_the_batch_routing_rules()
     {
         var added = Plan(Text(Topic, Module, """, "extra": { "topics": ["METERS"] } """));
         added.Changes.ShouldContain(change => change.What == "module extra" && change.Change == "added");
@@ -89,7 +89,7 @@ public class ConfigurationPlanTests
     [InlineData("\"scope\": \"global\", \"triggers\": false",
         "consumed if an enabled module depends on m, because every station receives its records (scope \"global\")")]
     [InlineData("\"station\": \"id\"", "consumed if an enabled module depends on m, because the topic's declared record format differs from the upload format")]
-    public void A_plan_says_how_results_come_to_those_who_build_on_them(string output, string effect)
+    public void A_plan_describes_how_results_reach_dependent_modules(string output, string effect)
     {
         var kept = PipelineFiles.Valid(Text(Topic, Module, After));
         var read = PipelineFiles.Valid(
@@ -103,12 +103,12 @@ public class ConfigurationPlanTests
     [InlineData("latest", "from the latest offset")]
     [InlineData("timestamp:2025-11-04T00:00:00+08:00", "from 2025-11-03 16:00:00Z")]
     [InlineData("group:old-platform", "from the committed offsets of consumer group old-platform")]
-    public void A_plan_says_where_a_new_topic_is_read_from(string start, string told) =>
+    public void A_plan_describes_the_start_position_of_a_new_topic(string start, string expected) =>
         Plan(Text($"{Topic} }}, \"MORE\": {{ {Topic}, \"start\": \"{start}\"", Module)).Changes.ShouldHaveSingleItem()
-            .Effect.ShouldBe($"consumed {told} if the consumer group has no stored offset");
+            .Effect.ShouldBe($"consumed {expected} if the consumer group has no stored offset");
 
     [Fact]
-    public void A_topic_of_another_scope_is_refused_with_what_to_do()
+    public void A_scope_change_is_refused_with_advice()
     {
         var plan = Plan(
             Text(Topic.Replace("\"station\": \"stationId\"", "\"scope\": \"global\", \"triggers\": false", StringComparison.Ordinal),

@@ -71,7 +71,7 @@ internal sealed class CoreNode
 
     // The topic logs, and one log per channel with the entries that shards have sent to each other.
     private readonly Dictionary<TopicPartition, List<LogEntry>> logs = [];
-    private readonly HashSet<(int From, long Sequence)> told = [];
+    private readonly HashSet<(int From, long Sequence)> loggedEntries = [];
 
     /// <summary>The messages that shards have sent to each other.</summary>
     public List<ShardMessage> Messages { get; } = [];
@@ -86,14 +86,14 @@ internal sealed class CoreNode
     /// <summary>Reports the checkpointed positions of shards to the node.</summary>
     public void ReportPositions(params IReadOnlyList<ShardPosition> positions)
     {
-        process!.Tell(new PositionsSeen(positions));
+        process!.Handle(new PositionsSeen(positions));
         Run();
     }
 
     /// <summary>Delivers a message again.</summary>
     public void Redeliver(ShardMessage message)
     {
-        process!.Tell(new MessageArrived(message));
+        process!.Handle(new MessageArrived(message));
         Run();
     }
 
@@ -103,8 +103,8 @@ internal sealed class CoreNode
 
     public void Receive(string kind, ByteString envelope)
     {
-        var told = new Told { Lane = MessageChannel.Of(kind, new TopicPartition(SmallPipelines.Meters, ElsewhereShard)), Sequence = ++hearings, Value = envelope };
-        Redeliver(new ShardMessage { StoreId = identity.StoreId, From = ElsewhereShard, To = 0, Told = { told } });
+        var entry = new MessageEntry { Channel = MessageChannel.Of(kind, new TopicPartition(SmallPipelines.Meters, ElsewhereShard)), Sequence = ++lastSequence, Value = envelope };
+        Redeliver(new ShardMessage { StoreId = identity.StoreId, From = ElsewhereShard, To = 0, Entries = { entry } });
     }
 
     private readonly Dictionary<string, Func<SeenCall, CallOutcome?>> modules = new(StringComparer.Ordinal);
@@ -114,7 +114,7 @@ internal sealed class CoreNode
     private StoreIdentity identity;
     private PipelineConfiguration pipeline;
     private Process? process;
-    private long hearings;
+    private long lastSequence;
 
     public CoreNode(string pipeline, CoreNodeOptions? options = null) : this(PipelineFiles.Valid(pipeline), options) { }
 
@@ -152,9 +152,9 @@ internal sealed class CoreNode
     public ShardSettings Settings => process!.Settings;
 
     /// <summary>Sets the outcome of a module's calls. With null, the call waits for <see cref="Complete"/>. Other modules return {"ok":true}.</summary>
-    public CoreNode Module(string name, Func<SeenCall, CallOutcome?> answer)
+    public CoreNode Module(string name, Func<SeenCall, CallOutcome?> respond)
     {
-        modules[name] = answer;
+        modules[name] = respond;
         return this;
     }
 
@@ -210,13 +210,13 @@ internal sealed class CoreNode
     /// <summary>Signals that the code of a timed-out call has returned.</summary>
     public void Release(CallId call)
     {
-        process!.Tell(new CallReleased(call));
+        process!.Handle(new CallReleased(call));
         Run();
     }
 
     public void Send(NodeMessage message)
     {
-        process!.Tell(message);
+        process!.Handle(message);
         Run();
     }
 
@@ -321,7 +321,7 @@ internal sealed class CoreNode
         }
     }
 
-    public IEnumerable<string> DeadLetterReasons => DeadLetters.Select(letter => (string)letter["reason"]!);
+    public IEnumerable<string> DeadLetterReasons => DeadLetters.Select(deadLetter => (string)deadLetter["reason"]!);
 
     /// <summary>Returns the stored state of all shards. This fences the running process, so call it last.</summary>
     public IReadOnlyList<RecoveredShard> TakeOverAll() => Enumerable.Range(0, options.Shards)
@@ -370,7 +370,7 @@ internal sealed class CoreNode
     private sealed class Process
     {
         private readonly CoreNode node;
-        private readonly List<(string Lane, Action Do)> work = [];
+        private readonly List<(string Queue, Action Do)> work = [];
         private readonly Dictionary<(TopicPartition Partition, FetchStream Stream), SharedReading> sources = [];
         private readonly HashSet<TopicPartition> opened = [];
         private readonly FetchHub hub = new(FetchLimits.Default);
@@ -410,7 +410,7 @@ internal sealed class CoreNode
 
         public void Begin()
         {
-            Tell(new ShardsAssigned(Enumerable.Range(0, Settings.ShardCount).Select(shard => new ShardId(shard)).ToList()));
+            Handle(new ShardsAssigned(Enumerable.Range(0, Settings.ShardCount).Select(shard => new ShardId(shard)).ToList()));
             foreach (var partition in node.logs.Keys.Order().ToList()) Appended(partition);
         }
 
@@ -422,9 +422,9 @@ internal sealed class CoreNode
             var index = 0;
             if (node.random is { } random)
             {
-                var lanes = work.Select(item => item.Lane).Distinct().ToList();
-                var lane = lanes[random.Next(lanes.Count)];
-                index = work.FindIndex(item => item.Lane == lane);
+                var queues = work.Select(item => item.Queue).Distinct().ToList();
+                var queue = queues[random.Next(queues.Count)];
+                index = work.FindIndex(item => item.Queue == queue);
             }
 
             var next = work[index];
@@ -436,7 +436,7 @@ internal sealed class CoreNode
         public void TimePassed()
         {
             Send(new HubTimePassed());
-            Tell(new TimePassed());
+            Handle(new TimePassed());
         }
 
         public void Appended(TopicPartition partition)
@@ -444,7 +444,7 @@ internal sealed class CoreNode
             if (partition.Topic == Settings.ReplayTopic || sourceTopics.Contains(partition.Topic)) Open(partition);
         }
 
-        public void Tell(NodeMessage message)
+        public void Handle(NodeMessage message)
         {
             if (message is SourceOpened source) Send(new PartitionOpened(source.Opening));
             List<NodeEffect> effects = [];
@@ -460,7 +460,7 @@ internal sealed class CoreNode
             if (index < 0) throw new InvalidOperationException($"no call of {module} for {station} waits");
             var call = waiting[index];
             waiting.RemoveAt(index);
-            Tell(new CallReturned(call.Call.Id, outcome, releases));
+            Handle(new CallReturned(call.Call.Id, outcome, releases));
         }
 
         private void Send(HubMessage message)
@@ -476,7 +476,7 @@ internal sealed class CoreNode
             {
                 var begin = node.options.LogEnds.GetValueOrDefault(partition);
                 var rules = new SourceRules(partition, 0, [new RulesFrom(Version: Settings.ConfigurationVersion, FromOffset: 0)]);
-                Tell(new SourceOpened(new SourceOpening(partition, 0, begin, begin, null, rules)
+                Handle(new SourceOpened(new SourceOpening(partition, 0, begin, begin, null, rules)
                 {
                     Reader = Settings.ReaderOf(partition),
                 }));
@@ -526,21 +526,21 @@ internal sealed class CoreNode
                     Do("store", () =>
                     {
                         var recovered = node.store.TakeOverAsync(takeOver.Shard, "node", default).AsTask().GetAwaiter().GetResult();
-                        Do("store", () => Tell(new ShardTakenOver(recovered)));
+                        Do("store", () => Handle(new ShardTakenOver(recovered)));
                     });
                     break;
                 case ShardLoad load:
                     Do("store", () =>
                     {
                         var loaded = node.store.LoadAsync(load, default).AsTask().GetAwaiter().GetResult();
-                        Do("load", () => Tell(loaded));
+                        Do("load", () => Handle(loaded));
                     });
                     break;
                 case ReportReaders report:
                     Send(new ReadersReported(0, report.Reports));
                     break;
                 case DeliverRun delivery:
-                    Do("mailbox", () => Tell(new RunArrived(delivery.Run, delivery.Shards)));
+                    Do("mailbox", () => Handle(new RunArrived(delivery.Run, delivery.Shards)));
                     break;
                 case ReadSource read:
                     sources[(read.Opening.Partition, read.Stream)] = new SharedReading { Opening = read.Opening, Next = read.From };
@@ -558,16 +558,16 @@ internal sealed class CoreNode
                     {
                         var outcomes = node.store.CommitAsync(commit.Checkpoints, default).AsTask().GetAwaiter().GetResult();
                         node.Checkpoints.AddRange(commit.Checkpoints);
-                        Do("store", () => Tell(new CommitFinished(outcomes)));
+                        Do("store", () => Handle(new CommitFinished(outcomes)));
                     });
                     break;
                 case AnnounceShard:
                     break;
                 case SendMessage send:
                     node.Messages.Add(send.Message);
-                    foreach (var told in send.Message.Told.Where(told => node.told.Add((send.Message.From, told.Sequence))))
-                        node.LogOf(new TopicPartition(told.Lane, send.Message.To)).Add(new LogEntry(null, told.Value.ToByteArray(), null, node.NowMs));
-                    if (!node.LosesMessages) Do($"shard {send.Message.From} to {send.Message.To}", () => Tell(new MessageArrived(send.Message)));
+                    foreach (var entry in send.Message.Entries.Where(entry => node.loggedEntries.Add((send.Message.From, entry.Sequence))))
+                        node.LogOf(new TopicPartition(entry.Channel, send.Message.To)).Add(new LogEntry(null, entry.Value.ToByteArray(), null, node.NowMs));
+                    if (!node.LosesMessages) Do($"shard {send.Message.From} to {send.Message.To}", () => Handle(new MessageArrived(send.Message)));
                     break;
                 case SendOutputs send:
                     SendAll(sends => sender.Enqueue(send.Shard, send.Epoch, send.Entries, node.NowMs, sends));
@@ -604,7 +604,7 @@ internal sealed class CoreNode
             Do($"send {entry.Destination}", () =>
             {
                 SendAll(sends => sender.Complete(send, SendStatus.Acknowledged, node.NowMs, sends).ShouldBe(SendVerdict.Delivered));
-                Tell(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence));
+                Handle(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence));
             });
         }
 
@@ -614,13 +614,13 @@ internal sealed class CoreNode
             node.Calls.Add(seen);
             Do($"call {call.Module.Name} {call.Input.Station}", () =>
             {
-                var outcome = node.modules.TryGetValue(seen.Module, out var answer) ? answer(seen) : Result("""{"ok":true}""");
-                if (outcome is { } given) Tell(new CallReturned(call.Id, given, true));
+                var outcome = node.modules.TryGetValue(seen.Module, out var respond) ? respond(seen) : Result("""{"ok":true}""");
+                if (outcome is { } given) Handle(new CallReturned(call.Id, given, true));
                 else waiting.Add(seen);
             });
         }
 
-        private void Do(string lane, Action action) => work.Add((lane, action));
+        private void Do(string queue, Action action) => work.Add((queue, action));
 
         private sealed class SharedReading
         {

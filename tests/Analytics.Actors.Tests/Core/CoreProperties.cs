@@ -91,7 +91,7 @@ public class CoreProperties
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Without_crashes_no_order_of_events_makes_an_answer_late() => Prop.ForAll(Scenarios, scenario =>
+    public void Without_crashes_no_order_of_events_makes_an_outcome_late() => Prop.ForAll(Scenarios, scenario =>
     {
         var node = Execute(scenario, 4, scenario.Seed, []);
         node.Events.OfType<OutcomeLate>().ShouldBeEmpty();
@@ -169,9 +169,10 @@ public class CoreProperties
         }
 
         foreach (var upload in node.Uploads("single").Select(upload => Content(upload)).Order(StringComparer.Ordinal)) uploads.Append(upload).Append('\n');
-        foreach (var letter in node.DeadLetters.Select(letter =>
-            $"{letter["topic"]}:{letter["partition"]}:{letter["offset"]}:{letter["index"]} {letter["reason"]}").Order(StringComparer.Ordinal))
-            uploads.Append(letter).Append('\n');
+        foreach (var deadLetter in node.DeadLetters.Select(deadLetter =>
+            $"{deadLetter["topic"]}:{deadLetter["partition"]}:{deadLetter["offset"]}:{deadLetter["index"]} {deadLetter["reason"]}")
+                .Order(StringComparer.Ordinal))
+            uploads.Append(deadLetter).Append('\n');
         var state = new StringBuilder();
         foreach (var shard in node.TakeOverAll())
         {
@@ -179,9 +180,9 @@ public class CoreProperties
             foreach (var entity in shard.Entities.Where(entity => !entity.Key.EndsWith("MODULE-OUTPUT-FIRST", StringComparison.Ordinal)))
                 state.Append(shard.Shard).Append(' ').Append(entity.Kind).Append(' ').Append(entity.Key).Append(' ').Append(Convert.ToHexString(entity.State!))
                     .Append('\n');
-            foreach (var mark in shard.DedupOffsets.Where(mark => mark.Source.StartsWith("p|", StringComparison.Ordinal)
-                && !mark.Source.Contains("MODULE-OUTPUT-FIRST", StringComparison.Ordinal)))
-                state.Append(mark).Append('\n');
+            foreach (var dedup in shard.DedupOffsets.Where(dedup => dedup.Source.StartsWith("p|", StringComparison.Ordinal)
+                && !dedup.Source.Contains("MODULE-OUTPUT-FIRST", StringComparison.Ordinal)))
+                state.Append(dedup).Append('\n');
         }
 
         return new Outcome(uploads.ToString(), state.ToString());
@@ -206,11 +207,11 @@ public class CoreProperties
         node.Run();
         // The slow module returns after its batches have timed out.
         node.Advance(5_500);
-        for (var answers = 1; node.WaitingCalls.Count > 0; answers++)
+        for (var completed = 1; node.WaitingCalls.Count > 0; completed++)
         {
             var call = node.WaitingCalls[0];
             node.Complete("slow", call.Station, Result($$"""{"saw":{{call.Input["value"]!.ToJsonString()}}}"""));
-            if (answers % 5 == 0) node.Advance(700);
+            if (completed % 5 == 0) node.Advance(700);
         }
 
         node.Advance(60_000);
@@ -263,7 +264,7 @@ public class CoreProperties
         $"{checkpoint.Shard} {checkpoint.Epoch} {checkpoint.Number} {Convert.ToHexString(checkpoint.ShardState)}",
         .. checkpoint.Entities.Select(entity => $"{entity.Kind} {entity.Key} {(entity.State is null ? "-" : Convert.ToHexString(entity.State))}"),
         .. checkpoint.Positions.Select(position => position.ToString()),
-        .. checkpoint.DedupOffsets.Select(mark => mark.ToString()),
+        .. checkpoint.DedupOffsets.Select(dedup => dedup.ToString()),
         .. checkpoint.OutboxAdded.Select(entry => $"{entry.Destination} {entry.Sequence} {Convert.ToHexString(entry.Value)} {string.Join(' ', entry.Headers)}"),
         .. checkpoint.OutboxRemoved.Select(removed => removed.ToString()),
     ]);

@@ -21,7 +21,7 @@ public class DeadLetterTests
     private static readonly string Numbers = Topic("number"), Anything = Topic("any");
 
     [Fact]
-    public void A_letter_is_a_record_and_a_row_of_the_same_id()
+    public void A_dead_letter_is_a_record_and_a_row_with_the_same_id()
     {
         var node = new CoreNode(Numbers);
         node.Write(Meters, "[]", partition: 2);
@@ -29,43 +29,43 @@ public class DeadLetterTests
         node.Produce(Meters, "{", partition: 1);
         var rows = Rows(node);
         rows.Select(row =>
-            $"{row.Id} {row.Letter.Source} {row.Letter.Offset}.{row.Letter.Index} {row.Letter.Station} {row.Letter.Reason.Code} {row.Letter.Form} {row.State}")
+            $"{row.Id} {row.DeadLetter.Source} {row.DeadLetter.Offset}.{row.DeadLetter.Index} {row.DeadLetter.Station} {row.DeadLetter.Reason.Code} {row.DeadLetter.Form} {row.State}")
             .ShouldBe(["0-1 METERS[2]#0 1.1 S2 wrong-type Item Open", "0-2 METERS[1]#0 0.0  not-json Record Open"]);
-        rows[0].Letter.RecordTimestampMs.ShouldBe(StartMs - 5_000);
-        rows[0].Letter.TimeMs.ShouldBe(StartMs);
-        Encoding.UTF8.GetString(rows[0].Letter.Bytes.Span).ShouldBe("""{"stationId":"S2","value":"text"}""");
-        node.DeadLetters.Select(letter => (string)letter["id"]!).ShouldBe(["0-1", "0-2"]);
+        rows[0].DeadLetter.RecordTimestampMs.ShouldBe(StartMs - 5_000);
+        rows[0].DeadLetter.TimeMs.ShouldBe(StartMs);
+        Encoding.UTF8.GetString(rows[0].DeadLetter.Bytes.Span).ShouldBe("""{"stationId":"S2","value":"text"}""");
+        node.DeadLetters.Select(deadLetter => (string)deadLetter["id"]!).ShouldBe(["0-1", "0-2"]);
     }
 
     [Fact]
-    public void A_letter_names_the_items_own_index_where_a_stations_items_stand_apart()
+    public void A_dead_letter_has_the_index_of_its_item_when_the_items_of_a_station_are_not_adjacent()
     {
         var node = new CoreNode(Numbers);
         node.Produce(Meters,
             """[{"stationId":"S1","value":1},{"stationId":"S2","value":2},{"stationId":"S1","value":"apart"},{"value":0},{"stationId":"S1","value":"more"}]""");
-        node.DeadLetters.Select(letter => ((int)letter["index"]!, (string)letter["reason"]!))
+        node.DeadLetters.Select(deadLetter => ((int)deadLetter["index"]!, (string)deadLetter["reason"]!))
             .ShouldBe([(2, "wrong-type"), (4, "wrong-type"), (3, "no-id")], ignoreOrder: true);
     }
 
     [Fact]
-    public void A_letter_names_the_items_own_index_where_items_were_put_in_order_of_their_time()
+    public void A_dead_letter_has_the_original_index_of_its_item_after_items_are_sorted_by_time()
     {
         var node = new CoreNode(Build(
             """ "TARIFFS": { "envelope": "list", "orderBy": "startTime", "fields": [{ "from": "price", "type": "number" }] } """,
             """ "m": { "topics": ["TARIFFS"] } """));
         node.Produce("TARIFFS",
             """[{"stationId":"S1","startTime":"2025-11-04 12:00:00","price":"late"},{"stationId":"S1","startTime":"2025-11-04 08:00:00","price":"early"},{"stationId":"S1","startTime":"2025-11-04 10:00:00","price":3}]""");
-        node.DeadLetters.Select(letter => ((int)letter["index"]!, Bytes(letter).Contains("late"))).ShouldBe([(1, false), (0, true)]);
+        node.DeadLetters.Select(deadLetter => ((int)deadLetter["index"]!, Bytes(deadLetter).Contains("late"))).ShouldBe([(1, false), (0, true)]);
     }
 
     [Fact]
-    public void A_replayed_item_goes_alone_through_the_normal_path_with_a_new_identity()
+    public void A_replayed_item_is_processed_alone_on_the_normal_path_with_a_new_identity()
     {
         var node = new CoreNode(Numbers);
         node.Produce(Meters, """[{"stationId":"S1","value":1},{"stationId":"S2","value":"text"}]""", timestampMs: StartMs - 5_000);
         node.Advance(1_000);
         node.Restart(PipelineFiles.Valid(Anything));
-        Order(node);
+        Request(node);
         var uploads = node.Uploads("m");
         uploads.Count.ShouldBe(2);
         BatchTests.Stations(uploads[1]).ShouldBe(["S2"]);
@@ -80,7 +80,7 @@ public class DeadLetterTests
     }
 
     [Fact]
-    public void A_replay_opens_a_window_of_event_time_of_its_own()
+    public void A_replay_opens_its_own_event_time_window()
     {
         static string Windowed(string topic) =>
             topic.Replace("""{ "topics": ["METERS"] }""", """{ "topics": ["METERS"], "batch": { "kind": "window", "length": "1h", "deadline": "2s" } }""");
@@ -88,7 +88,7 @@ public class DeadLetterTests
         node.Produce(Meters, """[{"stationId":"S1","value":1},{"stationId":"S2","value":"text"}]""");
         node.Advance(10_000);
         node.Restart(PipelineFiles.Valid(Windowed(Anything)));
-        Order(node);
+        Request(node);
         node.Advance(10_000);
         var uploads = node.Uploads("m");
         uploads.Select(upload => ((string)upload["batch_id"]!).Split(':')[0]).ShouldBe([Meters, Group + ".replays"]);
@@ -96,26 +96,26 @@ public class DeadLetterTests
     }
 
     [Fact]
-    public void A_whole_record_is_taken_apart_again()
+    public void A_replayed_whole_record_is_split_again()
     {
         var node = new CoreNode(Numbers);
         node.Produce(Meters, """{"rows":[{"stationId":"S1","value":1},{"stationId":"S2","value":2}]}""");
         // Wait until the position is committed. Otherwise the node would read the record again with the new envelope.
         node.Advance(10_000);
         node.Restart(PipelineFiles.Valid(Numbers.Replace("\"list\"", "\"rows\"")));
-        Order(node);
+        Request(node);
         BatchTests.Stations(node.Upload("m")).Order().ShouldBe(["S1", "S2"]);
         Values(node, "S2").ShouldBe("[2]");
     }
 
     [Fact]
-    public void An_item_without_a_known_station_is_looked_at_alone()
+    public void A_replayed_item_without_a_known_station_is_routed_on_its_own()
     {
         var node = new CoreNode(Numbers, new CoreNodeOptions { Shards = 4 });
         node.Produce(Meters, """[{"stationId":"S1","value":1},{"place":"S9","value":9}]""");
         node.Advance(10_000);
         node.Restart(PipelineFiles.Valid(Numbers.Replace("\"envelope\"", "\"station\": [\"stationId\", \"place\"], \"envelope\"")));
-        Order(node);
+        Request(node);
         Values(node, "S9").ShouldBe("[9]");
         Values(node, "S1").ShouldBe("[1]");
         BatchTests.Stations(node.Uploads("m")[1]).ShouldBe(["S9"]);
@@ -130,22 +130,22 @@ public class DeadLetterTests
         var node = new CoreNode(Pipeline("text"), new CoreNodeOptions { Shards = 3 });
         node.Produce(Calendar, """{"day":5}""");
         node.Restart(PipelineFiles.Valid(Pipeline("number")));
-        Order(node);
+        Request(node);
         node.Core.Running.Select(shard => Encoding.UTF8.GetString(shard.Globals[Calendar].Shape()!.ToJsonObject()))
             .ShouldBe(Enumerable.Repeat("""{"day":5}""", 3));
     }
 
     [Fact]
-    public void A_replay_that_fails_again_is_a_new_letter_that_names_the_first_and_the_source()
+    public void A_replay_that_fails_again_creates_a_dead_letter_that_refers_to_the_original_and_its_source()
     {
         var node = new CoreNode(Numbers);
         node.Produce(Meters, """[{"stationId":"S1","value":1},{"stationId":"S2","value":"text"}]""", partition: 3);
         node.Produce(Meters, "{", partition: 3);
         node.Produce(Meters, """[{"stationId":"S1","value":1},{"value":2}]""", partition: 3);
-        Order(node);
-        Order(node, 4);
+        Request(node);
+        Request(node, 4);
         Rows(node).Select(row =>
-            $"{row.Id} {row.Letter.Source} {row.Letter.Offset}.{row.Letter.Index} {row.Letter.Reason.Code} {row.Letter.Form} {row.State} {row.Letter.ReplayOf}")
+            $"{row.Id} {row.DeadLetter.Source} {row.DeadLetter.Offset}.{row.DeadLetter.Index} {row.DeadLetter.Reason.Code} {row.DeadLetter.Form} {row.State} {row.DeadLetter.ReplayOf}")
             .ShouldBe(
         [
             "0-1 METERS[3]#0 0.1 wrong-type Item Replayed ", "0-2 METERS[3]#0 1.0 not-json Record Replayed ", "0-3 METERS[3]#0 2.1 no-id Item Replayed ",
@@ -158,7 +158,7 @@ public class DeadLetterTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Letters_of_a_station_are_replayed_in_order_and_once_wherever_the_process_ends()
+    public void Dead_letters_of_a_station_are_replayed_once_and_in_order_despite_a_crash_at_any_step()
     {
         CoreNode Execute(params int[] crashes)
         {
@@ -177,17 +177,17 @@ public class DeadLetterTests
 
         var calm = Execute();
         var before = calm.Steps;
-        Order(calm);
+        Request(calm);
         var after = calm.Steps;
         (after - before).ShouldBeGreaterThan(20);
         for (var crash = before + 1; crash <= after; crash++)
         {
             var node = Execute(crash);
             node.Steps.ShouldBe(before);
-            Order(node);
+            Request(node);
             // An operator who got no response repeats the command twice.
-            Order(node);
-            Order(node);
+            Request(node);
+            Request(node);
             Values(node, "S1").ShouldBe("""["a1","a2","a3","a4"]""", $"crash at step {crash}");
             Values(node, "S2").ShouldBe("""["b1","b2","b3","b4"]""", $"crash at step {crash}");
             Rows(node).ShouldAllBe(row => row.State == DeadLetterState.Replayed);
@@ -197,32 +197,32 @@ public class DeadLetterTests
     }
 
     [Fact]
-    public void An_order_that_comes_twice_replays_once_and_one_of_an_earlier_epoch_is_void()
+    public void A_repeated_replay_command_replays_once_and_a_command_from_an_earlier_epoch_is_ignored()
     {
         var node = new CoreNode(Numbers);
         node.Produce(Meters, """[{"stationId":"S1","value":"text"}]""");
-        var letters = Rows(node).Select(row => row.Letter).ToList();
-        var order = new DeadLettersRequested(new ShardId(0), node.Shard.Epoch, letters, DeadLetterState.Replayed, "anna");
+        var deadLetters = Rows(node).Select(row => row.DeadLetter).ToList();
+        var request = new DeadLettersRequested(new ShardId(0), node.Shard.Epoch, deadLetters, DeadLetterState.Replayed, "anna");
         node.Restart(PipelineFiles.Valid(Anything));
         // The command may be based on rows that the previous owner has closed since.
-        node.Send(order);
+        node.Send(request);
         node.Logs(Group + ".replays").ShouldBeEmpty();
 
-        order = order with { Epoch = node.Shard.Epoch };
-        node.Send(order);
-        node.Send(order);
-        node.Send(order with { State = DeadLetterState.Discarded });
+        request = request with { Epoch = node.Shard.Epoch };
+        node.Send(request);
+        node.Send(request);
+        node.Send(request with { State = DeadLetterState.Discarded });
         node.Logs(Group + ".replays").Count().ShouldBe(1);
         Values(node, "S1").ShouldBe("""["text"]""");
         Rows(node).ShouldHaveSingleItem().State.ShouldBe(DeadLetterState.Replayed);
     }
 
     [Fact]
-    public void A_discarded_letter_stays_to_be_read_and_goes_nowhere()
+    public void A_discarded_dead_letter_stays_readable_and_is_not_replayed()
     {
         var node = new CoreNode(Numbers);
         node.Produce(Meters, """[{"stationId":"S1","value":"text"}]""");
-        Order(node, state: DeadLetterState.Discarded);
+        Request(node, state: DeadLetterState.Discarded);
         Rows(node).ShouldHaveSingleItem().State.ShouldBe(DeadLetterState.Discarded);
         node.Logs(Group + ".replays").ShouldBeEmpty();
     }
@@ -233,14 +233,14 @@ public class DeadLetterTests
     [InlineData("c0decafe0123.0.0.0", "FF", "")]
     [InlineData("0therst0re00.0.0.0", "0A00", "to another store")]
     [InlineData(null, "0A00", "to another store")]
-    public void A_record_of_the_replay_topic_that_is_none_of_ours_is_a_letter(string? origin, string value, string says)
+    public void A_foreign_or_malformed_record_in_the_replay_topic_becomes_a_dead_letter(string? origin, string value, string expected)
     {
         var node = new CoreNode(Numbers);
         node.Append(new TopicPartition(Group + ".replays", 0), null, Convert.FromHexString(value), origin, StartMs);
         node.Run();
-        var letter = node.DeadLetters.ShouldHaveSingleItem();
-        ((string)letter["detail"]!).ShouldContain(says);
-        DeadLetterReplay.FindObstacle(Rows(node)[0].Letter, PipelineFiles.Valid(Numbers)).ShouldNotBeNull();
+        var deadLetter = node.DeadLetters.ShouldHaveSingleItem();
+        ((string)deadLetter["detail"]!).ShouldContain(expected);
+        DeadLetterReplay.FindObstacle(Rows(node)[0].DeadLetter, PipelineFiles.Valid(Numbers)).ShouldNotBeNull();
     }
 
     [Theory]
@@ -256,7 +256,7 @@ public class DeadLetterTests
     [InlineData(RejectedForm.Item, "bad-time", "GRID", null)]
     [InlineData(RejectedForm.Record, "wrong-envelope", "GRID", null)]
     [InlineData(RejectedForm.Item, "wrong-type", Meters, null)]
-    internal void What_cannot_be_replayed_says_why(RejectedForm form, string reason, string topic, string? says)
+    internal void A_dead_letter_that_cannot_be_replayed_gives_the_reason(RejectedForm form, string reason, string topic, string? expected)
     {
         var pipeline = PipelineFiles.Valid(Build(
             """
@@ -264,15 +264,15 @@ public class DeadLetterTests
             "LAST": { "envelope": "list", "mode": "replace", "window": 3, "fields": ["value"] },
             "GRID": { "envelope": "rows", "time": "sendTime", "mode": "replace", "window": 3, "period": "1h", "shape": { "kind": "grid", "keys": "gunNo", "times": "sendTime", "series": ["avg"] } }
             """, """ "m": { "topics": ["METERS", "LAST", "GRID"] } """));
-        var letter = DeadLetter.Of(new SourcePartition(topic, 0, 0), 1, 0, "S1", new Rejection(reason, ""), new byte[3], 0) with { Form = form };
-        if (says is null) DeadLetterReplay.FindObstacle(letter, pipeline).ShouldBeNull();
-        else DeadLetterReplay.FindObstacle(letter, pipeline).ShouldNotBeNull().ShouldContain(says);
-        if (says is null) DeadLetterReplay.FindObstacle(letter with { Length = 70_000 }, pipeline).ShouldNotBeNull()
+        var deadLetter = DeadLetter.Of(new SourcePartition(topic, 0, 0), 1, 0, "S1", new Rejection(reason, ""), new byte[3], 0) with { Form = form };
+        if (expected is null) DeadLetterReplay.FindObstacle(deadLetter, pipeline).ShouldBeNull();
+        else DeadLetterReplay.FindObstacle(deadLetter, pipeline).ShouldNotBeNull().ShouldContain(expected);
+        if (expected is null) DeadLetterReplay.FindObstacle(deadLetter with { Length = 70_000 }, pipeline).ShouldNotBeNull()
             .ShouldContain("3 of the record's 70000 bytes");
     }
 
     [Fact]
-    public void Only_the_newest_letters_of_a_shard_stay_and_none_for_longer_than_it_may()
+    public void A_shard_retains_only_its_newest_dead_letters_and_only_until_their_TTL()
     {
         const long Day = 24 * 3_600_000;
         var node = new CoreNode(Numbers, new CoreNodeOptions { Adjust = settings => settings with { DeadLettersMax = 3, DeadLetterTtlMs = 2 * Day } });
@@ -297,11 +297,11 @@ public class DeadLetterTests
     }
 
     [Fact]
-    public void A_detail_that_is_no_text_of_UTF_8_is_kept_as_one_that_is()
+    public void A_detail_with_invalid_Unicode_is_stored_as_valid_UTF_8()
     {
         var node = new CoreNode(OneModule("\"retries\": 0, \"batch\": \"none\"")).Module("m", _ => Error("half \ud83d a pair " + new string('x', 10_000)));
         node.Produce(Meters, SmallPipelines.Values(1, "S1"));
-        var detail = Rows(node).ShouldHaveSingleItem().Letter.Reason.Detail;
+        var detail = Rows(node).ShouldHaveSingleItem().DeadLetter.Reason.Detail;
         detail.ShouldStartWith("m: half \ufffd a pair xxx");
         detail.Length.ShouldBeLessThan(5_000);
     }
@@ -315,7 +315,7 @@ public class DeadLetterTests
     [InlineData("-3-1", -1, 0)]
     [InlineData("3-1-2", -1, 0)]
     [InlineData("3-99999999999999999999", -1, 0)]
-    public void An_id_is_read_as_it_is_printed(string text, int shard, long number)
+    public void An_id_is_parsed_in_the_format_in_which_it_is_printed(string text, int shard, long number)
     {
         DeadLetterId.TryParse(text, out var id).ShouldBe(shard >= 0);
         if (shard >= 0) id.ShouldBe(new DeadLetterId(new ShardId(shard), number));
@@ -332,12 +332,13 @@ public class DeadLetterTests
     ];
 
     /// <summary>Requests the replay or discarding of all open dead letters, or of one number. Like the host, it uses the current epoch and rows.</summary>
-    private static void Order(CoreNode node, long? number = null, DeadLetterState state = DeadLetterState.Replayed)
+    private static void Request(CoreNode node, long? number = null, DeadLetterState state = DeadLetterState.Replayed)
     {
-        foreach (var letters in Rows(node, new DeadLetterFilter(State: DeadLetterState.Open)).Where(row => number is null || row.Id.Number == number)
+        foreach (var deadLetters in Rows(node, new DeadLetterFilter(State: DeadLetterState.Open)).Where(row => number is null || row.Id.Number == number)
             .GroupBy(row => row.Id.Shard))
         {
-            node.Send(new DeadLettersRequested(letters.Key, node.Core.Find(letters.Key)!.Epoch, letters.Select(row => row.Letter).Reverse().ToList(), state,
+            node.Send(new DeadLettersRequested(
+                deadLetters.Key, node.Core.Find(deadLetters.Key)!.Epoch, deadLetters.Select(row => row.DeadLetter).Reverse().ToList(), state,
                 "anna"));
         }
     }
@@ -352,5 +353,5 @@ public class DeadLetterTests
         return value is JsonArray ? value.ToJsonString() : $"[{value.ToJsonString()}]";
     }
 
-    private static string Bytes(JsonObject letter) => Encoding.UTF8.GetString(Convert.FromBase64String((string)letter["bytes"]!));
+    private static string Bytes(JsonObject deadLetter) => Encoding.UTF8.GetString(Convert.FromBase64String((string)deadLetter["bytes"]!));
 }

@@ -19,7 +19,7 @@ public class ExecutionPlanTests
         """;
 
     [Fact]
-    public void Each_module_is_called_once_for_a_record_with_what_the_others_made_of_it()
+    public void Each_module_is_called_once_per_record_with_the_outputs_of_its_dependencies()
     {
         var node = Adding(new CoreNode(With(Chain)));
         node.Produce(Meters, Values(1, "S1", "S2"));
@@ -31,7 +31,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void Records_that_come_meanwhile_change_nothing_of_what_an_earlier_one_gives()
+    public void Later_records_do_not_change_the_inputs_of_an_earlier_record()
     {
         var node = Adding(new CoreNode(With(Chain))).Hold("a");
         for (var value = 1; value <= 3; value++) node.Produce(Meters, Values(value, "S1"));
@@ -42,7 +42,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void A_dependency_that_fails_holds_nobody_up()
+    public void A_failed_dependency_does_not_block_its_dependents()
     {
         var node = new CoreNode(
             With(""" "a": { "topics": ["METERS"], "retries": 0 }, "b": { "topics": ["METERS"], "dependsOn": ["a"] }, "c": { "topics": [], "dependsOn": ["a"] } """));
@@ -59,7 +59,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void An_output_that_comes_after_its_module_gave_nothing_for_a_record_is_named_there()
+    public void An_output_from_a_later_record_is_marked_stale_in_the_call_for_a_record_that_had_no_result()
     {
         var node = new CoreNode(
             With(""" "a": { "topics": ["METERS"] }, "b": { "topics": ["METERS"] }, "c": { "topics": ["METERS"], "dependsOn": ["a", "b"] } """)).Hold("b");
@@ -73,7 +73,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void The_last_result_is_that_of_the_record_before_however_late_it_comes()
+    public void A_fallback_uses_the_result_of_the_previous_record_even_if_that_result_is_late()
     {
         var node = new CoreNode(
             With(""" "a": { "topics": ["METERS"] }, "b": { "topics": [], "dependsOn": ["a"] }, "c": { "topics": ["METERS"], "dependsOn": ["b"] } """)).Hold(
@@ -86,7 +86,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void A_call_that_still_misses_an_output_begins_when_it_is_there()
+    public void A_call_that_lacks_a_required_output_starts_when_the_output_arrives()
     {
         var node = new CoreNode(
             With(""" "a": { "topics": ["METERS"] }, "b": { "topics": ["METERS"], "dependsOn": [{ "module": "a", "wait": false }] } """)).Hold("a");
@@ -97,7 +97,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void Who_would_rather_not_wait_takes_what_is_there_and_is_not_called_by_it()
+    public void A_dependent_that_does_not_wait_uses_the_last_output_and_is_not_triggered_by_it()
     {
         var node = new CoreNode(
             With(""" "a": { "topics": ["METERS"] }, "b": { "topics": ["METERS"], "dependsOn": [{ "module": "a", "wait": false }], "requires": ["METERS"] } """)).Hold("a");
@@ -110,7 +110,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void A_module_that_reads_its_own_last_result_misses_none_however_many_calls_wait()
+    public void A_module_that_reads_its_own_last_result_sees_every_result_even_with_queued_calls()
     {
         var node = new CoreNode(With(""" "sum": { "topics": ["METERS"], "dependsOn": [{ "module": "sum", "wait": false }] } """)).Hold("sum");
         for (var value = 1; value <= 3; value++) node.Produce(Meters, Values(value, "S1"));
@@ -126,7 +126,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void A_call_that_never_returns_keeps_those_behind_it_no_longer_than_a_call_may_take()
+    public void A_hung_call_blocks_the_dependents_of_queued_calls_for_at_most_one_call_timeout()
     {
         var node = new CoreNode(
             With(""" "a": { "topics": ["METERS"], "retries": 0, "callTimeout": "10s" }, "b": { "topics": ["METERS"], "dependsOn": ["a"], "requires": ["METERS"] } """)).Hold("a");
@@ -146,7 +146,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void Coalesced_calls_answer_each_record_once()
+    public void Coalesced_calls_complete_each_record_once()
     {
         var node = Adding(new CoreNode(With(Chain.Replace("\"b\": {", "\"b\": { \"coalesce\": \"latest\",", StringComparison.Ordinal)))).Hold("b");
         for (var value = 1; value <= 4; value++) node.Produce(Meters, Values(value, "S1"));
@@ -157,7 +157,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void What_follows_from_a_call_that_no_record_asked_for_has_the_id_of_its_result()
+    public void Dependents_of_a_timer_call_use_the_origin_of_its_result_as_their_batch_id()
     {
         var node = new CoreNode(With("""
             "a": { "topics": ["METERS"], "trigger": { "interval": "10s" } }, "b": { "topics": [], "dependsOn": ["a"] }, "c": { "topics": [], "dependsOn": ["b"] }
@@ -174,7 +174,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void What_others_write_begins_a_wave_of_its_own_and_our_own_is_passed_over()
+    public void An_external_output_starts_its_own_execution_plan_and_our_own_output_is_skipped()
     {
         var node = new CoreNode(Build(
             """ "METERS": { "envelope": "list", "fields": ["value"] }, "MODULE-OUTPUT-A": { "external": true } """,
@@ -188,7 +188,7 @@ public class ExecutionPlanTests
     }
 
     [Fact]
-    public void Calls_that_wait_for_a_module_go_on_when_a_configuration_takes_it_away()
+    public void Calls_that_wait_for_a_module_continue_when_that_module_is_removed()
     {
         var node = new CoreNode(With(Chain)).Hold("a");
         node.Produce(Meters, Values(1, "S1"));

@@ -11,7 +11,7 @@ public class GlobalTests
     [Theory]
     [InlineData(1)]
     [InlineData(5)]
-    public void Before_a_station_after_it_and_after_a_restart(int shards)
+    public void Global_data_reaches_existing_stations_and_new_stations_and_survives_a_restart(int shards)
     {
         var stations = Enumerable.Range(1, 12).Select(number => $"S{number}").ToArray();
         var node = new CoreNode(With(Module), new CoreNodeOptions { Shards = shards });
@@ -30,7 +30,7 @@ public class GlobalTests
     }
 
     [Fact]
-    public void A_call_that_waits_for_global_data_goes_on_when_they_come()
+    public void A_call_that_waits_for_global_data_starts_when_the_data_arrives()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS", "CALENDAR"], "onIncomplete": { "call": "1h" } } """));
         node.Produce(Meters, Values(1, "S1"));
@@ -40,7 +40,7 @@ public class GlobalTests
     }
 
     [Fact]
-    public void A_global_topic_may_trigger_where_the_configuration_says_so()
+    public void A_global_topic_triggers_modules_if_it_is_configured_to()
     {
         var node = new CoreNode(Build(
             """ "METERS": { "envelope": "list", "fields": ["value"], "triggers": false }, "CALENDAR": { "scope": "global", "fields": ["day"], "triggers": true } """,
@@ -52,7 +52,7 @@ public class GlobalTests
     }
 
     [Fact]
-    public void What_is_wrong_with_a_global_record_is_said_once()
+    public void An_invalid_global_record_produces_one_dead_letter_across_all_shards()
     {
         var pipeline = Build(
             """ "METERS": { "envelope": "list" }, "CALENDAR": { "scope": "global", "fields": [{ "from": "day", "type": "text" }] } """, Module);

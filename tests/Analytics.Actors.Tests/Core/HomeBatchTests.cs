@@ -13,19 +13,19 @@ public class HomeBatchTests
     private const int Shards = 8;
 
     [Fact]
-    public void Of_a_record_of_one_station_nothing_travels()
+    public void A_single_station_record_causes_no_messages_between_shards()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = Shards });
         for (var station = 0; station < 20; station++) node.Produce(Meters, Values(station, $"S{station}"));
         node.Uploads("m").Select(upload => ((string)upload["batch_id"]!, Named(upload)))
             .ShouldBe(Enumerable.Range(0, 20).Select(station => ($"METERS:0:{station}", $"S{station}")), ignoreOrder: true);
-        Travelled(node).ShouldBe(0);
+        EntriesSent(node).ShouldBe(0);
         node.Produce(Meters, Values(1, "S1", "S2"));
-        Travelled(node).ShouldBeGreaterThan(0);
+        EntriesSent(node).ShouldBeGreaterThan(0);
     }
 
     [Fact]
-    public void It_outlives_its_owner()
+    public void A_single_station_batch_survives_a_restart()
     {
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }"), new CoreNodeOptions { Shards = Shards }).Hold("m");
         node.Produce(Meters, Values(7, "S1"));
@@ -35,11 +35,11 @@ public class HomeBatchTests
         node.Complete("m", "S1", Result("""{"x":1}"""));
         node.Advance(1_000);
         Named(node.Upload("m")).ShouldBe("S1");
-        Travelled(node).ShouldBe(0);
+        EntriesSent(node).ShouldBe(0);
     }
 
     [Fact]
-    public void An_answer_that_comes_after_its_end_goes_out_as_a_revision()
+    public void An_outcome_that_arrives_after_the_deadline_is_uploaded_as_a_revision()
     {
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"deadline\": \"10s\" }"), new CoreNodeOptions { Shards = Shards }).Hold("m");
         node.Produce(Meters, Values(7, "S1"));
@@ -55,12 +55,12 @@ public class HomeBatchTests
     /// announced, and only the outcome refers to it.
     /// </summary>
     [Fact]
-    public void An_answer_whose_batch_nobody_announces_goes_out_all_the_same()
+    public void An_outcome_whose_batch_is_never_announced_is_still_uploaded()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 1 });
-        var answer = new Answer { Module = "m", BatchId = "METERS:0:3", Station = "S1", Outcome = Outcome.Result,
+        var outcome = new BatchOutcome { Module = "m", BatchId = "METERS:0:3", Station = "S1", Outcome = Outcome.Result,
             Result = ByteString.CopyFromUtf8("""{"x":1}"""), Topic = Meters, Offset = 3 };
-        node.Receive(MessageChannel.Batches, new BatchEnvelope { Answers = { answer }, Origin = "c0decafe0123.0.0.0" });
+        node.Receive(MessageChannel.Batches, new BatchEnvelope { Outcomes = { outcome }, Origin = "c0decafe0123.0.0.0" });
         node.Advance(60_000);
         node.Uploads("m").ShouldBeEmpty();
         node.Restart();
@@ -71,5 +71,5 @@ public class HomeBatchTests
 
     private static string Named(JsonObject upload) => string.Join(' ', upload["stations"]!.AsArray().Select(item => (string)item!["station_id"]!));
 
-    private static int Travelled(CoreNode node) => node.Messages.Sum(message => message.Told.Count);
+    private static int EntriesSent(CoreNode node) => node.Messages.Sum(message => message.Entries.Count);
 }

@@ -54,7 +54,7 @@ public class InputTests
     }
 
     [Fact]
-    public void A_tariff_that_all_stations_share_stays_that_of_each_call_after_a_crash()
+    public void Each_call_keeps_its_version_of_a_global_tariff_after_a_crash()
     {
         var node = new CoreNode(PipelineFiles.Valid("""
             {
@@ -76,7 +76,7 @@ public class InputTests
     }
 
     [Fact]
-    public void The_tariff_of_a_waiting_call_counts_too_where_the_topic_merges_from_now_on()
+    public void A_pending_call_keeps_its_tariff_when_the_topic_mode_changes_to_merge()
     {
         static PipelineConfiguration Pipeline(string mode)
         {
@@ -96,7 +96,7 @@ public class InputTests
     }
 
     [Fact]
-    public async Task The_tariff_of_a_waiting_call_counts_too_where_its_shard_knew_another_one_than_those_that_take_its_place()
+    public async Task A_pending_call_keeps_its_tariff_after_resharding_when_the_shards_had_different_global_windows()
     {
         static PipelineConfiguration Pipeline(string mode) => PipelineFiles.Valid(Build(
             $$"""
@@ -136,7 +136,7 @@ public class InputTests
     }
 
     [Fact]
-    public void Only_what_the_window_no_longer_holds_is_written_with_the_trigger()
+    public void An_input_is_stored_with_its_trigger_only_after_the_window_has_changed()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -148,7 +148,7 @@ public class InputTests
     }
 
     [Fact]
-    public void A_global_record_that_comes_meanwhile_changes_no_captured_input()
+    public void A_later_global_record_changes_no_captured_input()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS", "CALENDAR"], "requires": ["METERS"] } """)).Hold("m");
         node.Produce(Calendar, """{"day":"Monday"}""");
@@ -162,7 +162,7 @@ public class InputTests
     }
 
     [Fact]
-    public void A_later_topic_overwrites_an_equal_key_and_the_quality_says_so()
+    public void A_later_topic_overwrites_a_field_of_the_same_name_and_the_data_quality_reports_it()
     {
         var node = new CoreNode(Build(
             """ "A": { "envelope": "list" , "fields": ["power", "stationId", "same"] }, "B": { "envelope": "list", "fields": ["power", "same"] } """,
@@ -187,7 +187,7 @@ public class InputTests
     }
 
     [Fact]
-    public void What_a_module_does_to_its_input_changes_nothing_else()
+    public void A_module_that_modifies_its_input_affects_no_other_call_or_window()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS"], "retries": 1 }, "n": { "topics": ["METERS"] } """));
         node.Module("m", call =>
@@ -257,7 +257,7 @@ public class InputTests
     }
 
     [Fact]
-    public void A_station_of_which_nothing_is_left_goes_from_memory_and_from_the_store()
+    public void A_station_with_no_data_left_is_removed_from_memory_and_from_the_store()
     {
         var node = new CoreNode(OneModule(topicOptions: "\"ttl\": \"10min\""));
         node.Produce(Meters, Values(1, "S1", "S2"));

@@ -14,7 +14,7 @@ internal static class KeyedComparison
         Convert.ToHexString(shard.ShardState),
         .. shard.Entities.Select(entity => $"{entity.Kind} {entity.Key} {Convert.ToHexString(entity.State!)}").Order(StringComparer.Ordinal),
         .. shard.Positions.Select(position => position.ToString()).Order(StringComparer.Ordinal),
-        .. shard.DedupOffsets.Select(mark => mark.ToString()).Order(StringComparer.Ordinal),
+        .. shard.DedupOffsets.Select(dedup => dedup.ToString()).Order(StringComparer.Ordinal),
     ]));
 
     /// <summary>Returns the key for the node without keys. A value that names no station still needs a key, and takes the general path anyway.</summary>

@@ -42,15 +42,15 @@ public class KeyedTests
     }
 
     [Fact]
-    public void Parts_that_belong_to_other_shards_are_sent_on_and_each_is_applied_once_under_the_mark_of_its_partition()
+    public void Events_for_other_shards_are_forwarded_and_applied_once_under_the_offset_of_their_partition()
     {
         var node = NewNode();
         string[] stations = [StationOf(0), StationOf(1), StationOf(2)];
         Produce(node, 0, stations[2], SmallPipelines.Values(1, stations));
         Produce(node, 0, stations[2], SmallPipelines.Values(2, stations[2]));
-        node.Events.OfType<EventApplied>().Select(part => (part.Station, part.Shard.Value, part.Place.Offset)).ShouldBe(
+        node.Events.OfType<EventApplied>().Select(applied => (applied.Station, applied.Shard.Value, applied.Place.Offset)).ShouldBe(
             [(stations[0], 0, 0), (stations[1], 1, 0), (stations[2], 2, 0), (stations[2], 2, 1)], ignoreOrder: true);
-        node.Events.OfType<RecordMisplaced>().Select(misplaced => misplaced.PartsSentOn).ShouldBe([2, 1]);
+        node.Events.OfType<RecordMisplaced>().Select(misplaced => misplaced.ForwardedCount).ShouldBe([2, 1]);
         node.Uploads("m").Count.ShouldBe(2);
         node.Core.Find(new ShardId(2))!.DedupOffsets.Find(new TopicPartition("core.station-events", 2), new SourcePartition("METERS", 0, 0))!.AppliedCount.ShouldBe(2);
         node.Log("parts/METERS/0", 2).Count.ShouldBe(2);
@@ -63,17 +63,17 @@ public class KeyedTests
     [Theory]
     [InlineData("another", 1)]
     [InlineData(null, 0)]
-    public void A_record_that_lies_right_under_a_wrong_key_is_applied_and_told_of(string? key, int misplaced)
+    public void A_record_in_the_right_partition_with_a_wrong_key_is_applied_and_reported(string? key, int misplaced)
     {
         var node = NewNode();
         Produce(node, 2, key, SmallPipelines.Values(1, StationOf(2)));
         node.Events.OfType<EventApplied>().ShouldHaveSingleItem();
-        node.Messages.ShouldAllBe(message => message.Told.Count == 0);
+        node.Messages.ShouldAllBe(message => message.Entries.Count == 0);
         node.Events.OfType<RecordMisplaced>().Count().ShouldBe(misplaced);
     }
 
     [Fact]
-    public void What_cannot_be_used_is_a_dead_letter_of_the_partitions_own_shard()
+    public void An_unusable_record_is_a_dead_letter_of_the_shard_that_reads_its_partition()
     {
         var node = NewNode();
         Produce(node, 1, "S", "{ this is not JSON");
@@ -84,7 +84,7 @@ public class KeyedTests
     }
 
     [Fact]
-    public void What_was_sent_on_of_a_topic_that_is_gone_is_dead_lettered_and_its_batch_answered()
+    public void A_forwarded_event_of_a_removed_topic_becomes_a_dead_letter_and_its_batch_completes()
     {
         var node = NewNode();
         node.Append(new TopicPartition("METERS", 0), null, Encoding.UTF8.GetBytes(SmallPipelines.Values(1, StationOf(1))), null, node.NowMs);
@@ -97,7 +97,7 @@ public class KeyedTests
     }
 
     [Fact]
-    public void An_output_that_its_writer_wrote_twice_counts_once()
+    public void An_output_that_was_produced_twice_is_applied_once()
     {
         var node = NewNode();
         string[] stations = [StationOf(0), StationOf(1)];
@@ -105,14 +105,14 @@ public class KeyedTests
         for (var copy = 0; copy < 2; copy++)
             node.Append(new TopicPartition("METERS", 0), Encoding.UTF8.GetBytes(stations[0]), value, "0123456789ab.3.0.17", node.NowMs);
         node.Run();
-        node.Events.OfType<EventApplied>().Select(part => part.Station).ShouldBe(stations, ignoreOrder: true);
+        node.Events.OfType<EventApplied>().Select(applied => applied.Station).ShouldBe(stations, ignoreOrder: true);
         ((string)node.Upload("m")["batch_id"]!).ShouldBe("METERS:0123456789ab.3.0.17");
     }
 
     [Theory]
     [InlineData("\"batch\": \"record\"")]
     [InlineData("\"batch\": { \"kind\": \"window\", \"length\": \"10s\" }")]
-    public void It_comes_to_the_same_as_where_any_partition_holds_any_station(string batch)
+    public void A_keyed_topic_gives_the_same_result_as_an_unkeyed_topic(string batch)
     {
         var (keyed, routed) = (NewNode(batch: batch), NewNode(batch: batch, isKeyed: false));
         foreach (var node in new[] { keyed, routed })
@@ -168,7 +168,7 @@ public class KeyedTests
     }
 
     [Fact]
-    public void Where_a_log_holds_no_record_the_position_passes_on_behind_those_that_wait_and_the_last_record_still_tells_the_log()
+    public void The_position_skips_empty_offsets_after_buffered_records_and_keeps_the_digest_of_the_last_record()
     {
         var settings = Settings(isKeyed: true);
         var core = new NodeCore(new NodeSettings { Shards = settings });
@@ -190,7 +190,7 @@ public class KeyedTests
     }
 
     [Fact]
-    public void Parts_that_wait_for_a_checkpoint_count_as_outbox()
+    public void Events_that_wait_for_a_checkpoint_count_toward_the_outbox_limit()
     {
         var settings = Settings(isKeyed: true) with { OutboxBytesMax = 1_000 };
         var core = new NodeCore(new NodeSettings { Shards = settings });
@@ -207,7 +207,7 @@ public class KeyedTests
     }
 
     [Fact]
-    public void What_is_sent_on_names_the_version_of_its_rules_so_that_a_shard_of_an_older_one_waits()
+    public void Forwarded_events_and_manifests_carry_their_configuration_version()
     {
         var settings = Settings(isKeyed: true) with { ConfigurationVersion = 3 };
         var core = new NodeCore(new NodeSettings { Shards = settings });
@@ -216,14 +216,14 @@ public class KeyedTests
         shard.AwaitedVersion.ShouldBeNull();
         shard.StationsLoaded([StationOf(0)], [], 0);
         var entries = shard.TakeCheckpoint(release: false, 0).OutboxAdded;
-        entries.Where(entry => entry.Destination.Topic == "parts/METERS/0").SelectMany(entry => PartsEnvelope.Parser.ParseFrom(entry.Value).Records)
+        entries.Where(entry => entry.Destination.Topic == "parts/METERS/0").SelectMany(entry => EventsEnvelope.Parser.ParseFrom(entry.Value).Records)
             .ShouldHaveSingleItem().Rules.ShouldBe(3);
         entries.Where(entry => entry.Destination.Topic == "batches/METERS/0").SelectMany(entry => BatchEnvelope.Parser.ParseFrom(entry.Value).Manifests)
             .ShouldAllBe(manifest => manifest.Rules == 3);
     }
 
     [Fact]
-    public async Task A_takeover_that_was_ordered_for_an_older_version_is_made_again()
+    public async Task A_takeover_that_was_requested_for_an_older_version_is_repeated()
     {
         var settings = Settings(isKeyed: true) with { ConfigurationVersion = 1 };
         var core = new NodeCore(new NodeSettings { Shards = settings });
@@ -297,13 +297,14 @@ public class KeyedTests
             var stations = upload["stations"]!.AsArray().Select(station => station!.ToJsonString()).Order(StringComparer.Ordinal);
             return $"{upload["batch_id"]} {upload["revision"]} {string.Join(" ", stations)}";
         }).Order(StringComparer.Ordinal).ToList();
-        var letters = node.DeadLetters.Select(letter => $"{letter["reason"]} {letter["offset"]} {letter["partition"]}").Order(StringComparer.Ordinal).ToList();
+        var deadLetters = node.DeadLetters.Select(deadLetter => $"{deadLetter["reason"]} {deadLetter["offset"]} {deadLetter["partition"]}")
+            .Order(StringComparer.Ordinal).ToList();
         var shards = node.TakeOverAll();
         var windows = shards.SelectMany(shard => shard.Entities).Where(entity => entity.Kind == EntityKind.Window)
             .Select(entity => $"{entity.Key} {Convert.ToBase64String(entity.State!)}").Order(StringComparer.Ordinal);
-        var marks = shards.SelectMany(shard =>
-            shard.DedupOffsets.Where(mark => mark.Log.Topic != "core.batch-results" && mark.Source.StartsWith('p') && mark.AppliedCount > 0)
-            .Select(mark => $"{shard.Shard} {mark.Source} {mark.AppliedCount} {mark.AppliedHash}")).Order(StringComparer.Ordinal);
-        return string.Join("\n", [.. uploads, .. letters, .. windows, .. marks]);
+        var checksums = shards.SelectMany(shard =>
+            shard.DedupOffsets.Where(dedup => dedup.Log.Topic != "core.batch-results" && dedup.Source.StartsWith('p') && dedup.AppliedCount > 0)
+            .Select(dedup => $"{shard.Shard} {dedup.Source} {dedup.AppliedCount} {dedup.AppliedHash}")).Order(StringComparer.Ordinal);
+        return string.Join("\n", [.. uploads, .. deadLetters, .. windows, .. checksums]);
     }
 }

@@ -9,23 +9,23 @@ namespace Analytics.Actors.Tests.CoreRules;
 public sealed class MessageTests
 {
     private const long Now = 1_000_000;
-    private static readonly TopicPartition Lane = new("batches/METERS/0", 2), Other = new("batches/METERS/1", 2);
+    private static readonly TopicPartition Channel = new("batches/METERS/0", 2), Other = new("batches/METERS/1", 2);
 
     private readonly MessageSender sender = new();
 
     [Fact]
-    public void Entries_go_in_their_order_and_name_what_has_to_be_there_before_them()
+    public void Entries_are_sent_in_order_and_refer_to_their_predecessor()
     {
-        foreach (var sequence in (long[])[3, 5, 9]) sender.Add(Entry(Lane, sequence));
+        foreach (var sequence in (long[])[3, 5, 9]) sender.Add(Entry(Channel, sequence));
         sender.Add(Entry(Other, 7));
-        Take(Now).ShouldBe([(Lane.Topic, 3, 0), (Lane.Topic, 5, 4), (Lane.Topic, 9, 6), (Other.Topic, 7, 0)]);
+        Take(Now).ShouldBe([(Channel.Topic, 3, 0), (Channel.Topic, 5, 4), (Channel.Topic, 9, 6), (Other.Topic, 7, 0)]);
         Take(Now + 100).ShouldBeEmpty();
     }
 
     [Fact]
-    public void What_nobody_acknowledges_goes_again_after_growing_pauses()
+    public void Unacknowledged_entries_are_resent_with_growing_backoff()
     {
-        sender.Add(Entry(Lane, 1));
+        sender.Add(Entry(Channel, 1));
         Take(Now).Count.ShouldBe(1);
         List<long> pauses = [];
         for (var last = Now; pauses.Count < 5;)
@@ -43,59 +43,59 @@ public sealed class MessageTests
         Take(before).ShouldBeEmpty();
         sender.Resend(new ShardId(2));
         Take(before).Count.ShouldBe(1);
-        sender.Acknowledge(Lane, 1);
+        sender.Acknowledge(Channel, 1);
         Take(before + 1_000_000).ShouldBeEmpty();
         sender.DueMs.ShouldBeNull();
     }
 
     [Fact]
-    public void What_follows_a_lost_one_does_not_keep_it_from_going_again()
+    public void Later_entries_do_not_delay_the_resend_of_a_lost_entry()
     {
-        sender.Add(Entry(Lane, 1));
+        sender.Add(Entry(Channel, 1));
         Take(Now).Count.ShouldBe(1);
         for (var sequence = 2; sequence <= 5; sequence++)
         {
-            sender.Add(Entry(Lane, sequence));
-            Take(Now + (sequence - 1) * 100).Select(told => told.Sequence).ShouldBe([sequence]);
+            sender.Add(Entry(Channel, sequence));
+            Take(Now + (sequence - 1) * 100).Select(entry => entry.Sequence).ShouldBe([sequence]);
         }
 
-        Take(Now + 500).Select(told => told.Sequence).ShouldBe([1, 2, 3, 4, 5]);
+        Take(Now + 500).Select(entry => entry.Sequence).ShouldBe([1, 2, 3, 4, 5]);
     }
 
     [Fact]
-    public void A_lane_that_has_been_heard_leaves_the_others_their_time()
+    public void Acknowledging_one_channel_does_not_change_the_resend_time_of_another()
     {
-        foreach (var (lane, sequence) in new[] { (Lane, 1), (Lane, 2), (Other, 3) }) sender.Add(Entry(lane, sequence));
+        foreach (var (channel, sequence) in new[] { (Channel, 1), (Channel, 2), (Other, 3) }) sender.Add(Entry(channel, sequence));
         Take(Now).Count.ShouldBe(3);
-        sender.Acknowledge(Lane, 1);
-        sender.Acknowledge(Lane, 2);
+        sender.Acknowledge(Channel, 1);
+        sender.Acknowledge(Channel, 2);
         Take(Now + 100).ShouldBeEmpty();
         sender.DueMs.ShouldBe(Now + 500);
         Take(Now + 500).ShouldBe([(Other.Topic, 3, 0)]);
     }
 
     [Fact]
-    public void Of_a_lane_so_much_is_under_way_at_a_time_and_a_larger_entry_goes_alone()
+    public void A_channel_limits_its_bytes_in_flight_and_sends_a_larger_entry_alone()
     {
-        sender.Add(Entry(Lane, 1, 100_000));
-        for (var sequence = 2; sequence <= 5; sequence++) sender.Add(Entry(Lane, sequence, 30_000));
-        Take(Now).Select(told => told.Sequence).ShouldBe([1]);
-        sender.Acknowledge(Lane, 1);
-        Take(Now).Select(told => told.Sequence).ShouldBe([2, 3]);
-        sender.Acknowledge(Lane, 2);
-        Take(Now).ShouldBe([(Lane.Topic, 4, 4)]);
+        sender.Add(Entry(Channel, 1, 100_000));
+        for (var sequence = 2; sequence <= 5; sequence++) sender.Add(Entry(Channel, sequence, 30_000));
+        Take(Now).Select(entry => entry.Sequence).ShouldBe([1]);
+        sender.Acknowledge(Channel, 1);
+        Take(Now).Select(entry => entry.Sequence).ShouldBe([2, 3]);
+        sender.Acknowledge(Channel, 2);
+        Take(Now).ShouldBe([(Channel.Topic, 4, 4)]);
     }
 
     [Fact]
-    public void A_clock_that_is_set_back_does_not_keep_anything_from_going_again()
+    public void A_clock_that_is_set_back_does_not_prevent_a_resend()
     {
-        sender.Add(Entry(Lane, 1));
+        sender.Add(Entry(Channel, 1));
         Take(Now).Count.ShouldBe(1);
         Take(Now - 3_600_000).Count.ShouldBe(1);
     }
 
     [Fact]
-    public void Where_another_shard_takes_nothing_the_source_of_it_waits_and_the_others_go_on()
+    public void An_unresponsive_shard_pauses_only_the_source_partition_that_sends_to_it()
     {
         // A batch of several stations may belong to the other shard, and all messages are dropped here.
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }"),
@@ -116,13 +116,13 @@ public sealed class MessageTests
         node.Uploads("m").Count.ShouldBe(101);
     }
 
-    private List<(string Lane, long Sequence, long After)> Take(long nowMs)
+    private List<(string Channel, long Sequence, long After)> Take(long nowMs)
     {
-        List<(ShardId To, Told Told)> told = [];
-        sender.Take(nowMs, told);
-        told.ShouldAllBe(entry => entry.To == new ShardId(2));
-        return [.. told.Select(entry => (entry.Told.Lane, entry.Told.Sequence, entry.Told.After))];
+        List<(ShardId To, MessageEntry Entry)> entries = [];
+        sender.Take(nowMs, entries);
+        entries.ShouldAllBe(entry => entry.To == new ShardId(2));
+        return [.. entries.Select(entry => (entry.Entry.Channel, entry.Entry.Sequence, entry.Entry.After))];
     }
 
-    private static OutboxEntry Entry(TopicPartition lane, long sequence, int bytes = 10) => new(lane, sequence, null, new byte[bytes], [], Now);
+    private static OutboxEntry Entry(TopicPartition channel, long sequence, int bytes = 10) => new(channel, sequence, null, new byte[bytes], [], Now);
 }

@@ -101,11 +101,11 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void An_idle_shard_stores_within_an_interval_what_was_acknowledged_and_then_writes_nothing_more()
+    public void An_idle_shard_stores_acknowledgements_within_one_interval_and_then_writes_nothing()
     {
         Run(Zero);
         Read(Zero, 1);
-        Answer("{}");
+        CompleteCall("{}");
         CommitAll(Now + 20);
         Acknowledge(Now + 30);
         core.NextDueMs.ShouldBe(Now + 1_020);
@@ -118,19 +118,19 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void Acknowledgements_alone_put_no_shard_into_every_commit_of_a_busy_node()
+    public void Acknowledgements_alone_do_not_add_a_shard_to_every_commit_of_a_busy_node()
     {
         Run(Zero);
         Run(One);
         Read(Zero, 1);
-        Answer("{}");
+        CompleteCall("{}");
         CommitAll(Now + 20);
         Acknowledge(Now + 30);
         List<int> written = [];
         for (var time = 1; time <= 12; time++)
         {
             Read(One, time, Now + time * 100);
-            Answer("{}", Now + time * 100);
+            CompleteCall("{}", Now + time * 100);
             var commit = Commit(Now + time * 100 + 20);
             if (commit.Checkpoints.Any(checkpoint => checkpoint.Shard == Zero)) written.Add(time);
             Handle(new CommitFinished(Store(commit.Checkpoints)), Now + time * 100 + 20);
@@ -157,7 +157,7 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void What_was_loaded_for_an_earlier_epoch_changes_nothing()
+    public void A_load_for_an_earlier_epoch_changes_nothing()
     {
         Run(Zero);
         loadsAtOnce = false;
@@ -171,7 +171,7 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void Reading_goes_on_at_the_stored_positions()
+    public void Reading_resumes_at_the_stored_positions()
     {
         Run(Zero);
         Read(Zero, 0);
@@ -206,7 +206,7 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void A_fenced_shard_that_is_still_assigned_is_taken_over_again_and_the_others_go_on()
+    public void A_fenced_shard_that_is_still_assigned_is_taken_over_again_while_the_others_continue()
     {
         Run(Zero);
         Run(One);
@@ -232,7 +232,7 @@ public class NodeDecisionTests
     {
         Run(Zero);
         Read(Zero, 0);
-        Answer("""{"x":1}""");
+        CompleteCall("""{"x":1}""");
         var commit = Commit(Now + 10);
         // The commit succeeded, but the node does not know that.
         Store(commit.Checkpoints).ShouldBe([CheckpointOutcome.Committed]);
@@ -249,11 +249,11 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void A_commit_that_did_not_take_place_is_repeated_as_it_is()
+    public void A_failed_commit_is_retried_unchanged()
     {
         Run(Zero);
         Read(Zero, 0);
-        Answer("""{"x":1}""");
+        CompleteCall("""{"x":1}""");
         var commit = Commit(Now + 10);
         effects.Clear();
         Handle(new CommitFailed("busy"), Now + 20);
@@ -270,7 +270,7 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void A_store_that_stays_away_is_told_once_and_so_is_its_return()
+    public void A_store_outage_is_logged_once_per_cause_and_so_is_the_recovery()
     {
         Run(Zero);
         Read(Zero, 0);
@@ -292,7 +292,7 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void One_commit_is_under_way_and_holds_every_changed_shard()
+    public void Only_one_commit_is_in_progress_and_it_includes_every_changed_shard()
     {
         Run(Zero);
         Run(One);
@@ -306,19 +306,19 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void Results_hurry_a_checkpoint_and_other_changes_wait_for_the_interval()
+    public void Results_trigger_an_early_checkpoint_and_other_changes_wait_for_the_interval()
     {
         Run(Zero);
         Read(Zero, 0);
         CommitAll();
         Read(Zero, 1, Now + 1_000);
         core.NextDueMs.ShouldBe(Now + 2_000);
-        Answer("{}", Now + 1_100);
+        CompleteCall("{}", Now + 1_100);
         Take<Commit>().Count().ShouldBe(1, "a result waits, and the last commit is more than 10 ms ago");
     }
 
     [Fact]
-    public void A_revoked_shard_finishes_its_calls_and_is_released_in_order_with_its_last_checkpoint()
+    public void A_revoked_shard_finishes_its_calls_and_is_released_gracefully_with_its_last_checkpoint()
     {
         Run(Zero);
         Read(Zero, 0);
@@ -328,7 +328,7 @@ public class NodeDecisionTests
         Handle(new TimePassed(), Now + 2_000);
         effects.OfType<Commit>().ShouldAllBe(commit => !commit.Checkpoints.Single().Release);
         Finish(Now + 2_000);
-        Answer("{}", Now + 2_500);
+        CompleteCall("{}", Now + 2_500);
         var results = Commit(Now + 2_500).Checkpoints.Single();
         results.Release.ShouldBeFalse("its results leave first");
         Handle(new CommitFinished(Store([results])), Now + 2_501);
@@ -351,7 +351,7 @@ public class NodeDecisionTests
         Read(Zero, 1);
         Take<BeginCall>().Count().ShouldBe(1, "the second one waits for the first");
         Handle(new ShardsRevoked([Zero]));
-        Answer("{}", Now + 100);
+        CompleteCall("{}", Now + 100);
         Take<BeginCall>().ShouldBeEmpty();
         // The next owner makes the call that has not started, so the release does not wait.
         Finish(Now + 100);
@@ -383,12 +383,12 @@ public class NodeDecisionTests
     [InlineData(0, 5)]
     [InlineData(4, 8)]
     [InlineData(200, 10)]
-    public void Results_gather_the_longer_the_more_a_commit_costs_within_bounds(long tookMs, long pauseMs)
+    public void The_pause_between_commits_grows_with_the_commit_duration_within_bounds(long tookMs, long pauseMs)
     {
         Run(Zero);
         Read(Zero, 0);
-        Answer("{}");
-        var endMs = CommitAndAnswerAgain(tookMs);
+        CompleteCall("{}");
+        var endMs = CommitAndCompleteNextCall(tookMs);
         core.NextDueMs.ShouldBe(endMs + pauseMs);
 
         core.Settle(endMs + pauseMs, effects, mayCommit: false);
@@ -402,13 +402,13 @@ public class NodeDecisionTests
     [InlineData(300_000, 5, 39)]
     [InlineData(300_000, 30, 100)]
     [InlineData(300_000, 200, 399)]
-    public void After_a_commit_of_much_state_and_few_results_they_gather_for_longer(int stateBytes, long tookMs, long pauseMs)
+    public void The_pause_is_longer_after_a_commit_with_much_state_and_few_results(int stateBytes, long tookMs, long pauseMs)
     {
         Run(Zero);
         var large = $$"""[{"stationId":"S0","value":"{{new string('x', stateBytes)}}"}]""";
         Handle(sources.Read(new LogRecord(new TopicPartition(Meters, 0), 1, Now, Encoding.UTF8.GetBytes(large))));
-        Answer("{}");
-        var endMs = CommitAndAnswerAgain(tookMs);
+        CompleteCall("{}");
+        var endMs = CommitAndCompleteNextCall(tookMs);
         core.NextDueMs.ShouldBe(endMs + pauseMs);
     }
 
@@ -421,33 +421,33 @@ public class NodeDecisionTests
         var endMs = Now + 1_030;
         Handle(new CommitFinished(Store(Commit(Now + 1_000).Checkpoints)), endMs);
 
-        Answer("{}", endMs);
+        CompleteCall("{}", endMs);
         Handle(new CommitFinished(Store(Take<Commit>().ShouldHaveSingleItem().Checkpoints)), endMs + 1);
 
         Read(Zero, 1, endMs + 1);
-        Answer("{}", endMs + 1);
+        CompleteCall("{}", endMs + 1);
         Take<Commit>().ShouldBeEmpty();
         core.NextDueMs.ShouldBe(endMs + 100, "the early commit must not shorten the pause for new records");
     }
 
     [Fact]
-    public void So_they_do_after_one_that_let_outputs_go_to_many_partitions()
+    public void The_pause_is_longer_after_a_commit_that_releases_outputs_to_many_partitions()
     {
         Run(Zero);
         // Half of the stations belong to the other shard, and so do half of the 32 partitions.
         var stations = Enumerable.Range(0, 300).Select(number => $"S{number}").ToArray();
         Handle(sources.Read(new LogRecord(new TopicPartition(Meters, 0), 1, Now, Encoding.UTF8.GetBytes(Values(1, stations)))));
         foreach (var begun in Take<BeginCall>()) Handle(new CallReturned(begun.Call.Id, CoreNode.Result("{}"), true));
-        var endMs = CommitAndAnswerAgain(tookMs: 2);
+        var endMs = CommitAndCompleteNextCall(tookMs: 2);
         core.NextDueMs.ShouldBe(endMs + (2 * 2) + (16 / 4));
     }
 
     [Fact]
-    public void A_lost_shard_stops_at_once_and_its_commit_comes_to_nothing()
+    public void A_lost_shard_stops_immediately_and_its_commit_releases_no_output()
     {
         Run(Zero);
         Read(Zero, 0);
-        Answer("{}");
+        CompleteCall("{}");
         var commit = Commit(Now + 10);
         Handle(new ShardsLost([Zero]));
         Take<ReleaseShard>().ShouldBe([new ReleaseShard(Zero, false)]);
@@ -455,7 +455,7 @@ public class NodeDecisionTests
         effects.Clear();
         Handle(new CommitFinished(Store(commit.Checkpoints)));
         effects.ShouldBeEmpty("the next owner sends what it recorded");
-        Answer("{}");
+        CompleteCall("{}");
         Handle(new OutputsSent(Zero, new Epoch(1), new TopicPartition("MODULE-OUTPUT-M", 0), 0));
         effects.ShouldBeEmpty();
     }
@@ -480,7 +480,7 @@ public class NodeDecisionTests
         Read(Zero, 0);
         Handle(new ShardsRevoked([Zero]));
         Handle(new ShardsAssigned([Zero]));
-        Answer("{}", Now + 10);
+        CompleteCall("{}", Now + 10);
         Finish(Now + 10);
         Take<ReleaseShard>().Single().IsGraceful.ShouldBeTrue();
         core.Phases.Single().Phase.ShouldBe(ShardPhase.Waiting);
@@ -501,7 +501,7 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void A_node_that_stops_takes_nothing_over_that_the_group_still_gives_it()
+    public void A_stopping_node_takes_over_no_shard_that_the_group_still_assigns_to_it()
     {
         Run(Zero);
         Handle(new StopRequested());
@@ -565,19 +565,19 @@ public class NodeDecisionTests
     }
 
     // Completes the running call of shard 0.
-    private void Answer(string json, long nowMs = Now)
+    private void CompleteCall(string json, long nowMs = Now)
     {
         var call = effects.OfType<BeginCall>().LastOrDefault()?.Call.Id ?? new CallId(Zero, new Epoch(1), 1, 1);
         Handle(new CallReturned(call, CoreNode.Result(json), true), nowMs);
     }
 
     // Commits, leaves another result waiting for the next commit, and returns the time at which the commit ended.
-    private long CommitAndAnswerAgain(long tookMs)
+    private long CommitAndCompleteNextCall(long tookMs)
     {
         var endMs = Now + 10 + tookMs;
         Handle(new CommitFinished(Store(Commit(Now + 10).Checkpoints)), endMs);
         Read(Zero, 1, endMs);
-        Answer("{}", endMs);
+        CompleteCall("{}", endMs);
         return endMs;
     }
 

@@ -70,7 +70,7 @@ public class OddInputTests
     }
 
     [Fact]
-    public void A_trace_warns_about_ids_that_differ_in_letter_case()
+    public void A_trace_warns_about_ids_that_differ_in_case()
     {
         List<object> reasons = [];
         var pipeline = PipelineFiles.Valid(SmallPipelines.Build(""" "T": {} """, ""));
@@ -115,5 +115,5 @@ public class OddInputTests
         new JsonObject(Enumerable.Range(1, positions).Select(number => KeyValuePair.Create($"feeNo{number}", (JsonNode?)code))) { ["stationId"] = "A" }.ToJsonString();
 
     private static IEnumerable<string> Warnings(CoreNode node) =>
-        node.Events.OfType<WarningsRaised>().SelectMany(noticed => noticed.Notices.Describe(noticed.Station)).Select(warning => warning.Kind);
+        node.Events.OfType<WarningsRaised>().SelectMany(raised => raised.Warnings.Describe(raised.Station)).Select(warning => warning.Kind);
 }

@@ -98,7 +98,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void An_order_for_an_older_open_second_is_delivered_apart()
+    public void An_order_for_an_older_open_second_is_delivered_separately()
     {
         var node = new CoreNode(With(Module)).Hold("m");
         node.Produce(Orders, Order("S1", 2), timestampMs: StartMs - 1_000);
@@ -112,7 +112,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void A_record_with_orders_of_several_seconds_is_answered_with_the_last_of_them()
+    public void A_record_with_orders_of_several_seconds_gets_the_result_of_the_last_second()
     {
         var orders = Build(
             """ "ORDERS": { "envelope": ["object", "list"], "mode": "second", "window": 2, "time": "at", "shape": { "kind": "orders", "member": "car_order" } } """, Module);
@@ -140,7 +140,7 @@ public class OrderTests
     }
 
     [Fact]
-    public void A_second_waits_with_its_trigger_for_what_is_missing()
+    public void The_call_for_a_second_waits_for_a_missing_topic()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["ORDERS", "PARAMS"] } """));
         node.Produce(Orders, Order("S1", 1));

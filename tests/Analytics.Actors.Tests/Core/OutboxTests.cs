@@ -11,7 +11,7 @@ public class OutboxTests
     private static readonly TopicPartition Second = new("SECOND", 3);
 
     [Fact]
-    public void Nothing_leaves_before_its_checkpoint_has_committed()
+    public void No_entry_is_sent_before_its_checkpoint_has_committed()
     {
         var outbox = new Outbox();
         var entry = Add(outbox, First);
@@ -24,7 +24,7 @@ public class OutboxTests
     }
 
     [Fact]
-    public void They_are_handed_out_once_and_in_order()
+    public void Entries_are_handed_out_once_and_in_order()
     {
         var outbox = new Outbox();
         OutboxEntry[] entries = [Add(outbox, First), Add(outbox, First), Add(outbox, Second), Add(outbox, First)];
@@ -35,7 +35,7 @@ public class OutboxTests
     }
 
     [Fact]
-    public void What_is_refused_takes_what_was_before_it_along_and_holds_what_is_behind_it_until_a_checkpoint_has_taken_it_out()
+    public void A_refused_entry_acknowledges_earlier_entries_and_holds_later_ones_until_a_checkpoint_removes_it()
     {
         var outbox = new Outbox();
         OutboxEntry[] entries = [Add(outbox, First), Add(outbox, First), Add(outbox, First)];
@@ -55,7 +55,7 @@ public class OutboxTests
     }
 
     [Fact]
-    public void Acknowledgements_are_a_prefix_and_late_echoes_change_nothing()
+    public void Acknowledgements_are_cumulative_and_stale_ones_change_nothing()
     {
         var outbox = new Outbox();
         OutboxEntry[] entries = [Add(outbox, First), Add(outbox, First), Add(outbox, Second), Add(outbox, First)];
@@ -71,7 +71,7 @@ public class OutboxTests
     }
 
     [Fact]
-    public void What_was_read_at_takeover_is_sent_again_in_order_before_anything_new()
+    public void Recovered_entries_are_resent_in_order_before_new_entries()
     {
         var outbox = new Outbox();
         outbox.Restore(First, 7);
@@ -85,7 +85,7 @@ public class OutboxTests
     }
 
     [Fact]
-    public void Sequences_go_on_after_everything_was_acknowledged_and_the_node_restarted()
+    public void Sequences_continue_after_everything_was_acknowledged_and_the_node_restarted()
     {
         var node = new CoreNode(OneModule());
         node.Produce(Meters, Values(1, "S1", "S2"));
@@ -114,7 +114,7 @@ public class OutboxTests
     }
 
     [Fact]
-    public void What_was_sent_but_not_acknowledged_is_sent_again_with_its_origin()
+    public void An_unacknowledged_entry_is_resent_with_the_same_origin()
     {
         var node = new CoreNode(OneModule());
         node.Write(Meters, Values(1, "S1"));
@@ -127,20 +127,20 @@ public class OutboxTests
     }
 
     [Fact]
-    public void Answers_are_packed_below_the_limit_of_an_envelope()
+    public void Outcomes_are_packed_into_envelopes_below_the_size_limit()
     {
         var node = new CoreNode(OneModule(),
             new CoreNodeOptions { Shards = 2, CheckpointIntervalMs = 1_000, Adjust = settings => settings with { EnvelopeBytesMax = 1_000 } });
         node.Produce(Meters, Values(1, Enumerable.Range(0, 100).Select(number => $"S{number}").ToArray()));
         node.Advance(1_000);
         ((int)node.Upload("m")["station_count"]!).ShouldBe(100);
-        var answers = node.Logs("batches/METERS/0").ToList();
-        answers.Count.ShouldBeGreaterThan(3);
-        answers.ShouldAllBe(entry => entry.Value.Length < 1_000 + 50);
+        var envelopes = node.Logs("batches/METERS/0").ToList();
+        envelopes.Count.ShouldBeGreaterThan(3);
+        envelopes.ShouldAllBe(entry => entry.Value.Length < 1_000 + 50);
     }
 
     [Fact]
-    public void Destination_partitions_are_those_of_the_key()
+    public void The_key_determines_the_destination_partition()
     {
         var node = new CoreNode(OneModule("\"batch\": \"none\""),
             new CoreNodeOptions { PartitionCounts = new Dictionary<string, int> { ["MODULE-OUTPUT-M"] = 4 } });

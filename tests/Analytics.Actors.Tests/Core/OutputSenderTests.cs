@@ -37,7 +37,7 @@ public class OutputSenderTests
     }
 
     [Fact]
-    public void What_is_to_go_to_a_topic_that_is_not_there_waits_and_everything_else_leaves()
+    public void Entries_for_a_missing_topic_wait_while_other_entries_are_sent()
     {
         Enqueue(0, First, 0, 1);
         Taken().Count.ShouldBe(1);
@@ -56,7 +56,7 @@ public class OutputSenderTests
     }
 
     [Fact]
-    public void After_a_long_silence_one_goes_alone_again()
+    public void After_a_long_idle_time_the_first_entry_is_sent_alone_again()
     {
         Open(First);
         nowMs += 999;
@@ -75,7 +75,7 @@ public class OutputSenderTests
     }
 
     [Fact]
-    public void Behind_a_refused_batch_all_begin_again_and_only_its_own_shard_goes_one_at_a_time()
+    public void After_a_refused_batch_all_shards_resend_and_only_the_affected_shard_sends_one_at_a_time()
     {
         Open(First);
         Enqueue(0, First, 1, 4);
@@ -101,7 +101,7 @@ public class OutputSenderTests
     }
 
     [Fact]
-    public void One_alone_that_is_interrupted_goes_again_and_never_the_next()
+    public void An_interrupted_single_send_is_retried_before_the_next_entry()
     {
         Open(First);
         Enqueue(0, First, 1, 2);
@@ -117,7 +117,7 @@ public class OutputSenderTests
     }
 
     [Fact]
-    public void Where_everything_goes_alone_by_now_so_does_what_waited_for_the_first_of_another_shard()
+    public void Switching_to_single_sends_also_applies_to_entries_that_waited_for_another_shard()
     {
         Enqueue(0, First, 0, 1);
         Enqueue(1, First, 7, 2);
@@ -129,7 +129,7 @@ public class OutputSenderTests
 
     /// <summary>An entry that waits in a closed producer must not be overtaken by a later entry in the next producer.</summary>
     [Fact]
-    public void Nothing_goes_through_the_next_producer_while_an_entry_before_it_is_under_way_through_the_last()
+    public void The_next_producer_sends_nothing_while_an_earlier_entry_is_in_flight_in_the_previous_one()
     {
         Open(First);
         Enqueue(0, First, 1, 1);
@@ -146,7 +146,7 @@ public class OutputSenderTests
     }
 
     [Fact]
-    public void Of_a_shard_that_was_given_up_nothing_follows()
+    public void An_abandoned_shard_sends_no_more_entries()
     {
         Enqueue(0, First, 0, 2);
         Taken().Count.ShouldBe(1);
@@ -157,7 +157,7 @@ public class OutputSenderTests
         Taken().Count.ShouldBe(2, "the partition's broker knows the producer all the same");
     }
 
-    private readonly List<OutputSend> underWay = [];
+    private readonly List<OutputSend> inFlight = [];
 
     private void Open(TopicPartition destination)
     {
@@ -174,15 +174,15 @@ public class OutputSenderTests
     private List<string> Taken()
     {
         var taken = sends.ConvertAll(send => $"{send.Entry.Destination} {send.Shard}.{send.Entry.Sequence} {send.Mode}");
-        underWay.AddRange(sends);
+        inFlight.AddRange(sends);
         sends.Clear();
         return taken;
     }
 
     private SendVerdict End(TopicPartition destination, long sequence, SendStatus end = SendStatus.Acknowledged, int shard = 0)
     {
-        var send = underWay.Single(send => send.Entry.Destination == destination && send.Entry.Sequence == sequence && send.Shard.Value == shard);
-        underWay.Remove(send);
+        var send = inFlight.Single(send => send.Entry.Destination == destination && send.Entry.Sequence == sequence && send.Shard.Value == shard);
+        inFlight.Remove(send);
         return sender.Complete(send, end, nowMs, sends);
     }
 }

@@ -13,7 +13,7 @@ public class PassivationTests
     private static CoreNodeOptions AtMost(int stations) => new() { Adjust = settings => settings with { StationsMax = stations, PassivateAfterMs = 5_000 } };
 
     [Fact]
-    public void More_stations_than_memory_may_hold_are_right_all_the_same()
+    public void Results_are_correct_with_more_stations_than_fit_in_memory()
     {
         var node = new CoreNode(With(Both), AtMost(2));
         var stations = Enumerable.Range(1, 9).Select(number => $"S{number}").ToArray();
@@ -31,7 +31,7 @@ public class PassivationTests
     }
 
     [Fact]
-    public void An_idle_station_leaves_and_its_next_record_finds_what_it_held()
+    public void An_idle_station_is_passivated_and_its_next_record_restores_its_state()
     {
         var node = new CoreNode(With(Both), AtMost(100));
         node.Produce(Params, """[{"stationId":"S1","capacity":5}]""");
@@ -44,7 +44,7 @@ public class PassivationTests
     }
 
     [Fact]
-    public void A_station_that_owes_a_call_stays()
+    public void A_station_with_a_pending_call_stays_in_memory()
     {
         var node = new CoreNode(With(Both), AtMost(0)).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -56,7 +56,7 @@ public class PassivationTests
     }
 
     [Fact]
-    public void A_takeover_loads_no_station_that_owes_nothing()
+    public void A_takeover_does_not_load_stations_without_pending_calls()
     {
         var node = new CoreNode(With(Both));
         node.Produce(Meters, Values(1, [.. Enumerable.Range(1, 500).Select(number => $"S{number}")]));
@@ -99,7 +99,7 @@ public class PassivationTests
     }
 
     [Fact]
-    public void A_global_record_after_a_takeover_does_not_change_what_an_owed_call_was_to_see()
+    public void A_global_record_after_a_takeover_does_not_change_the_input_of_a_pending_call()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS", "CALENDAR"], "requires": ["METERS"] } """)).Hold("m");
         node.Produce(Calendar, """{"day":"Monday"}""");
@@ -115,7 +115,7 @@ public class PassivationTests
     }
 
     [Fact]
-    public void A_global_topic_that_calls_modules_calls_those_of_every_station_after_a_takeover()
+    public void A_triggering_global_topic_calls_the_modules_of_every_station_after_a_takeover()
     {
         var node = new CoreNode(Build(
             """ "METERS": { "envelope": "list", "fields": ["value"], "triggers": false }, "CALENDAR": { "scope": "global", "fields": ["day"], "triggers": true } """,
@@ -131,7 +131,7 @@ public class PassivationTests
     }
 
     [Fact]
-    public void A_record_with_many_stations_is_processed_when_the_last_of_them_is_there()
+    public void A_record_with_many_stations_is_processed_once_the_last_station_is_loaded()
     {
         var node = new CoreNode(With(Both), AtMost(1));
         var stations = Enumerable.Range(1, 1_200).Select(number => $"S{number}").ToArray();
@@ -148,7 +148,7 @@ public class PassivationTests
     [Theory]
     [InlineData("")]
     [InlineData(""", "timed": { "topics": ["METERS"], "trigger": { "interval": "10min" }, "batch": "none" } """)]
-    public void A_station_that_comes_back_when_it_has_just_gone_has_nothing_of_what_was_removed(string timed)
+    public void A_station_that_returns_just_after_its_removal_has_none_of_the_deleted_data(string timed)
     {
         for (var sweeps = 1; sweeps <= 3; sweeps++)
         {

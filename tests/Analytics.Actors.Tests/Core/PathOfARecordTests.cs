@@ -51,18 +51,18 @@ public class PathOfARecordTests
         hub.Handle(new PartitionOpened(opening), nowMs, effects);
         Handle(new SourceOpened(opening));
         hub.Handle(new ReadersReported(0, Take<ReportReaders>().Reports), nowMs, effects);
-        var order = Take<ReadSource>();
-        order.From.ShouldBe(0);
+        var read = Take<ReadSource>();
+        read.From.ShouldBe(0);
 
         // On the consumer thread, the run builder routes the record to its stations, for all shards at once.
         List<RoutedRun> runs = [];
-        new RunBuilder(_ => settings).Read(order.Opening, order.From,
+        new RunBuilder(_ => settings).Read(read.Opening, read.From,
             [new LogRecord(Source, 0, Now, """[{"stationId":"S1","value":7}]"""u8.ToArray(), null)], 1, 1, runs);
         var run = runs.ShouldHaveSingleItem();
         run.Manifests.Count.ShouldBe(0, "a batch of one station opens with it");
 
         // The hub delivers the run to the executors whose shards are at its position.
-        hub.Handle(new RunFetched(run, order.Stream), nowMs, effects);
+        hub.Handle(new RunFetched(run, read.Stream), nowMs, effects);
         var delivery = Take<DeliverRun>();
 
         // On the shard thread, the node core passes the run to the shard, which must load the station first.

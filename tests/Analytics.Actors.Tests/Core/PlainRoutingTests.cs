@@ -33,7 +33,7 @@ public class PlainRoutingTests
     private static readonly string[] Topics = ["METERS", "STATES", "LISTS", "OUTPUT", "GLOBAL", "BATCH"];
 
     [Fact]
-    public void A_record_is_sent_as_the_splitter_takes_it_apart() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
+    public void Routing_sends_the_same_events_as_the_splitter_produces() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
     {
         var random = new Random(seed);
         // One router handles many records, so that state left by one record would show in the next.
@@ -48,7 +48,7 @@ public class PlainRoutingTests
             RecordSplitter.Split(topic, value, split);
             Sent(routed).ShouldBe(Expected(split, topic.Name == "BATCH"), $"{topic.Name} {Encoding.UTF8.GetString(value)}");
             // A single-station batch belongs to the station's shard and needs no manifest.
-            routed.Manifests.Any().ShouldBe(topic.Name == "BATCH" && split.Events.Count(part => BytesOf(split, part) <= ValueMax) > 1);
+            routed.Manifests.Any().ShouldBe(topic.Name == "BATCH" && split.Events.Count(splitEvent => BytesOf(split, splitEvent) <= ValueMax) > 1);
             foreach (var record in routed.Events.Records.Span)
             {
                 (record.Topic, record.Incarnation, record.Partition, record.Offset, record.TimestampMs, record.Origin, record.Global, record.Rules)
@@ -62,36 +62,36 @@ public class PlainRoutingTests
         List<string> sent = [];
         foreach (var record in routed.Events.Records.Span)
         {
-            foreach (var part in routed.Events.Events.Of(record.Events))
+            foreach (var routedEvent in routed.Events.Events.Of(record.Events))
             {
-                var what = part.Rejected is { } rejected
+                var what = routedEvent.Rejected is { } rejected
                     ? rejected.Code
-                    : string.Join('|', routed.Events.Items.Of(part.Items).ToArray().Select(item => Convert.ToHexString(item.Span)));
-                sent.Add($"{(part.Rejected is null ? record.Shard : "-")} {Encoding.UTF8.GetString(part.Station.Span)} {part.Index}.{part.Ordinal} "
-                    + $"[{string.Join(',', routed.Events.ItemIndexes.Of(part.ItemIndexes).ToArray())}] {(part.Rejected is null ? record.Batches.Count : 0)} {what}");
+                    : string.Join('|', routed.Events.Items.Of(routedEvent.Items).ToArray().Select(item => Convert.ToHexString(item.Span)));
+                sent.Add($"{(routedEvent.Rejected is null ? record.Shard : "-")} {Encoding.UTF8.GetString(routedEvent.Station.Span)} {routedEvent.Index}.{routedEvent.Ordinal} "
+                    + $"[{string.Join(',', routed.Events.ItemIndexes.Of(routedEvent.ItemIndexes).ToArray())}] {(routedEvent.Rejected is null ? record.Batches.Count : 0)} {what}");
             }
         }
 
         return [.. sent.Order(StringComparer.Ordinal)];
     }
 
-    private static List<string> Expected(SplitRecord split, bool gathers)
+    private static List<string> Expected(SplitRecord split, bool isBatched)
     {
         List<string> expected = [.. split.Rejected.Select(rejected => $"- {Encoding.UTF8.GetString(rejected.Station.Span)} {rejected.Index}.0 [] 0 {rejected.Reason.Code}")];
-        foreach (var part in split.Events)
+        foreach (var splitEvent in split.Events)
         {
             for (var shard = 0; shard < Shards; shard++)
             {
-                if (!split.IsGlobal && Murmur2.Partition(part.Station.Span, Shards) != shard) continue;
-                expected.Add(BytesOf(split, part) > ValueMax && !split.IsGlobal
-                    ? $"- {part.StationText} {part.Index}.0 [] 0 too-large"
-                    : $"{shard} {part.StationText} {part.Index}.{part.Ordinal} "
-                        + $"[{string.Join(',', split.ItemIndexesOf(part).ToArray())}] {(gathers ? 1 : 0)} {string.Join('|', split.ItemsOf(part).ToArray().Select(item => Convert.ToHexString(item.Span)))}");
+                if (!split.IsGlobal && Murmur2.Partition(splitEvent.Station.Span, Shards) != shard) continue;
+                expected.Add(BytesOf(split, splitEvent) > ValueMax && !split.IsGlobal
+                    ? $"- {splitEvent.StationText} {splitEvent.Index}.0 [] 0 too-large"
+                    : $"{shard} {splitEvent.StationText} {splitEvent.Index}.{splitEvent.Ordinal} "
+                        + $"[{string.Join(',', split.ItemIndexesOf(splitEvent).ToArray())}] {(isBatched ? 1 : 0)} {string.Join('|', split.ItemsOf(splitEvent).ToArray().Select(item => Convert.ToHexString(item.Span)))}");
             }
         }
 
         return [.. expected.Order(StringComparer.Ordinal)];
     }
 
-    private static long BytesOf(SplitRecord split, SplitEvent part) => split.ItemsOf(part).ToArray().Sum(item => (long)item.Length);
+    private static long BytesOf(SplitRecord split, SplitEvent splitEvent) => split.ItemsOf(splitEvent).ToArray().Sum(item => (long)item.Length);
 }

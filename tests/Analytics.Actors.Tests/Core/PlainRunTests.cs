@@ -49,16 +49,16 @@ public class PlainRunTests
         "1234567890123456789012345678901234567", new string('L', 200) + "é", "-5", "a/b"];
 
     [Fact]
-    public void Runs_of_plain_records_come_to_the_same_by_the_short_way_as_by_the_general_one() =>
+    public void Runs_of_plain_records_give_the_same_result_on_the_fast_path_and_the_general_path() =>
         Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
     {
         var random = new Random(seed);
-        var most = new[] { 1, 2, 7, 40, 100 }[random.Next(5)];
+        var runLength = new[] { 1, 2, 7, 40, 100 }[random.Next(5)];
         var stations = random.Next(1, 12);
         var interval = random.Next(2) * 200;
-        var order = random.Next(2) == 0 ? random.Next() : (int?)null;
+        var stepSeed = random.Next(2) == 0 ? random.Next() : (int?)null;
         var crashes = random.Next(2) == 0 ? Enumerable.Range(0, 4).Select(_ => random.Next(20, 1_500)).ToHashSet() : [];
-        CoreNode[] nodes = [NewNode(most, stations, interval, order, crashes), NewNode(most, stations, interval, order, crashes)];
+        CoreNode[] nodes = [NewNode(runLength, stations, interval, stepSeed, crashes), NewNode(runLength, stations, interval, stepSeed, crashes)];
         for (var round = random.Next(1, 14); round > 0; round--)
         {
             for (var count = random.Next(1, random.Next(4) == 0 ? 120 : 30); count > 0; count--) Append(random, nodes[0], nodes[1]);
@@ -67,14 +67,14 @@ public class PlainRunTests
             var pipeline = PipelineFiles.Valid(random.Next(2) == 0 ? Pipeline : Changed);
             if (step == 0) foreach (var node in nodes) node.Restart(pipeline);
             if (step == 1) foreach (var node in nodes) node.Produce("GLOBAL", """{"day":1}""");
-            if (step is 4 or 5) Order(nodes, round, Stations[random.Next(Stations.Length)], (StationCommand)random.Next(Enum.GetValues<StationCommand>().Length));
+            if (step is 4 or 5) SendCommand(nodes, round, Stations[random.Next(Stations.Length)], (StationCommand)random.Next(Enum.GetValues<StationCommand>().Length));
             Advance(nodes, step switch { 2 => 65_000, 3 => 130_000, _ => random.Next(3) * 700 });
         }
 
         Advance(nodes, 65_000);
         nodes[0].Steps.ShouldBe(nodes[1].Steps);
         nodes[0].Calls.Select(Shown).ShouldBe(nodes[1].Calls.Select(Shown));
-        nodes[0].DeadLetters.Select(letter => letter.ToJsonString()).ShouldBe(nodes[1].DeadLetters.Select(letter => letter.ToJsonString()));
+        nodes[0].DeadLetters.Select(deadLetter => deadLetter.ToJsonString()).ShouldBe(nodes[1].DeadLetters.Select(deadLetter => deadLetter.ToJsonString()));
         KeyedComparison.Events(nodes[0]).ShouldBe(KeyedComparison.Events(nodes[1]));
         KeyedComparison.State(nodes[0]).ShouldBe(KeyedComparison.State(nodes[1]));
     }).Check(TestSeed.Config.WithMaxTest(60));
@@ -84,20 +84,21 @@ public class PlainRunTests
         foreach (var node in nodes) node.Advance(ms);
     }
 
-    private static void Order(CoreNode[] nodes, int number, string station, StationCommand order)
+    private static void SendCommand(CoreNode[] nodes, int number, string station, StationCommand command)
     {
         var shard = new ShardId(Murmur2.Partition(station, Shards));
         foreach (var node in nodes)
         {
-            if (node.Core.Find(shard) is { } owned) node.Send(new StationCommandIssued(number, shard, owned.Epoch, station, order, "anna"));
+            if (node.Core.Find(shard) is { } owned) node.Send(new StationCommandIssued(number, shard, owned.Epoch, station, command, "anna"));
         }
     }
 
     private static string Shown(SeenCall call) => $"{call.Module} {call.Station} {call.Input.ToJsonString()}";
 
-    private static CoreNode NewNode(int most, int stations, int interval, int? order, IReadOnlySet<int> crashes) => new CoreNode(Pipeline, new CoreNodeOptions
+    private static CoreNode NewNode(int runLength, int stations, int interval, int? stepSeed, IReadOnlySet<int> crashes) =>
+        new CoreNode(Pipeline, new CoreNodeOptions
     {
-        Shards = Shards, RunLengthMax = most, Seed = order, CrashAtSteps = crashes, CheckpointIntervalMs = interval,
+        Shards = Shards, RunLengthMax = runLength, Seed = stepSeed, CrashAtSteps = crashes, CheckpointIntervalMs = interval,
         Adjust = settings => settings with { StationsMax = stations, PassivateAfterMs = 30_000 },
     }).Module("m", _ => CoreNode.Nothing);
 
@@ -142,24 +143,24 @@ public class PlainRunTests
     {
         var id = station is "17" or "-5" && random.Next(2) == 0 ? station : JsonSerializer.Serialize(station, random.Next(3) == 0 ? null : Relaxed);
         string[] numbers = ["1", "0", "-0", "2.50", "1e3", "-3.25E-2", "1e400", "123456789012345678901234567890", "\"x\"", "null", "true", "[1]", "{}"];
-        List<string> members =
+        List<string> fields =
         [
             $"\"stationId\":{id}", $"\"code\":{(random.Next(9) == 0 ? "5" : $"\"C{random.Next(4)}\"")}", $"\"sendTime\":{Time(random)}",
             $"\"value\":{(random.Next(3) == 0 ? numbers[random.Next(numbers.Length)] : random.Next(2_000) / 100m)}",
             random.Next(8) == 0 ? "\"list\":[1,2]" : "\"list\":[\"00\",\"01\",\"02\"]",
             "\"inner\":{\"deep\":" + random.Next(5) + "}",
         ];
-        if (random.Next(6) == 0) members.Add($"\"n{random.Next(150)}\":\"{new string('y', random.Next(70))}\"");
+        if (random.Next(6) == 0) fields.Add($"\"n{random.Next(150)}\":\"{new string('y', random.Next(70))}\"");
         if (random.Next(3) == 0)
-            members.Add("\"rows\":[{\"value\":1},{\"code\":\"a\",\"value\":2.5}" + (random.Next(3) switch { 0 => ",5", 1 => ",{\"value\":\"x\"}", _ => "" })
+            fields.Add("\"rows\":[{\"value\":1},{\"code\":\"a\",\"value\":2.5}" + (random.Next(3) switch { 0 => ",5", 1 => ",{\"value\":\"x\"}", _ => "" })
                 + "]");
-        if (random.Next(3) == 0) members.Add(random.Next(5) == 0 ? "\"status\":[1]" : "\"status\":[1,-0.5,2.25]");
+        if (random.Next(3) == 0) fields.Add(random.Next(5) == 0 ? "\"status\":[1]" : "\"status\":[1,-0.5,2.25]");
         if (random.Next(15) == 0)
-            members.Add($"\"station_id\":{(random.Next(2) == 0 ? id : JsonSerializer.Serialize(Stations[random.Next(Stations.Length)], Relaxed))}");
-        if (random.Next(25) == 0) members.Add(random.Next(2) == 0 ? "\"output\":{\"value\":1}" : "\"output\":3");
-        if (random.Next(25) == 0) members.Add("\"deep\":" + new string('[', random.Next(70)) + "1" + new string(']', random.Next(70)));
-        if (random.Next(40) == 0) members.AddRange(Enumerable.Range(0, random.Next(140)).Select(number => $"\"m{number}\":{number}"));
-        var chosen = members.Where((_, place) => place == 0 || random.Next(12) > 0).ToArray();
+            fields.Add($"\"station_id\":{(random.Next(2) == 0 ? id : JsonSerializer.Serialize(Stations[random.Next(Stations.Length)], Relaxed))}");
+        if (random.Next(25) == 0) fields.Add(random.Next(2) == 0 ? "\"output\":{\"value\":1}" : "\"output\":3");
+        if (random.Next(25) == 0) fields.Add("\"deep\":" + new string('[', random.Next(70)) + "1" + new string(']', random.Next(70)));
+        if (random.Next(40) == 0) fields.AddRange(Enumerable.Range(0, random.Next(140)).Select(number => $"\"m{number}\":{number}"));
+        var chosen = fields.Where((_, place) => place == 0 || random.Next(12) > 0).ToArray();
         if (random.Next(5) == 0) random.Shuffle(chosen);
         var item = "{" + string.Join(random.Next(8) == 0 ? ", " : ",", chosen) + "}";
         var text = random.Next(45) switch

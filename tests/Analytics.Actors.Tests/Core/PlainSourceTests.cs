@@ -32,7 +32,7 @@ public class PlainSourceTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Records_come_to_the_same_by_the_short_way_as_by_the_general_one() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
+    public void Records_give_the_same_result_on_the_fast_path_and_the_general_path() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
     {
         var random = new Random(seed);
         var (keyed, general) = (NewNode(), NewNode());
@@ -46,14 +46,14 @@ public class PlainSourceTests
 
         foreach (var node in new[] { keyed, general }) node.Advance(5_000);
         KeyedComparison.State(keyed).ShouldBe(KeyedComparison.State(general));
-        keyed.DeadLetters.Select(letter => letter.ToJsonString()).ShouldBe(general.DeadLetters.Select(letter => letter.ToJsonString()));
+        keyed.DeadLetters.Select(deadLetter => deadLetter.ToJsonString()).ShouldBe(general.DeadLetters.Select(deadLetter => deadLetter.ToJsonString()));
         keyed.Calls.Select(call => $"{call.Station} {call.Input.ToJsonString()}")
             .ShouldBe(general.Calls.Select(call => $"{call.Station} {call.Input.ToJsonString()}"));
         KeyedComparison.Events(keyed).ShouldBe(KeyedComparison.Events(general));
     }).Check(TestSeed.Config.WithMaxTest(300));
 
     [Fact]
-    public void Another_record_with_the_same_bytes_in_the_same_place_is_read_anew()
+    public void A_record_in_a_reused_buffer_is_parsed_again()
     {
         var node = NewNode();
         var partition = new TopicPartition("STATES", Murmur2.Partition("S1", Shards));
@@ -90,7 +90,7 @@ public class PlainSourceTests
             : JsonSerializer.Serialize(station,
                 random.Next(2) == 0 ? null : new JsonSerializerOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
         var second = CoreNode.StartMs / 1_000 + random.Next(6);
-        string[] members =
+        string[] fields =
         [
             $"\"stationId\":{id}", $"\"code\":\"C{random.Next(4)}\"", $"\"sendTime\":{second}",
             $"\"value\":{(random.Next(9) == 0 ? "\"x\"" : random.Next(2_000) / 100m)}",
@@ -100,7 +100,7 @@ public class PlainSourceTests
             "inner":{"deep":{{random.Next(5)}}}
             """.Trim(),
         ];
-        var chosen = members.Where((_, place) => place == 0 || random.Next(10) > 0).ToList();
+        var chosen = fields.Where((_, place) => place == 0 || random.Next(10) > 0).ToList();
         if (random.Next(5) == 0) random.Shuffle(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(chosen));
         var separator = random.Next(8) == 0 ? ", " : ",";
         var item = "{" + string.Join(separator, chosen) + "}";

@@ -130,12 +130,12 @@ public class ProvenanceTests
     {
         var node = new CoreNode(OneModule());
         var manifest = new Manifest { Topic = Meters, Partition = 77, PreviousOffset = -1, BatchId = "B", Modules = { "m" }, Stations = { "S1" } };
-        var answer = new Answer
+        var outcome = new BatchOutcome
         {
             Module = "m", BatchId = "B", Station = "S1", Topic = Meters, Partition = 77, Outcome = Outcome.Result, Kept = true,
             Result = Google.Protobuf.ByteString.CopyFromUtf8("{}"),
         };
-        node.Receive(MessageChannel.Batches, new BatchEnvelope { Manifests = { manifest }, Answers = { answer } });
+        node.Receive(MessageChannel.Batches, new BatchEnvelope { Manifests = { manifest }, Outcomes = { outcome } });
         node.Upload("m").ToJsonString().ShouldEndWith(""","version":null,"pipeline_version":null,"record_timestamp":null}""");
     }
 }

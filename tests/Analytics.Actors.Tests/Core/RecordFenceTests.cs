@@ -38,7 +38,7 @@ public class RecordFenceTests
         var offset = node.Produce("T", """[{"stationId":"A","d":"x","v":2},{"stationId":"A","d":"y","v":666},{"stationId":"B","d":"x","v":3}]""");
 
         node.Shard.Stations["A"].Windows.All["T"].Save().ShouldBe(before);
-        node.DeadLetters.Select(letter => ((string)letter["reason"]!, (long)letter["offset"]!, (int)letter["index"]!))
+        node.DeadLetters.Select(deadLetter => ((string)deadLetter["reason"]!, (long)deadLetter["offset"]!, (int)deadLetter["index"]!))
             .ShouldBe([("internal-error", offset, 0), ("internal-error", offset, 1)]);
         ((string)node.DeadLetters[0]["detail"]!).ShouldContain("InvalidOperationException: trap");
         node.Uploads("m")[^1]["missing"]!.ToJsonString().ShouldBe("""["A"]""");

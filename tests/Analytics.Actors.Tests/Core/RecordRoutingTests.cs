@@ -17,16 +17,16 @@ public class RecordRoutingTests
     private static readonly TopicPartition Source = new(Meters, 0);
 
     [Fact]
-    public void A_station_has_one_shard_whatever_topic_it_comes_by()
+    public void A_station_is_routed_to_the_same_shard_from_every_topic()
     {
-        var rules = new RecordRouting(Settings(16, With(""" "m": { "topics": ["METERS", "PARAMS", "ORDERS"] } """)));
+        var routing = new RecordRouting(Settings(16, With(""" "m": { "topics": ["METERS", "PARAMS", "ORDERS"] } """)));
         var routed = new RoutedRecord();
         foreach (var station in new[] { "S1", "123456789012345678", "站点七" })
         {
             int ShardOf(LogRecord record)
             {
                 routed.Clear();
-                rules.Route(record, 0, routed);
+                routing.Route(record, 0, routed);
                 routed.Events.Records.Count.ShouldBe(1);
                 return routed.Events.Records[0].Shard;
             }
@@ -42,7 +42,7 @@ public class RecordRoutingTests
     }
 
     [Fact]
-    public void A_part_that_no_record_holds_is_rejected_and_not_expected()
+    public void An_oversized_station_event_is_rejected_and_not_expected_in_the_batch()
     {
         var node = new CoreNode(OneModule(),
             new CoreNodeOptions { Shards = 4, Adjust = settings => settings with { RecordBytesMax = 10_000, EnvelopeBytesMax = 2_000 } });
@@ -50,19 +50,19 @@ public class RecordRoutingTests
         var upload = node.Upload("m");
         BatchTests.Stations(upload).ShouldBe(["S1", "S3"]);
         ((int)upload["expected_count"]!).ShouldBe(2);
-        var letter = node.DeadLetters.ShouldHaveSingleItem();
-        ((string)letter["reason"]!).ShouldBe("too-large");
-        ((int)letter["index"]!).ShouldBe(1);
+        var deadLetter = node.DeadLetters.ShouldHaveSingleItem();
+        ((string)deadLetter["reason"]!).ShouldBe("too-large");
+        ((int)deadLetter["index"]!).ShouldBe(1);
     }
 
     [Fact]
-    public void A_missing_record_is_counted_and_reported_and_the_work_goes_on()
+    public void A_missing_record_is_counted_and_reported_and_processing_continues()
     {
         var node = new CoreNode(OneModule("\"batch\": \"none\""));
-        var lost = new PartsEnvelope
+        var lost = new EventsEnvelope
         {
-            Records = { new RecordParts { Topic = Meters, Partition = 9, Offset = 12, PreviousOffset = 11, TimestampMs = CoreNode.StartMs,
-                Parts = { new Part { Station = "S1", Items = { Google.Protobuf.ByteString.CopyFromUtf8("""{"value":1}""") } } } } },
+            Records = { new RecordEvents { Topic = Meters, Partition = 9, Offset = 12, PreviousOffset = 11, TimestampMs = CoreNode.StartMs,
+                Events = { new RecordEvent { Station = "S1", Items = { Google.Protobuf.ByteString.CopyFromUtf8("""{"value":1}""") } } } } },
         };
         node.Receive(MessageChannel.Events, lost);
         node.Calls.Count.ShouldBe(1);

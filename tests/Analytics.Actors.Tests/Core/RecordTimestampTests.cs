@@ -36,30 +36,31 @@ public class RecordTimestampTests
 
     [Theory]
     [MemberData(nameof(Readers))]
-    public void Seconds_microseconds_and_nanoseconds_are_read_as_what_they_are(string topic)
+    public void Timestamps_in_seconds_microseconds_and_nanoseconds_are_converted(string topic)
     {
         var node = new CoreNode(OneModule(Windows, topic));
         foreach (var timestamp in new[] { StartMs / 1_000, StartMs, StartMs * 1_000, StartMs * 1_000_000 })
             node.Produce(Meters, Values(7, "S1"), timestampMs: timestamp);
         node.Advance(40_000);
         node.DeadLetters.ShouldBeEmpty();
-        node.Events.OfType<WarningsRaised>().Sum(noticed => noticed.Notices.Timestamp).ShouldBe(3);
+        node.Events.OfType<WarningsRaised>().Sum(raised => raised.Warnings.Timestamp).ShouldBe(3);
         node.Uploads("m").ShouldHaveSingleItem()["batch_id"]!.GetValue<string>().ShouldBe("METERS:2025-11-13T02:13:20Z");
     }
 
     [Theory]
     [MemberData(nameof(Readers))]
-    public void Without_any_time_nobody_knows_the_span_that_a_part_falls_into(string topic)
+    public void An_event_without_any_time_cannot_be_assigned_to_an_event_time_window(string topic)
     {
         var node = new CoreNode(OneModule(Windows, topic));
         const string value = """[{"stationId":"FAST","value":7,"at":"2025-11-13 10:13:21"},{"stationId":"S2","value":7}]""";
         foreach (var timestamp in NoTimes) node.Produce(Meters, value, timestampMs: timestamp);
         node.Restart();
         var named = topic.Contains("\"time\"", StringComparison.Ordinal);
-        node.DeadLetters.Select(letter => $"{letter["reason"]} {letter["index"]}").Distinct().ShouldBe(named ? ["no-time 1"] : ["no-time 0", "no-time 1"]);
+        node.DeadLetters.Select(deadLetter => $"{deadLetter["reason"]} {deadLetter["index"]}").Distinct()
+            .ShouldBe(named ? ["no-time 1"] : ["no-time 0", "no-time 1"]);
         node.DeadLetters.Count.ShouldBe(NoTimes.Length * (named ? 1 : 2));
         node.Events.OfType<EventApplied>().Count().ShouldBe(named ? NoTimes.Length : 0);
-        UploadsGoOn(node);
+        AssertUploadsContinue(node);
     }
 
     [Theory]
@@ -67,34 +68,34 @@ public class RecordTimestampTests
     [InlineData(long.MinValue)]
     [InlineData(StartMs + DayMs)]
     [InlineData(long.MaxValue)]
-    public void Elsewhere_what_cannot_be_a_time_counts_as_now(long timestamp)
+    public void Without_event_time_windows_an_implausible_timestamp_is_replaced_by_the_current_time(long timestamp)
     {
         var node = new CoreNode(OneModule("\"batch\": \"record\""));
         node.Produce(Meters, Values(7, "S1"), timestampMs: timestamp);
         node.DeadLetters.ShouldBeEmpty();
-        node.Events.OfType<WarningsRaised>().ShouldHaveSingleItem().Notices.Timestamp.ShouldBe(1);
+        node.Events.OfType<WarningsRaised>().ShouldHaveSingleItem().Warnings.Timestamp.ShouldBe(1);
         node.Shard.Stations["S1"].Windows.NewestTimeMs.ShouldBe(StartMs);
         node.Uploads("m").Count.ShouldBe(1);
     }
 
     [Theory]
     [MemberData(nameof(Readers))]
-    public void A_span_from_too_far_ahead_is_a_dead_letter_for_each_item_and_the_others_uploads_go_on(string topic)
+    public void Items_for_a_window_too_far_ahead_become_dead_letters_and_other_uploads_continue(string topic)
     {
         var node = new CoreNode(OneModule(Windows, topic));
-        UploadsGoOn(node);
+        AssertUploadsContinue(node);
         node.Produce(Meters, """[{"stationId":"FAST","value":7,"at":"2099-01-01 00:00:00"},{"stationId":"A","value":7}]""", timestampMs: node.NowMs + DayMs);
-        node.DeadLetters.Select(letter => $"{letter["reason"]} {letter["index"]} {letter["station"]}")
+        node.DeadLetters.Select(deadLetter => $"{deadLetter["reason"]} {deadLetter["index"]} {deadLetter["station"]}")
             .ShouldBe(["timestamp-ahead 0 FAST", "timestamp-ahead 1 A"]);
         node.Advance(60_000);
-        UploadsGoOn(node);
+        AssertUploadsContinue(node);
         node.Restart();
-        UploadsGoOn(node);
+        AssertUploadsContinue(node);
         node.DeadLetters.Count.ShouldBe(2);
     }
 
     [Fact]
-    public void An_items_own_time_counts_where_the_timestamp_is_ahead()
+    public void The_time_field_of_an_item_is_used_if_the_record_timestamp_is_ahead()
     {
         var node = new CoreNode(OneModule(Windows, "\"time\": \"at\""));
         node.Produce(Meters, """[{"stationId":"S1","value":7,"at":"2025-11-13 10:13:20"}]""", timestampMs: node.NowMs + DayMs);
@@ -104,7 +105,7 @@ public class RecordTimestampTests
     }
 
     [Fact]
-    public void A_topic_may_allow_more()
+    public void A_topic_can_allow_timestamps_further_ahead()
     {
         var node = new CoreNode(OneModule("\"batch\": \"record\"", "\"maxAhead\": \"2d\""));
         node.Produce(Meters, Values(7, "S1"), timestampMs: StartMs + DayMs);
@@ -112,14 +113,14 @@ public class RecordTimestampTests
     }
 
     [Fact]
-    public void A_record_less_far_ahead_is_used_and_the_others_uploads_go_on_all_the_same()
+    public void A_record_within_the_allowed_lead_is_used_and_other_uploads_continue()
     {
         var node = new CoreNode(OneModule(Windows));
-        UploadsGoOn(node);
+        AssertUploadsContinue(node);
         foreach (var minutes in new[] { 1, 20, 59 }) node.Produce(Meters, Values(7, "FAST"), timestampMs: node.NowMs + minutes * 60_000);
         for (var minute = 0; minute < 62; minute++)
         {
-            UploadsGoOn(node);
+            AssertUploadsContinue(node);
             node.Advance(30_000);
         }
 
@@ -128,7 +129,7 @@ public class RecordTimestampTests
     }
 
     [Fact]
-    public void A_global_record_of_no_time_counts_as_now_in_every_shard_and_is_told_of_once()
+    public void A_global_record_with_an_implausible_timestamp_is_applied_in_every_shard_and_reported_once()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS", "CALENDAR"], "requires": "any", "batch": "record" } """),
             new CoreNodeOptions { Shards = 4 });
@@ -140,26 +141,26 @@ public class RecordTimestampTests
     }
 
     [Fact]
-    public void A_letter_from_ahead_can_be_replayed_when_its_time_has_come_and_one_without_a_time_cannot()
+    public void A_dead_letter_from_the_future_can_be_replayed_later_but_one_without_a_time_cannot()
     {
         var node = new CoreNode(OneModule(Windows));
         node.Produce(Meters, Values(1, "S1"), timestampMs: node.NowMs + DayMs);
         node.Produce(Meters, Values(1, "S1"), timestampMs: -1);
-        var letters = node.Events.OfType<DeadLettered>().Select(happened => happened.Letter).ToList();
-        letters.Select(letter => DeadLetterReplay.FindObstacle(letter, node.Settings.Pipeline)?.Split('.')[0])
+        var deadLetters = node.Events.OfType<DeadLettered>().Select(happened => happened.DeadLetter).ToList();
+        deadLetters.Select(deadLetter => DeadLetterReplay.FindObstacle(deadLetter, node.Settings.Pipeline)?.Split('.')[0])
             .ShouldBe([null, "The record has no timestamp and would be rejected again"]);
         node.Advance(DayMs);
-        Replay(node, letters[0]);
+        Replay(node, deadLetters[0]);
         node.Advance(1_000);
         node.Events.OfType<EventApplied>().ShouldHaveSingleItem().Station.ShouldBe("S1");
         node.DeadLetterReasons.ShouldBe(["timestamp-ahead", "no-time"], ignoreOrder: true);
     }
 
     [Fact]
-    public void Event_time_that_was_stored_from_too_far_ahead_is_forgotten()
+    public void A_stored_event_time_that_is_too_far_ahead_is_discarded()
     {
         var node = new CoreNode(OneModule(Windows));
-        UploadsGoOn(node);
+        AssertUploadsContinue(node);
         foreach (var startMs in new[] { StartMs + DayMs, StartMs * 1_000, long.MaxValue, long.MinValue })
         {
             var manifest = new Manifest { Topic = Meters, Partition = 1, Offset = 5, PreviousOffset = -1,
@@ -168,15 +169,15 @@ public class RecordTimestampTests
         }
 
         node.Advance(60_000);
-        UploadsGoOn(node);
+        AssertUploadsContinue(node);
         node.Shard.Batches.Restore(
             new WindowClockState { Module = "m", Topic = Meters, HighestMs = StartMs + 365 * DayMs, ForgottenMs = StartMs + 365 * DayMs });
-        UploadsGoOn(node);
+        AssertUploadsContinue(node);
     }
 
     /// <summary>The node must keep running for any value in any field that may hold a time, in any topic and with any record timestamp.</summary>
     [Fact]
-    public void No_number_of_a_record_ends_the_core()
+    public void No_time_value_in_a_record_crashes_the_core()
     {
         var pipeline = PipelineFiles.DefaultJson();
         pipeline["modules"] = JsonNode.Parse(
@@ -190,15 +191,15 @@ public class RecordTimestampTests
         foreach (var name in node.Settings.Pipeline.Topics.Values.Where(topic => topic.OutputOf is null).Select(topic => topic.Name))
         {
             var sample = SampleRecords.Item(name);
-            var members = JsonNode.Parse(sample)!.AsObject().Select(member => member.Key).Where(member => member != "stationId").Append("sendTime")
+            var fields = JsonNode.Parse(sample)!.AsObject().Select(field => field.Key).Where(field => field != "stationId").Append("sendTime")
                 .Append("endChargeTime").Distinct().ToList();
-            foreach (var member in members)
+            foreach (var field in fields)
             {
                 foreach (var odd in OddTimes)
                 {
                     var item = JsonNode.Parse(sample)!.AsObject();
-                    item.Remove(member);
-                    var text = item.ToJsonString()[..^1] + $",\"{member}\":{odd}}}";
+                    item.Remove(field);
+                    var text = item.ToJsonString()[..^1] + $",\"{field}\":{odd}}}";
                     node.Write(name, SampleRecords.Wrap(name, text), timestampMs: timestamps[random.Next(timestamps.Length)]);
                 }
             }
@@ -213,9 +214,9 @@ public class RecordTimestampTests
         node.Events.OfType<EventApplied>().Last().Source.Topic.ShouldBe(DefaultTopics.Meter);
     }
 
-    private static void Replay(CoreNode node, DeadLetter letter)
+    private static void Replay(CoreNode node, DeadLetter deadLetter)
     {
-        node.Send(new DeadLettersRequested(node.Shard.Id, node.Shard.Epoch, [letter], DeadLetterState.Replayed, "anna"));
+        node.Send(new DeadLettersRequested(node.Shard.Id, node.Shard.Epoch, [deadLetter], DeadLetterState.Replayed, "anna"));
         node.Run();
     }
 
@@ -224,7 +225,7 @@ public class RecordTimestampTests
         .Select(topic => topic.Key);
 
     // Checks that stations that send once per second for half a minute get their uploads on time.
-    private static void UploadsGoOn(CoreNode node)
+    private static void AssertUploadsContinue(CoreNode node)
     {
         var before = node.Uploads("m").Count;
         for (var second = 0; second < 30; second++)

@@ -29,7 +29,7 @@ public class ReloadTests
     }
 
     [Fact]
-    public void A_shard_is_released_in_order_and_taken_over_at_once_with_the_new_version_and_its_windows()
+    public void A_reload_releases_the_shard_gracefully_and_retakes_it_immediately_with_its_windows()
     {
         Read(0, "METERS", rules: 1);
         core.ConfigurationVersion.ShouldBe(1);
@@ -52,7 +52,7 @@ public class ReloadTests
     [Theory]
     [InlineData("PARAMS")]
     [InlineData("METERS")]
-    public void What_was_routed_by_a_version_that_the_shard_does_not_run_waits_for_it_and_is_neither_dropped_nor_rejected(string topic)
+    public void Events_routed_by_a_newer_version_wait_for_that_version_and_are_not_dropped_or_rejected(string topic)
     {
         Read(0, "METERS", rules: 1);
         Read(1, topic, rules: 3);
@@ -83,21 +83,21 @@ public class ReloadTests
     }
 
     [Fact]
-    public void A_batch_of_a_module_that_only_a_newer_version_has_waits_too()
+    public void A_batch_of_a_module_that_exists_only_in_a_newer_version_waits_for_that_version()
     {
         var envelope = new BatchEnvelope { Manifests =
             { new Manifest { Topic = "METERS", PreviousOffset = -1, BatchId = "METERS:0:0", Modules = { "extra" }, Stations = { "S0" }, Rules = 2 } } };
-        Hear(MessageChannel.Batches, 0, envelope);
+        Receive(MessageChannel.Batches, 0, envelope);
         core.Find(Zero)!.Batches.Batches.ShouldBeEmpty();
         Handle(new ConfigurationChanged(Version(2)));
         Commit();
         TakeOver();
-        Hear(MessageChannel.Batches, 0, envelope);
+        Receive(MessageChannel.Batches, 0, envelope);
         core.Find(Zero)!.Batches.Batches.Count.ShouldBe(1);
     }
 
     [Fact]
-    public void An_owner_that_hands_its_care_on_is_released_all_the_same()
+    public void A_shard_is_released_even_if_its_next_owner_must_keep_writing_attempts_ahead()
     {
         // The shard is lost without a release, and the new owner has not scanned its stations yet.
         Read(0, "METERS", rules: 1);
@@ -147,16 +147,16 @@ public class ReloadTests
     // Delivers a station event that another shard has routed with this configuration version.
     private void Read(long offset, string topic, long rules)
     {
-        var parts = new RecordParts { Topic = topic, Offset = offset, TimestampMs = Now, PreviousOffset = offset - 1, Rules = rules };
-        parts.Parts.Add(new Part { Station = "S0", Items = { ByteString.CopyFromUtf8("{\"a\":1,\"b\":2}") } });
-        Hear(MessageChannel.Events, offset, new PartsEnvelope { Records = { parts } });
+        var parts = new RecordEvents { Topic = topic, Offset = offset, TimestampMs = Now, PreviousOffset = offset - 1, Rules = rules };
+        parts.Events.Add(new RecordEvent { Station = "S0", Items = { ByteString.CopyFromUtf8("{\"a\":1,\"b\":2}") } });
+        Receive(MessageChannel.Events, offset, new EventsEnvelope { Records = { parts } });
         foreach (var load in Take<ShardLoad>()) Handle(store.LoadAsync(load, default).AsTask().GetAwaiter().GetResult());
     }
 
-    private void Hear(string kind, long offset, IMessage envelope)
+    private void Receive(string kind, long offset, IMessage envelope)
     {
-        var told = new Told { Lane = kind + "METERS/1", Sequence = offset + 1, Value = envelope.ToByteString() };
-        Handle(new MessageArrived(new ShardMessage { StoreId = "c0decafe0123", From = 1, To = 0, Told = { told } }));
+        var entry = new MessageEntry { Channel = kind + "METERS/1", Sequence = offset + 1, Value = envelope.ToByteString() };
+        Handle(new MessageArrived(new ShardMessage { StoreId = "c0decafe0123", From = 1, To = 0, Entries = { entry } }));
     }
 
     private ShardCheckpoint Commit()

@@ -35,37 +35,37 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     [InlineData("sqlite", 5)]
     [InlineData("postgresql", 2)]
     [Trait("Tier", "Full")]
-    public void Up_and_down_and_up_again_nothing_is_lost_and_nothing_comes_twice(string kind, int seeds)
+    public void Resharding_up_and_down_loses_and_duplicates_nothing(string kind, int seeds)
     {
         for (var seed = 1; seed <= seeds; seed++)
         {
             using var file = new DatabaseFile();
             var changed = Run(Open(kind, file), seed, reshards: true);
-            var told = $"seed {seed}";
+            var context = $"seed {seed}";
             foreach (var module in new[] { "first", "second" })
             {
                 var uploads = changed.Uploads(module);
-                uploads.Count.ShouldBe(Records, told);
-                uploads.Select(upload => (string)upload["batch_id"]!).Distinct().Count().ShouldBe(Records, told);
-                uploads.ShouldAllBe(upload => upload["missing"]!.AsArray().Count == 0 && upload["failed"]!.AsArray().Count == 0, told);
+                uploads.Count.ShouldBe(Records, context);
+                uploads.Select(upload => (string)upload["batch_id"]!).Distinct().Count().ShouldBe(Records, context);
+                uploads.ShouldAllBe(upload => upload["missing"]!.AsArray().Count == 0 && upload["failed"]!.AsArray().Count == 0, context);
                 // A reader that deduplicates by the highest sequence per origin gets every upload.
-                WithoutRepeats(changed, module).Count.ShouldBe(Records, told);
+                WithoutRepeats(changed, module).Count.ShouldBe(Records, context);
             }
 
-            changed.Uploads("hour").ShouldHaveSingleItem(told)["stations"]!.AsArray().Count.ShouldBe(Stations.Length, told);
-            changed.DeadLetters.ShouldBeEmpty(told);
-            changed.Events.OfType<RecordMissing>().ShouldBeEmpty(told);
-            changed.Core.Running.Sum(shard => shard.StationCount).ShouldBe(Stations.Length, told);
+            changed.Uploads("hour").ShouldHaveSingleItem(context)["stations"]!.AsArray().Count.ShouldBe(Stations.Length, context);
+            changed.DeadLetters.ShouldBeEmpty(context);
+            changed.Events.OfType<RecordMissing>().ShouldBeEmpty(context);
+            changed.Core.Running.Sum(shard => shard.StationCount).ShouldBe(Stations.Length, context);
 
             var same = Run(() => new MemoryCheckpointStore("c0decafe0123"), seed, reshards: false);
-            Witnesses(changed).ShouldBe(Witnesses(same), told);
-            Windows(changed).ShouldBe(Windows(same), told);
+            Witnesses(changed).ShouldBe(Witnesses(same), context);
+            Windows(changed).ShouldBe(Windows(same), context);
             changed.Close();
         }
     }
 
     [Fact]
-    public async Task While_shards_stand_at_different_places_or_have_something_to_send_nothing_is_changed()
+    public async Task Resharding_is_refused_while_shards_are_at_different_offsets_or_have_unsent_output()
     {
         var node = new CoreNode(Pipeline, new CoreNodeOptions { Shards = 3 }).Hold("first");
         node.Produce(Meters, Values(1, Stations));
@@ -85,7 +85,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     }
 
     [Fact]
-    public void Calls_that_are_owed_begin_in_the_new_shards_and_their_batches_hear_of_them()
+    public void Pending_calls_start_in_the_new_shards_and_their_batches_receive_the_outcomes()
     {
         var node = new CoreNode(Pipeline, new CoreNodeOptions { Shards = 3 }).Hold("first");
         node.Produce(Meters, Values(1, Stations));
@@ -102,7 +102,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     }
 
     [Fact]
-    public async Task Dead_letters_of_a_shard_that_is_no_more_are_found_and_replayed_under_their_ids()
+    public async Task Dead_letters_of_a_removed_shard_are_found_and_replayed_under_their_ids()
     {
         var node = new CoreNode(
             Build(""" "METERS": { "envelope": "list", "fields": [{ "from": "value", "type": "number" }] } """, """ "m": { "topics": ["METERS"] } """),
@@ -113,32 +113,32 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
         }
 
         Reject();
-        var written = Letters(node);
+        var written = StoredDeadLetters(node);
         var gone = written.Last();
         gone.Id.Shard.Value.ShouldBeGreaterThan(1, "else this test shows nothing");
         node.Reshard(2).ShouldBeEmpty();
-        Letters(node).Select(letter => letter.Id).ShouldBe(written.Select(letter => letter.Id));
+        StoredDeadLetters(node).Select(deadLetter => deadLetter.Id).ShouldBe(written.Select(deadLetter => deadLetter.Id));
 
-        var closer = node.Settings.DeadLetterOwnerOf(gone.Id.Shard);
+        var owner = node.Settings.DeadLetterOwnerOf(gone.Id.Shard);
         var found = (await node.Store.FindDeadLetterAsync(gone.Id, default))!;
-        void Order() => node.Send(new DeadLettersRequested(closer, node.Core.Find(closer)!.Epoch, [found.Letter], DeadLetterState.Replayed, "anna"));
-        Order();
-        Order();
+        void Replay() => node.Send(new DeadLettersRequested(owner, node.Core.Find(owner)!.Epoch, [found.DeadLetter], DeadLetterState.Replayed, "anna"));
+        Replay();
+        Replay();
         node.Log($"{Group}.replays").Count.ShouldBe(1);
-        Letters(node).Single(letter => letter.Id == gone.Id).State.ShouldBe(DeadLetterState.Replayed);
+        StoredDeadLetters(node).Single(deadLetter => deadLetter.Id == gone.Id).State.ShouldBe(DeadLetterState.Replayed);
 
         // Re-created shards continue their own dead letter numbering.
         node.Reshard(5).ShouldBeEmpty();
         Reject();
         // The count covers the first round, the replay and the second round. The store would reject a reused number.
-        Letters(node).Count.ShouldBe((2 * written.Count) + 1);
+        StoredDeadLetters(node).Count.ShouldBe((2 * written.Count) + 1);
     }
 
     [Theory]
     [InlineData("sqlite")]
     [InlineData("postgresql")]
     [Trait("Tier", "Full")]
-    public async Task Nobody_may_use_the_store_meanwhile_and_who_knew_another_number_takes_no_shard(string kind)
+    public async Task Resharding_needs_exclusive_access_and_a_node_with_the_old_shard_count_is_refused(string kind)
     {
         using var file = new DatabaseFile();
         var open = Open(kind, file);
@@ -207,12 +207,12 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     // Returns the count and hash of the applied events: from one shard for a global topic, and combined over all shards for other topics.
     private static List<string> Witnesses(CoreNode node) =>
     [
-        .. node.Core.Running.SelectMany(shard => shard.DedupOffsets.Sources.Where(mark => mark.Mark.AppliedCount > 0 && mark.Source.Topic != "MODULE-OUTPUT-FIRST")
-            .Select(mark => (shard.Id, mark.Source, mark.Mark)))
-            .GroupBy(mark => (mark.Source, Shard: mark.Source.Topic == Calendar ? 0 : -1)).OrderBy(marks => marks.Key.Source)
-            .Select(marks => marks.Key.Source.Topic == Calendar ? [marks.First()] : marks.ToList())
-            .Select(marks =>
-                $"{marks[0].Source} {marks.Sum(mark => mark.Mark.AppliedCount)} {marks.Aggregate(0UL, (hash, mark) => hash ^ mark.Mark.AppliedHash):x}"),
+        .. node.Core.Running.SelectMany(shard => shard.DedupOffsets.Sources.Where(offset => offset.Dedup.AppliedCount > 0 && offset.Source.Topic != "MODULE-OUTPUT-FIRST")
+            .Select(offset => (shard.Id, offset.Source, offset.Dedup)))
+            .GroupBy(offset => (offset.Source, Shard: offset.Source.Topic == Calendar ? 0 : -1)).OrderBy(offsets => offsets.Key.Source)
+            .Select(offsets => offsets.Key.Source.Topic == Calendar ? [offsets.First()] : offsets.ToList())
+            .Select(offsets =>
+                $"{offsets[0].Source} {offsets.Sum(offset => offset.Dedup.AppliedCount)} {offsets.Aggregate(0UL, (hash, offset) => hash ^ offset.Dedup.AppliedHash):x}"),
     ];
 
     private static List<string> Windows(CoreNode node) =>
@@ -225,8 +225,8 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
             })).Order(StringComparer.Ordinal),
     ];
 
-    private static List<StoredDeadLetter> Letters(CoreNode node) =>
-        [.. node.Store.ListDeadLettersAsync(DeadLetterFilter.All, null, 1_000, default).AsTask().GetAwaiter().GetResult().OrderBy(letter => letter.Id)];
+    private static List<StoredDeadLetter> StoredDeadLetters(CoreNode node) =>
+        [.. node.Store.ListDeadLettersAsync(DeadLetterFilter.All, null, 1_000, default).AsTask().GetAwaiter().GetResult().OrderBy(deadLetter => deadLetter.Id)];
 
     private static string Describe(ICheckpointStore store) => ((IReshardStore)store).ReshardAsync(rows =>
     {

@@ -30,42 +30,42 @@ public class RestoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     [Theory]
     [InlineData("sqlite", 25)]
     [InlineData("postgresql", 5)]
-    public void A_backup_restored_and_renewed_loses_nothing_that_the_logs_hold_and_repeats_nothing_under_its_own_name(string kind, int seeds)
+    public void A_restored_and_renewed_backup_loses_no_logged_record_and_reuses_no_origin(string kind, int seeds)
     {
-        var takenBack = 0;
+        var rolledBack = 0;
         for (var seed = 1; seed <= seeds; seed++)
         {
             using var file = new DatabaseFile();
             var node = RunWithRestore(kind == "sqlite" ? OnDisk(file) : server.NewDatabase(), seed, renewed: true);
-            var told = $"seed {seed}";
+            var context = $"seed {seed}";
             var earlier = node.Settings.EarlierStores;
 
             // An upload is valid if the backup contains it or the store wrote it after the restore.
             var first = Valid(node, "first", earlier).ToList();
             first.Select(upload => (string)upload["batch_id"]!).Order(StringComparer.Ordinal)
-                .ShouldBe(Enumerable.Range(0, Records).Select(offset => $"METERS:0:{offset}").Order(StringComparer.Ordinal), told);
-            first.ShouldAllBe(upload => upload["missing"]!.AsArray().Count == 0 && upload["failed"]!.AsArray().Count == 0, told);
+                .ShouldBe(Enumerable.Range(0, Records).Select(offset => $"METERS:0:{offset}").Order(StringComparer.Ordinal), context);
+            first.ShouldAllBe(upload => upload["missing"]!.AsArray().Count == 0 && upload["failed"]!.AsArray().Count == 0, context);
             foreach (var upload in first)
-                upload["stations"]!.AsArray().ShouldAllBe(station => (int)station!["first"]! == Offset(upload), told);
+                upload["stations"]!.AsArray().ShouldAllBe(station => (int)station!["first"]! == Offset(upload), context);
             var second = Valid(node, "second", earlier).ToList();
-            second.Count.ShouldBe(Records, told);
-            second.ShouldAllBe(upload => upload["missing"]!.AsArray().Count == 0 && upload["failed"]!.AsArray().Count == 0, told);
+            second.Count.ShouldBe(Records, context);
+            second.ShouldAllBe(upload => upload["missing"]!.AsArray().Count == 0 && upload["failed"]!.AsArray().Count == 0, context);
 
-            node.DeadLetters.ShouldBeEmpty(told);
-            node.Events.OfType<RecordMissing>().ShouldBeEmpty(told);
-            node.Events.OfType<BatchTimedOut>().ShouldBeEmpty(told);
-            WithoutRepeats(node, "first").Select(upload => (string)upload["batch_id"]!).Distinct().Count().ShouldBe(Records, told);
-            takenBack += node.Logs(Pipeline.Modules["first"].OutputTopic)
+            node.DeadLetters.ShouldBeEmpty(context);
+            node.Events.OfType<RecordMissing>().ShouldBeEmpty(context);
+            node.Events.OfType<BatchTimedOut>().ShouldBeEmpty(context);
+            WithoutRepeats(node, "first").Select(upload => (string)upload["batch_id"]!).Distinct().Count().ShouldBe(Records, context);
+            rolledBack += node.Logs(Pipeline.Modules["first"].OutputTopic)
                 .Count(entry => Origin.TryParse(entry.Origin, out var origin) && earlier.IsRolledBack(origin, Pipeline.Modules["first"].OutputTopic));
-            WindowsOf(node).ShouldBe(WindowsOf(RunWithRestore(null, seed, renewed: false)), told);
+            WindowsOf(node).ShouldBe(WindowsOf(RunWithRestore(null, seed, renewed: false)), context);
             node.Close();
         }
 
-        takenBack.ShouldBeGreaterThan(seeds, "else nothing was lost by restoring");
+        rolledBack.ShouldBeGreaterThan(seeds, "else nothing was lost by restoring");
     }
 
     [Fact]
-    public void Without_the_renewal_readers_take_new_outputs_for_repeats()
+    public void Without_renewal_readers_mistake_new_outputs_for_duplicates()
     {
         var lost = 0;
         for (var seed = 1; seed <= 10; seed++)
@@ -108,10 +108,10 @@ public class RestoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
         return node;
     }
 
-    private static void Administer(Func<ICheckpointStore> connect, Func<IStoreAdministration, ValueTask> order)
+    private static void Administer(Func<ICheckpointStore> connect, Func<IStoreAdministration, ValueTask> command)
     {
         var store = (IStoreAdministration)connect();
-        order(store).AsTask().GetAwaiter().GetResult();
+        command(store).AsTask().GetAwaiter().GetResult();
         store.DisposeAsync().AsTask().GetAwaiter().GetResult();
     }
 

@@ -14,7 +14,7 @@ namespace Analytics.Actors.Tests.CoreRules;
 public class RevisionTests
 {
     [Fact]
-    public void Late_answers_go_out_together_as_the_next_revision_which_holds_only_them()
+    public void Late_outcomes_are_uploaded_together_as_a_revision_that_contains_only_them()
     {
         var node = Late("S1");
         node.Complete("m", "S2", Result("""{"late":2}"""));
@@ -39,7 +39,7 @@ public class RevisionTests
     }
 
     [Fact]
-    public void The_last_late_answer_goes_out_at_once_and_the_batch_is_gone()
+    public void The_last_late_outcome_is_uploaded_immediately_and_the_batch_is_removed()
     {
         var node = Late("S1", "S2");
         node.Complete("m", "S3", Result("{}"));
@@ -50,7 +50,7 @@ public class RevisionTests
     }
 
     [Fact]
-    public void A_batch_that_everybody_answered_leaves_nothing_behind()
+    public void A_batch_with_all_outcomes_in_time_leaves_no_state()
     {
         var node = Late("S1", "S2", "S3", "S4");
         node.Shard.Batches.Finished.ShouldBeEmpty();
@@ -58,7 +58,7 @@ public class RevisionTests
     }
 
     [Fact]
-    public void A_late_error_is_told_and_a_late_nothing_is_not()
+    public void A_late_error_causes_a_revision_but_a_late_empty_outcome_does_not()
     {
         var node = Late("S1");
         node.Complete("m", "S2", Nothing);
@@ -74,7 +74,7 @@ public class RevisionTests
     }
 
     [Fact]
-    public void The_first_result_of_a_batch_that_had_none_is_its_first_revision_and_tells_all()
+    public void The_first_result_of_a_batch_without_results_creates_a_complete_first_revision()
     {
         var node = new CoreNode(OneModule("\"retries\": 0")).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2", "S3"));
@@ -89,7 +89,7 @@ public class RevisionTests
     }
 
     [Fact]
-    public void What_comes_after_a_batch_was_complete_at_its_share_is_a_revision()
+    public void Outcomes_after_a_batch_has_reached_its_completeAt_share_become_revisions()
     {
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"completeAt\": 0.5 }")).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2", "S3", "S4"));
@@ -103,7 +103,7 @@ public class RevisionTests
     }
 
     [Fact]
-    public void Complete_at_none_uploads_the_first_result_as_the_first_revision()
+    public void CompleteAt_zero_uploads_the_first_result_as_the_first_revision()
     {
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"completeAt\": 0.0 }"));
         node.Produce(Meters, Values(1, "S1", "S2"));
@@ -111,7 +111,7 @@ public class RevisionTests
     }
 
     [Fact]
-    public void A_call_that_could_not_begin_earlier_is_never_too_late()
+    public void A_call_that_could_not_start_earlier_is_never_too_late()
     {
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"retention\": \"1min\" }"), new CoreNodeOptions { Shards = 3 }).Hold("m");
         for (var number = 0; number < 3; number++) node.Produce(Meters, Values(number, "S1", "S2", "S3"));
@@ -137,7 +137,7 @@ public class RevisionTests
     }
 
     [Fact]
-    public void What_the_module_itself_took_longer_for_than_the_retention_is_counted_and_dead_lettered()
+    public void A_call_that_runs_longer_than_the_retention_is_counted_and_dead_lettered()
     {
         var node = new CoreNode(OneModule("\"batch\": { \"kind\": \"record\", \"retention\": \"1min\" }")).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2", "S3", "S4"));
@@ -151,17 +151,17 @@ public class RevisionTests
         node.Uploads("m").Count.ShouldBe(2);
         node.Shard.Batches.LateOutcomes.ShouldBe(2);
         Rows(node).ShouldBeEmpty();
-        var letter = node.DeadLetters.ShouldHaveSingleItem();
-        ((string)letter["reason"]!).ShouldBe("late-answer");
-        ((string)letter["station"]!).ShouldBe("S3");
-        ((string)letter["topic"]!).ShouldBe(Meters);
-        Convert.FromBase64String((string)letter["bytes"]!).ShouldBe("""{"late":1}"""u8.ToArray());
+        var deadLetter = node.DeadLetters.ShouldHaveSingleItem();
+        ((string)deadLetter["reason"]!).ShouldBe("late-answer");
+        ((string)deadLetter["station"]!).ShouldBe("S3");
+        ((string)deadLetter["topic"]!).ShouldBe(Meters);
+        Convert.FromBase64String((string)deadLetter["bytes"]!).ShouldBe("""{"late":1}"""u8.ToArray());
         node.Restart();
         node.Shard.Batches.LateOutcomes.ShouldBe(2, "the count is kept");
     }
 
     [Fact]
-    public void Revisions_and_what_they_gather_survive_restarts()
+    public void Revisions_and_their_collected_outcomes_survive_restarts()
     {
         var node = Late("S1");
         node.Advance(2_000);
@@ -184,17 +184,17 @@ public class RevisionTests
     }
 
     [Fact]
-    public void A_batch_that_is_over_keeps_only_what_it_still_needs()
+    public void A_finished_batch_keeps_only_the_state_that_it_still_needs()
     {
         var node = Late("S1", "S2");
         var row = Rows(node).ShouldHaveSingleItem();
         row.Expected.ShouldBe(["S3", "S4"]);
-        row.Answers.ShouldBeEmpty();
+        row.Outcomes.ShouldBeEmpty();
         row.ExpectedCount.ShouldBe(4);
     }
 
     [Fact]
-    public void Too_many_stations_kept_for_late_answers_let_the_oldest_batches_go()
+    public void The_oldest_batches_are_evicted_when_too_many_stations_are_retained_for_late_outcomes()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { RetainedStationsMax = 4 } }).Hold("m");
         for (var number = 0; number < 3; number++)
@@ -233,18 +233,18 @@ public class RevisionTests
     }
 
     [Fact]
-    public void Repeated_manifests_and_answers_change_nothing_after_the_end()
+    public void Redelivered_manifests_and_outcomes_do_not_change_a_finished_batch()
     {
         var node = Late("S1", "S2");
-        Again();
+        RedeliverAll();
         node.Advance(2_000);
-        Again();
+        RedeliverAll();
         node.Complete("m", "S3", Result("""{"late":3}"""));
-        Again();
+        RedeliverAll();
         node.Advance(1_000);
-        Again();
+        RedeliverAll();
         node.Complete("m", "S4", Result("""{"late":4}"""));
-        Again();
+        RedeliverAll();
         node.Advance(20_000);
         Revisions(node).ShouldBe(["1: S1 S2; ; S3 S4", "2: S3; ; S4", "3: S4; ; "]);
         node.Events.OfType<BatchOpened>().Count().ShouldBe(1);
@@ -252,24 +252,24 @@ public class RevisionTests
         node.Shard.Batches.Finished.ShouldBeEmpty();
         node.Shard.Batches.LateOutcomes.ShouldBe(0);
 
-        void Again()
+        void RedeliverAll()
         {
             foreach (var message in node.Messages.ToList()) node.Redeliver(message);
         }
     }
 
     [Fact]
-    public void An_answer_of_a_station_that_was_not_expected_changes_nothing()
+    public void An_outcome_of_an_unexpected_station_changes_nothing()
     {
         var node = Late("S1");
-        ReceiveAnswers(node, 0, Answer("S9", 0), Answer("S1", 0));
+        ReceiveOutcomes(node, 0, OutcomeOf("S9", 0), OutcomeOf("S1", 0));
         node.Run();
         node.Advance(2_000);
         node.Uploads("m").Count.ShouldBe(1);
     }
 
     [Fact]
-    public void A_module_that_depends_on_another_has_its_deadline_after_that_ones()
+    public void The_deadline_of_a_dependent_module_follows_the_deadline_of_its_dependency()
     {
         const string modules = """ "first": { "topics": ["METERS"] }, "second": { "topics": [], "dependsOn": ["first"] } """;
         var node = new CoreNode(With(modules)).Hold("first");
@@ -284,7 +284,7 @@ public class RevisionTests
     }
 
     [Fact]
-    public void A_batch_whose_module_is_gone_is_let_go()
+    public void A_batch_is_dropped_when_its_module_is_removed()
     {
         var node = Late("S1");
         node.Restart(PipelineFiles.Valid(OneModule().Replace("\"m\"", "\"n\"")));

@@ -11,7 +11,7 @@ public class SilenceTests
     private const long NowMs = 1_763_000_000_000;
 
     [Fact]
-    public void The_first_of_several_open_seconds_wakes_the_station()
+    public void The_earliest_of_several_open_seconds_sets_the_station_timer()
     {
         var pipeline = PipelineFiles.DefaultConfiguration();
         var first = pipeline.Topics[DefaultTopics.Order];

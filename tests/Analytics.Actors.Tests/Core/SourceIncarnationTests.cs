@@ -24,22 +24,22 @@ public class SourceIncarnationTests
     };
 
     [Fact]
-    public void The_same_log_goes_on_also_where_records_were_compacted_away_or_retention_has_taken_some()
+    public void The_incarnation_continues_after_compaction_or_retention_has_removed_records()
     {
         foreach (var facts in new[] { Known, Known with { Found = null }, Known with { Log = new(60, 200) }, Known with { Log = new(0, 100) } })
             SourceIncarnation.Decide(facts).ShouldBe(new IncarnationDecision.Continue(Known.Row!));
     }
 
     [Fact]
-    public void The_furthest_position_of_this_life_tells_which_record_to_look_up() =>
+    public void The_furthest_position_of_the_incarnation_selects_the_record_to_verify() =>
         SourceIncarnation.PositionToVerify(Known).ShouldBe(Known.Positions[1]);
 
     [Fact]
-    public void A_topic_made_anew_is_told_by_its_id_however_long_it_is_and_read_from_its_first_record() =>
+    public void A_recreated_topic_of_any_length_is_detected_by_its_id_and_read_from_its_first_record() =>
         SourceIncarnation.Decide(Known with { TopicId = AnotherId, Log = new(5, 5_000) }).ShouldBe(new IncarnationDecision.Restart(GapReason.Recreated, 100, 5, 4));
 
     [Fact]
-    public void Where_brokers_tell_no_id_another_record_or_a_log_that_is_too_short_tells_it()
+    public void Without_a_topic_id_a_different_record_or_a_too_short_log_reveals_a_recreated_topic()
     {
         foreach (var row in new[] { Known.Row!, Known.Row! with { TopicId = "" } })
         {
@@ -51,7 +51,7 @@ public class SourceIncarnationTests
     }
 
     [Fact]
-    public void An_id_that_was_not_known_is_noted() =>
+    public void A_previously_unknown_topic_id_is_recorded() =>
         SourceIncarnation.Decide(Known with { Row = Known.Row! with { TopicId = "" } }).ShouldBe(new IncarnationDecision.Continue(Known.Row!));
 
     [Theory]
@@ -59,17 +59,17 @@ public class SourceIncarnationTests
     [InlineData(60, 40)]
     // The log is truncated before all shards.
     [InlineData(30, 30)]
-    public void A_log_that_lost_its_end_with_a_broker_is_read_again_from_where_the_hindmost_shard_stood(int end, int begin) =>
+    public void A_truncated_log_is_read_again_from_the_position_of_the_slowest_shard(int end, int begin) =>
         SourceIncarnation.Decide(Known with { Log = new(0, end), Found = null })
         .ShouldBe(new IncarnationDecision.Restart(GapReason.BeyondEnd, 100, begin, 4) { NewerThanMs = SourceIncarnation.PositionToVerify(Known)!.LastTimestampMs });
 
     [Fact]
-    public void A_log_that_was_cut_back_and_has_grown_again_is_told_by_the_record_before_the_position() =>
+    public void A_log_that_was_truncated_and_has_grown_again_is_detected_by_the_record_before_the_position() =>
         SourceIncarnation.Decide(Known with { Found = Other })
         .ShouldBe(new IncarnationDecision.Restart(GapReason.BeyondEnd, 100, 40, 4) { NewerThanMs = SourceIncarnation.PositionToVerify(Known)!.LastTimestampMs });
 
     [Fact]
-    public void What_nobody_has_read_begins_where_the_topic_says_and_a_partition_that_was_added_at_its_first_record()
+    public void An_unread_partition_starts_at_the_configured_position_and_an_added_one_at_its_first_record()
     {
         var latest = new StartPosition(StartKind.Latest);
         var facts = new IncarnationFacts { Log = new(0, 200), TopicId = Id, Start = latest };

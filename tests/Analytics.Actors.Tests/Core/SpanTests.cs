@@ -17,7 +17,7 @@ public class SpanTests
     private const long MinuteMs = StartMs - 20_000;
 
     [Fact]
-    public void Each_minute_has_one_call_with_its_entries_in_the_order_of_their_times()
+    public void Each_minute_gets_one_call_with_its_entries_in_time_order()
     {
         var node = Node(OneModule(Minutes));
         foreach (var second in new[] { 21, 25, 23, 59, 60, 69 }) Send(node, "S1", second);
@@ -34,7 +34,7 @@ public class SpanTests
     }
 
     [Fact]
-    public void A_past_that_is_read_again_has_the_same_spans_as_when_it_was_the_present()
+    public void Reprocessed_history_has_the_same_spans_as_live_data()
     {
         var node = Node(OneModule(Minutes));
         node.Advance(30L * 86_400_000);
@@ -46,7 +46,7 @@ public class SpanTests
     }
 
     [Fact]
-    public void What_comes_too_late_is_a_dead_letter_and_one_station_does_not_close_anothers()
+    public void A_late_entry_is_dead_lettered_and_one_station_does_not_close_the_spans_of_another()
     {
         var node = Node(OneModule(Minutes));
         Send(node, "FAST", 21);
@@ -62,7 +62,7 @@ public class SpanTests
     }
 
     [Fact]
-    public void Late_entries_correct_the_result_where_that_is_asked_for()
+    public void Late_entries_correct_the_result_if_corrections_are_enabled()
     {
         var node = Node(OneModule(""" "trigger": { "window": "1min", "late": { "correct": "10min" } } """));
         Send(node, "S1", 21);
@@ -79,7 +79,7 @@ public class SpanTests
     }
 
     [Fact]
-    public void A_station_that_left_memory_has_its_span_closed_in_time()
+    public void The_span_of_a_passivated_station_closes_on_time()
     {
         var node = Node(OneModule(""" "trigger": { "window": "6h" } """));
         Send(node, "S1", 21);
@@ -93,7 +93,7 @@ public class SpanTests
     }
 
     [Fact]
-    public void Topics_beside_the_gathered_ones_are_taken_as_they_are()
+    public void Topics_outside_the_event_time_window_contribute_their_current_data()
     {
         var node = Node(With(""" "m": { "topics": ["PARAMS", "METERS"], "trigger": { "window": "1min", "event": ["METERS"] } } """));
         node.Produce("PARAMS", """[{"stationId":"S1","capacity":7}]""");
@@ -164,7 +164,7 @@ public class SpanTests
     }
 
     [Fact]
-    public void A_window_ends_as_it_was_begun_and_those_of_another_length_follow_it()
+    public void A_window_keeps_its_length_after_a_reconfiguration_and_windows_of_the_new_length_follow_it()
     {
         var node = Node(OneModule(""" "trigger": { "window": "3min" } """));
         // The window is 02:12 to 02:15, aligned to the pipeline's time zone.
@@ -179,7 +179,7 @@ public class SpanTests
     }
 
     [Fact]
-    public void Entries_are_in_the_order_of_their_times_also_where_the_stations_clock_is_ahead()
+    public void Entries_are_in_time_order_even_if_the_station_clock_is_ahead()
     {
         var node = Node(OneModule(""" "trigger": { "window": "1min" } """));
         node.Advance(1_000);
@@ -189,7 +189,7 @@ public class SpanTests
     }
 
     [Fact]
-    public void Nobody_is_called_for_an_entry_that_cannot_be_used()
+    public void No_module_is_called_for_an_invalid_entry()
     {
         var node = Node(Build(
             """ "METERS": { "envelope": "list", "fields": [{ "from": "value", "type": "number" }] } """,
@@ -206,7 +206,7 @@ public class SpanTests
     [Theory]
     [InlineData(30_000)]
     [InlineData(3_600_000)]
-    public void An_outage_of_the_brokers_makes_nobody_silent(int outageMs)
+    public void A_broker_outage_does_not_advance_the_watermark(int outageMs)
     {
         var node = Node(OneModule(Minutes), new CoreNodeOptions { Adjust = settings => settings with { ReportsLogEnds = true } });
         Send(node, "S1", 21);
@@ -265,9 +265,10 @@ public class SpanTests
             node.Advance(200_000);
             var windows = node.Uploads("m").GroupBy(upload => (string)upload["window"]!["start"]!)
                 .Select(revisions => revisions.MaxBy(upload => (int)upload["window"]!["revision"]!)!).ToList();
-            var told = windows.SelectMany(upload => upload["output"]!["seen"]!.AsArray().Select(value => (int)value!)).Concat(node.DeadLetters.Select(Late))
+            var accounted = windows.SelectMany(upload => upload["output"]!["seen"]!.AsArray().Select(value => (int)value!))
+                .Concat(node.DeadLetters.Select(Late))
                 .Order();
-            told.ShouldBe(Enumerable.Range(20, 180), $"seed {seed}");
+            accounted.ShouldBe(Enumerable.Range(20, 180), $"seed {seed}");
             foreach (var (one, next) in windows.OrderBy(upload => (string)upload["window"]!["start"]!)
                 .Zip(windows.OrderBy(upload => (string)upload["window"]!["start"]!).Skip(1)))
                 string.CompareOrdinal((string)one["window"]!["end"]!, (string)next["window"]!["start"]!).ShouldBeLessThanOrEqualTo(0, $"seed {seed}");
@@ -280,7 +281,7 @@ public class SpanTests
     [InlineData(""" "trigger": { "event": true, "lateness": "1s" } """, "trigger.lateness", "only to a trigger with")]
     [InlineData(""" "trigger": { "window": "1min", "late": { } } """, "trigger.late.correct", "must be the duration for which")]
     [InlineData(""" "trigger": { "window": "1min" }, "batch": "record" """, "batch", "sends each result as its own record")]
-    public void What_has_no_meaning_beside_a_window_is_refused(string options, string path, string rule)
+    public void Options_that_conflict_with_a_window_trigger_are_rejected(string options, string path, string rule)
     {
         var problem = PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(OneModule(options)), "pipeline.json").Problems.ShouldHaveSingleItem();
         problem.Path.ShouldBe("modules.m." + path);
@@ -296,10 +297,10 @@ public class SpanTests
     private static IEnumerable<int> Listed(JsonNode? seen) => seen?.AsArray().Select(value => (int)value!) ?? [];
 
     // Returns the value of the entry in a dead letter.
-    private static int Late(JsonObject letter)
+    private static int Late(JsonObject deadLetter)
     {
-        letter["reason"]!.GetValue<string>().ShouldBe("late-entry");
-        var item = JsonNode.Parse(Convert.FromBase64String((string)letter["bytes"]!))!;
+        deadLetter["reason"]!.GetValue<string>().ShouldBe("late-entry");
+        var item = JsonNode.Parse(Convert.FromBase64String((string)deadLetter["bytes"]!))!;
         return (int)(item["value"] ?? item["capacity"])!;
     }
 

@@ -18,23 +18,23 @@ public class StationAdminTests
 
     private static long number;
 
-    private static long Order(CoreNode node, StationCommand order, string station = "S1", Epoch? epoch = null)
+    private static long Issue(CoreNode node, StationCommand command, string station = "S1", Epoch? epoch = null)
     {
-        node.Send(new StationCommandIssued(++number, new ShardId(0), epoch ?? node.Shard.Epoch, station, order, "anna"));
+        node.Send(new StationCommandIssued(++number, new ShardId(0), epoch ?? node.Shard.Epoch, station, command, "anna"));
         return number;
     }
 
-    private static void ShouldEnd(CoreNode node, long order, StationCommandOutcome outcome) =>
-        node.CommandsEnded.Where(ended => ended.Number == order).ShouldHaveSingleItem().Outcome.ShouldBe(outcome);
+    private static void ShouldEnd(CoreNode node, long command, StationCommandOutcome outcome) =>
+        node.CommandsEnded.Where(ended => ended.Number == command).ShouldHaveSingleItem().Outcome.ShouldBe(outcome);
 
     [Fact]
-    public void A_paused_station_answers_nothing_and_its_windows_go_on()
+    public void A_paused_station_makes_no_calls_but_keeps_updating_its_windows()
     {
         var node = new CoreNode(With(Both));
         node.Produce(Meters, Values(1, "S1", "S2"));
         node.Advance(100);
         node.Calls.Clear();
-        ShouldEnd(node, Order(node, StationCommand.Pause), StationCommandOutcome.Done);
+        ShouldEnd(node, Issue(node, StationCommand.Pause), StationCommandOutcome.Done);
 
         node.Produce(Meters, Values(2, "S1", "S2"));
         node.Advance(100);
@@ -43,25 +43,25 @@ public class StationAdminTests
         ((int)upload["expected_count"]!).ShouldBe(2);
         upload["missing"]!.AsArray().Select(station => (string)station!).ShouldBe(["S1"]);
 
-        ShouldEnd(node, Order(node, StationCommand.Resume), StationCommandOutcome.Done);
+        ShouldEnd(node, Issue(node, StationCommand.Resume), StationCommandOutcome.Done);
         node.Calls.Clear();
         node.Produce(Params, """[{"stationId":"S1","capacity":5}]""");
         ((int)node.Calls.ShouldHaveSingleItem().Input["value"]!).ShouldBe(2, "the window took the record that came while it was paused");
-        node.Events.OfType<StationCommandExecuted>().Select(steered => (steered.Order, steered.By))
+        node.Events.OfType<StationCommandExecuted>().Select(executed => (executed.Command, executed.By))
             .ShouldBe([(StationCommand.Pause, "anna"), (StationCommand.Resume, "anna")]);
     }
 
     [Fact]
-    public void A_forgotten_station_has_nothing_either_of_what_the_pipeline_had_before()
+    public void Forgetting_a_station_also_removes_its_windows_from_earlier_pipelines()
     {
-        var gathering = With(""" "m": { "topics": ["METERS"], "trigger": { "window": "1h" } } """);
-        var node = new CoreNode(gathering);
+        var windowed = With(""" "m": { "topics": ["METERS"], "trigger": { "window": "1h" } } """);
+        var node = new CoreNode(windowed);
         node.Produce(Meters, Values(1, "S1", "S2"));
         node.Produce(Params, """[{"stationId":"S1","capacity":5}]""");
         node.Restart(
             PipelineFiles.Valid(Build($$""" "{{Params}}": { "envelope": "list", "fields": ["capacity"] }""", """ "other": { "topics": ["PARAMS"] } """)));
-        ShouldEnd(node, Order(node, StationCommand.Forget), StationCommandOutcome.Done);
-        node.Restart(PipelineFiles.Valid(gathering));
+        ShouldEnd(node, Issue(node, StationCommand.Forget), StationCommandOutcome.Done);
+        node.Restart(PipelineFiles.Valid(windowed));
         Rows(node).ShouldBe(["S2 METERS", "S2 METERS@m"]);
     }
 
@@ -72,18 +72,18 @@ public class StationAdminTests
     [Theory]
     [InlineData(StationCommand.Pause)]
     [InlineData(StationCommand.Forget)]
-    internal void What_is_owed_is_answered_at_once_and_a_running_call_keeps_its_place_until_it_returns(StationCommand order)
+    internal void Pending_calls_end_immediately_and_a_running_call_keeps_its_slot_until_it_returns(StationCommand command)
     {
         var node = new CoreNode(With(Both)).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
         node.Produce(Meters, Values(2, "S1"));
-        ShouldEnd(node, Order(node, order), StationCommandOutcome.Done);
+        ShouldEnd(node, Issue(node, command), StationCommandOutcome.Done);
         node.Advance(100);
         node.Shard.Batches.Batches.ShouldBeEmpty("both batches have their answer");
         node.Shard.IsFull.ShouldBeFalse();
         node.Shard.Calls.RunningCount.ShouldBe(0);
 
-        if (order == StationCommand.Pause) Order(node, StationCommand.Resume);
+        if (command == StationCommand.Pause) Issue(node, StationCommand.Resume);
         node.Produce(Meters, Values(3, "S1"));
         node.Calls.Count.ShouldBe(1, "the code of the first call still runs");
         node.Complete("m", "S1", Result("""{"late":1}"""));
@@ -94,13 +94,13 @@ public class StationAdminTests
     }
 
     [Fact]
-    public void A_paused_station_stays_paused_after_a_crash_and_when_it_was_passivated()
+    public void A_paused_station_stays_paused_after_passivation_and_a_crash()
     {
         var node = new CoreNode(With(Both), new CoreNodeOptions { Adjust = settings => settings with { StationsMax = 0, PassivateAfterMs = 1_000 } });
         node.Produce(Meters, Values(1, "S1"));
         node.Advance(130_000);
         node.Shard.Stations.ShouldBeEmpty();
-        ShouldEnd(node, Order(node, StationCommand.Pause), StationCommandOutcome.Done);
+        ShouldEnd(node, Issue(node, StationCommand.Pause), StationCommandOutcome.Done);
         node.Advance(130_000);
         node.Shard.Stations.ShouldBeEmpty();
         node.Restart();
@@ -110,13 +110,13 @@ public class StationAdminTests
         node.Calls.ShouldBeEmpty();
         node.Advance(2_000);
         node.Shard.Batches.Batches.ShouldBeEmpty();
-        Order(node, StationCommand.Resume);
+        Issue(node, StationCommand.Resume);
         node.Produce(Meters, Values(3, "S1"));
         node.Calls.ShouldHaveSingleItem();
     }
 
     [Fact]
-    public void A_forgotten_station_is_gone_from_the_store_and_its_next_record_makes_it_anew()
+    public void A_forgotten_station_is_deleted_from_the_store_and_its_next_record_recreates_it()
     {
         var node = new CoreNode(With(Both));
         node.Produce(Params, """[{"stationId":"S1","capacity":5}]""");
@@ -124,7 +124,7 @@ public class StationAdminTests
         node.Produce(Orders, SmallPipelines.Order("S1", 1));
         node.Advance(100);
         node.Shard.StationCount.ShouldBe(1);
-        ShouldEnd(node, Order(node, StationCommand.Forget), StationCommandOutcome.Done);
+        ShouldEnd(node, Issue(node, StationCommand.Forget), StationCommandOutcome.Done);
         node.Shard.StationCount.ShouldBe(0);
         node.Advance(200_000);
         node.Shard.Stations.ShouldBeEmpty();
@@ -140,16 +140,16 @@ public class StationAdminTests
     }
 
     [Fact]
-    public void A_record_that_comes_with_the_order_makes_the_station_anew_in_the_same_checkpoint()
+    public void A_record_that_arrives_with_the_forget_command_recreates_the_station_in_the_same_checkpoint()
     {
         var node = new CoreNode(With(Both), new CoreNodeOptions { CheckpointIntervalMs = 1_000 });
         node.Produce(Params, """[{"stationId":"S1","capacity":5}]""");
         node.Advance(2_000);
         var before = node.Checkpoints.Count;
         node.Write(Meters, Values(2, "S1"));
-        var order = Order(node, StationCommand.Forget);
+        var command = Issue(node, StationCommand.Forget);
         node.Advance(2_000);
-        ShouldEnd(node, order, StationCommandOutcome.Done);
+        ShouldEnd(node, command, StationCommandOutcome.Done);
         node.Checkpoints.Count.ShouldBeGreaterThan(before);
         node.Restart();
         node.Calls.Clear();
@@ -159,21 +159,21 @@ public class StationAdminTests
     }
 
     [Fact]
-    public void An_order_of_another_epoch_or_for_an_unknown_station_does_nothing()
+    public void A_command_of_another_epoch_or_for_an_unknown_station_does_nothing()
     {
         var node = new CoreNode(With(Both));
-        ShouldEnd(node, Order(node, StationCommand.Pause, "nobody"), StationCommandOutcome.UnknownStation);
+        ShouldEnd(node, Issue(node, StationCommand.Pause, "nobody"), StationCommandOutcome.UnknownStation);
         node.Produce(Meters, Values(1, "S1"));
         var earlier = node.Shard.Epoch;
         node.Restart();
-        ShouldEnd(node, Order(node, StationCommand.Pause, epoch: earlier), StationCommandOutcome.NotCarriedOut);
+        ShouldEnd(node, Issue(node, StationCommand.Pause, epoch: earlier), StationCommandOutcome.NotCarriedOut);
         node.Calls.Clear();
         node.Produce(Meters, Values(2, "S1"));
         node.Calls.ShouldHaveSingleItem();
     }
 
     [Fact]
-    public void An_order_is_done_when_its_checkpoint_has_committed_and_not_before()
+    public void A_command_is_done_only_after_its_checkpoint_has_committed()
     {
         var node = new CoreNode(With(Both));
         node.Produce(Meters, Values(1, "S1"));
@@ -190,24 +190,24 @@ public class StationAdminTests
     }
 
     [Fact]
-    public void Answers_of_a_station_are_kept_for_a_while_the_newest_first()
+    public void Recent_outcomes_of_a_station_are_listed_newest_first()
     {
         var node = new CoreNode(With(Both));
         for (var value = 1; value <= 3; value++) node.Produce(Meters, Values(value, "S1", "S2"));
-        Order(node, StationCommand.Pause);
+        Issue(node, StationCommand.Pause);
         node.Produce(Meters, Values(4, "S1"));
         var recent = node.Shard.Outputs.Recent.Of("S1", 3);
-        recent.Select(answer => answer.BatchId).ShouldBe([$"{Meters}:0:3", $"{Meters}:0:2", $"{Meters}:0:1"]);
+        recent.Select(outcome => outcome.BatchId).ShouldBe([$"{Meters}:0:3", $"{Meters}:0:2", $"{Meters}:0:1"]);
         recent[0].Reason.ShouldBe("the station is paused");
         recent[1].Attempt.ShouldBe(1);
     }
 
     [Fact]
-    public void A_kept_answer_names_its_batch_whatever_the_id_is_like()
+    public void A_recent_outcome_keeps_its_batch_id_for_any_length_and_characters()
     {
         string[] ids = [.. Enumerable.Range(0, 100).Select(length => new string('x', length)), "ZÄHLER:0:1", "a:0:站"];
         var recent = new Analytics.Actors.Core.Outputs.RecentOutcomes();
         foreach (var id in ids) recent.Add(new(0, "S1", "m", id, Analytics.Actors.Core.Protocol.Outcome.Result, "", 1));
-        recent.Of("S1", ids.Length).Select(answer => answer.BatchId).Reverse().ShouldBe(ids);
+        recent.Of("S1", ids.Length).Select(outcome => outcome.BatchId).Reverse().ShouldBe(ids);
     }
 }

@@ -20,12 +20,12 @@ internal static class StationContexts
         var settings = new ShardSettings { Pipeline = pipeline, Group = "g", ShardCount = 1, StoreId = "be4c4be4c4be" };
         var outputs = new ShardOutputs(new ShardId(0), new Epoch(1), settings);
         var calls = new CallRegister(outputs);
-        var logs = new PartitionCursors(settings, outputs, 0);
+        var cursors = new PartitionCursors(settings, outputs, 0);
         var handlers = new BatchHandlers(settings, outputs, calls);
         var batches = new BatchRegister(
-            settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new ShardProgress(), logs.IsAhead);
+            settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new ShardProgress(), cursors.IsAhead);
         var windowContexts = new WindowContexts(pipeline.TimeZone, long.MaxValue, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
-        var progress = new SourceProgress(settings, outputs.Shard, logs, new ShardBacklog(settings, outputs, calls, handlers), 0);
+        var progress = new SourceProgress(settings, outputs.Shard, cursors, new ShardBacklog(settings, outputs, calls, handlers), 0);
         return new StationContext(
             settings, outputs, new OutcomeRouter(settings, outputs, batches), calls, windowContexts, new GlobalWindows(windowContexts), progress);
     }

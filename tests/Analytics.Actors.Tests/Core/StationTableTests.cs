@@ -35,7 +35,7 @@ public class StationTableTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void The_table_holds_what_a_dictionary_holds(int seed)
+    public void The_table_behaves_like_a_dictionary(int seed)
     {
         var random = TestSeed.Random(seed);
         var table = new StationTable();
@@ -69,9 +69,9 @@ public class StationTableTests
     }
 
     [Fact]
-    public void At_the_limit_the_station_that_was_used_longest_ago_goes()
+    public void At_the_limit_the_least_recently_used_station_is_evicted()
     {
-        var residents = Residents(most: 3, [.. Enumerable.Range(1, 3).Select(number => $"S{number}")]);
+        var residents = Residents(capacity: 3, [.. Enumerable.Range(1, 3).Select(number => $"S{number}")]);
         residents.Use(residents.Find("S1")!, 1);
         residents.Use(residents.Find("S2")!, 1);
         residents.Add(New("S4"), 2);
@@ -80,10 +80,10 @@ public class StationTableTests
     }
 
     [Fact]
-    public void Below_the_limit_a_station_goes_when_it_was_idle_and_not_before()
+    public void Below_the_limit_a_station_is_passivated_only_after_its_idle_time()
     {
         // A use at 100 is within an eighth of the idle time of 1,000, so it does not move the station in the LRU list.
-        var residents = Residents(most: 10, "S1", "S2", "S3");
+        var residents = Residents(capacity: 10, "S1", "S2", "S3");
         residents.Use(residents.Find("S1")!, 100);
         residents.Passivate(idleSinceMs: 50, 0).ShouldBe(2);
         residents.Stations.Keys.ShouldBe(["S1"]);
@@ -92,9 +92,9 @@ public class StationTableTests
     }
 
     [Fact]
-    public void Below_the_limit_stations_keep_the_order_of_their_use_but_for_an_eighth_of_the_time()
+    public void Below_the_limit_the_LRU_order_is_accurate_to_an_eighth_of_the_idle_time()
     {
-        var residents = Residents(most: 4, "S1", "S2", "S3");
+        var residents = Residents(capacity: 4, "S1", "S2", "S3");
         residents.Use(residents.Find("S1")!, 200);
         residents.Use(residents.Find("S2")!, 100);
         residents.Add(New("S4"), 300);
@@ -106,9 +106,9 @@ public class StationTableTests
 
     private static readonly IComparer<Station> ById = Comparer<Station>.Create((left, right) => string.CompareOrdinal(left.Id, right.Id));
 
-    private static ResidentStations Residents(int most, params string[] ids)
+    private static ResidentStations Residents(int capacity, params string[] ids)
     {
-        var residents = new ResidentStations(most, 1_000);
+        var residents = new ResidentStations(capacity, 1_000);
         foreach (var id in ids) residents.Add(New(id), 0);
         return residents;
     }

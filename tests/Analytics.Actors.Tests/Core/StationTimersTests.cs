@@ -9,7 +9,7 @@ public class StationTimersTests
 
     /// <summary>Simulates a one-day interval that alternates with the one-second idle timeout after each charging order.</summary>
     [Fact]
-    public void A_timer_that_is_moved_to_earlier_and_back_again_does_not_pile_up_entries()
+    public void Moving_a_timer_earlier_and_back_does_not_accumulate_queue_entries()
     {
         var timers = new StationTimers();
         var timer = timers.Of("S1");
@@ -31,17 +31,17 @@ public class StationTimersTests
     }
 
     [Fact]
-    public void Stations_are_told_of_just_the_times_that_they_asked_for_last()
+    public void Timers_fire_only_at_the_last_requested_times()
     {
         var random = TestSeed.Random(11);
         var timers = new StationTimers();
         var wanted = new Dictionary<string, long>();
         for (var now = 0L; now < 20_000; now += random.Next(20))
         {
-            List<string> told = [];
-            while (timers.TakeDue(now) is { } id) told.Add(id);
+            List<string> fired = [];
+            while (timers.TakeDue(now) is { } id) fired.Add(id);
             var due = wanted.Where(pair => pair.Value <= now).Select(pair => pair.Key).ToList();
-            told.ShouldBe(due, ignoreOrder: true);
+            fired.ShouldBe(due, ignoreOrder: true);
             foreach (var id in due) wanted.Remove(id);
             if (wanted.Count > 0) (timers.NextDueMs <= wanted.Values.Min()).ShouldBeTrue();
             for (var count = random.Next(4); count > 0; count--)

@@ -27,7 +27,7 @@ public class TombstoneTests
     [InlineData("false", 4, """{"schema":{"type":"string"},"payload":"S1"}""")]
     [InlineData("false", 4, """{"schema":{"type":"struct"},"payload":{"StationID":"S1"}}""")]
     [InlineData("true", 1, "S1")]
-    public void The_stations_window_of_the_topic_is_emptied(string keyed, int shards, string key)
+    public void A_tombstone_empties_the_station_window_of_its_topic(string keyed, int shards, string key)
     {
         var node = new CoreNode(Topics(keyed), new CoreNodeOptions { Shards = shards });
         node.Produce(Params, """[{"stationId":"S1","capacity":5},{"stationId":"S2","capacity":6}]""");
@@ -37,12 +37,13 @@ public class TombstoneTests
         node.Run();
         node.Calls.Count.ShouldBe(calls, "it calls no module");
         node.DeadLetters.ShouldBeEmpty();
-        node.Events.OfType<EventApplied>().Last().ShouldSatisfyAllConditions(part => part.Station.ShouldBe("S1"), part => part.IsRemoval.ShouldBeTrue());
+        node.Events.OfType<EventApplied>().Last()
+            .ShouldSatisfyAllConditions(applied => applied.Station.ShouldBe("S1"), applied => applied.IsRemoval.ShouldBeTrue());
         Windows(node).ShouldBe(["S1 PARAMS", "S2 METERS", "S2 PARAMS"]);
     }
 
     [Fact]
-    public void One_that_names_nobody_is_counted_and_no_dead_letter()
+    public void A_tombstone_without_a_station_is_counted_and_not_dead_lettered()
     {
         var node = new CoreNode(Topics("false"), new CoreNodeOptions { Shards = 4 });
         node.Produce(Meters, Values(1, "S1"));
@@ -56,7 +57,7 @@ public class TombstoneTests
     }
 
     [Fact]
-    public void Of_a_global_topic_it_takes_away_what_all_stations_have()
+    public void A_tombstone_on_a_global_topic_removes_the_data_for_all_stations()
     {
         var node = new CoreNode(Topics("false"), new CoreNodeOptions { Shards = 3 });
         node.Produce(Calendar, """{"day":"Monday"}""");
@@ -72,26 +73,26 @@ public class TombstoneTests
     }
 
     [Fact]
-    public void Times_of_a_global_topic_are_judged_afterwards_as_before()
+    public void Times_of_a_global_topic_are_still_validated_after_a_tombstone()
     {
         var node = new CoreNode(Build(
             """ "METERS": { "envelope": "list", "fields": ["value"] }, "CALENDAR": { "scope": "global", "envelope": "object", "fields": ["day"], "time": "at", "triggers": false } """,
             """ "m": { "topics": ["METERS", "CALENDAR"], "requires": ["METERS"] } """));
         node.Produce(Calendar, """{"day":"Monday"}""");
-        AheadIsNoticed(1);
+        AssertAheadWarning(1);
         node.WriteTombstone(Calendar, null);
         node.Run();
-        AheadIsNoticed(2);
+        AssertAheadWarning(2);
 
-        void AheadIsNoticed(int times)
+        void AssertAheadWarning(int times)
         {
             node.Produce(Calendar, """{"day":"Tuesday","at":"2099-01-01 00:00:00"}""");
-            node.Events.OfType<WarningsRaised>().Select(noticed => noticed.Notices.Ahead).ShouldBe(Enumerable.Repeat(1, times));
+            node.Events.OfType<WarningsRaised>().Select(raised => raised.Warnings.Ahead).ShouldBe(Enumerable.Repeat(1, times));
         }
     }
 
     [Fact]
-    public void A_call_that_is_owed_keeps_its_input_also_over_a_restart()
+    public void A_pending_call_keeps_its_input_after_a_tombstone_and_a_restart()
     {
         var node = new CoreNode(Topics("false")).Hold("m");
         node.Produce(Calendar, """{"day":"Monday"}""");
@@ -105,7 +106,7 @@ public class TombstoneTests
     }
 
     [Fact]
-    public void Orders_that_wait_for_their_second_are_answered_with_nothing()
+    public void Orders_of_an_open_second_end_without_a_result_after_a_tombstone()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["ORDERS"] } """));
         node.Produce(Orders, Order("S1", 1));
@@ -119,7 +120,7 @@ public class TombstoneTests
 
     /// <summary>Checks that every value after the last tombstone survives any crash point and any amount of reprocessing.</summary>
     [Fact]
-    public void A_crash_anywhere_takes_nothing_away_that_came_later() => Prop.ForAll(
+    public void A_crash_never_removes_data_that_arrived_after_a_tombstone() => Prop.ForAll(
         Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
         {
             var random = new Random(seed);

@@ -10,7 +10,7 @@ public class TraceParentTests
     [Theory]
     [InlineData("")]
     [InlineData(""" "keyed": "station" """)]
-    public void A_batch_has_that_of_its_record_whichever_shards_its_stations_are_in(string topicOptions)
+    public void A_batch_has_the_trace_context_of_its_record_across_shards(string topicOptions)
     {
         var options = new CoreNodeOptions { Shards = 4, PartitionCounts = new Dictionary<string, int> { [Meters] = 4 } };
         var node = new CoreNode(OneModule(topicOptions: topicOptions), options).Module("m", _ => Result("{}"));
@@ -23,7 +23,7 @@ public class TraceParentTests
     }
 
     [Fact]
-    public void A_call_that_is_made_again_after_a_crash_has_it_still()
+    public void A_call_that_is_repeated_after_a_crash_keeps_its_trace_context()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1"), traceParent: "first");
@@ -37,7 +37,7 @@ public class TraceParentTests
     }
 
     [Fact]
-    public void A_call_for_several_records_has_all_and_each_batch_its_own()
+    public void A_coalesced_call_has_all_trace_contexts_and_each_batch_has_its_own()
     {
         var node = new CoreNode(OneModule(""" "coalesce": "latest" """)).Hold("m");
         foreach (var trace in new[] { "running", "first", "second" }) node.Produce(Meters, Values(1, "S1"), traceParent: trace);
@@ -49,7 +49,7 @@ public class TraceParentTests
     }
 
     [Fact]
-    public void A_result_that_no_batch_waits_for_has_it_too()
+    public void A_result_without_a_batch_has_the_trace_context()
     {
         var node = new CoreNode(OneModule(""" "batch": "none" """)).Module("m", _ => Result("{}"));
         node.Produce(Meters, Values(1, "S1"), traceParent: "first");
@@ -58,7 +58,7 @@ public class TraceParentTests
     }
 
     [Fact]
-    public void The_batch_of_a_span_of_time_has_those_of_the_records_in_it()
+    public void A_window_batch_has_the_trace_contexts_of_its_records()
     {
         var node = new CoreNode(OneModule(""" "batch": { "kind": "window", "length": "10s", "deadline": "1h" } """)).Module("m", _ => Result("{}"));
         foreach (var trace in new[] { "first", "second", "second" }) node.Produce(Meters, Values(1, "S1"), traceParent: trace);
@@ -69,7 +69,7 @@ public class TraceParentTests
     }
 
     [Fact]
-    public void The_dead_letter_of_a_record_or_a_call_has_it()
+    public void The_dead_letter_of_a_record_or_a_call_has_the_trace_context()
     {
         var node = new CoreNode(OneModule(""" "batch": "none", "retries": 0 """)).Module("m", _ => Error("broken"));
         node.Produce(Meters, "no JSON", traceParent: "first");

@@ -65,7 +65,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void What_was_missing_may_come_in_time()
+    public void A_missing_topic_that_arrives_within_the_delay_completes_the_input()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS", "PARAMS"] } """));
         node.Produce(Meters, Values(1, "S1"));
@@ -91,7 +91,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void Calls_of_one_station_and_module_never_overlap_and_others_run_beside_them()
+    public void Calls_of_one_station_and_module_never_overlap_while_other_calls_run_concurrently()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS"] }, "n": { "topics": ["METERS"] } """)).Hold("m").Hold("n");
         node.Produce(Meters, Values(1, "S1"));
@@ -104,7 +104,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void Coalesce_every_answers_each_trigger_with_the_input_of_its_own_time()
+    public void Coalesce_every_calls_the_module_for_each_trigger_with_the_input_of_that_time()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         for (var value = 1; value <= 3; value++) node.Produce(Meters, Values(value, "S1"));
@@ -114,7 +114,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void Coalesce_latest_answers_all_batches_that_wait_with_one_call()
+    public void Coalesce_latest_serves_all_waiting_batches_with_one_call()
     {
         var node = new CoreNode(OneModule("\"coalesce\": \"latest\"")).Hold("m");
         for (var value = 1; value <= 4; value++) node.Produce(Meters, Values(value, "S1"));
@@ -127,7 +127,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void An_interval_calls_without_events_and_only_where_it_is_asked_for()
+    public void An_interval_triggers_calls_without_events_and_only_for_its_own_module()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS"], "trigger": { "interval": "10s" } }, "n": { "topics": ["METERS"] } """));
         node.Produce(Meters, Values(1, "S1"));
@@ -158,7 +158,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void An_interval_beside_events()
+    public void An_interval_can_be_combined_with_event_triggers()
     {
         var node = new CoreNode(OneModule("\"trigger\": { \"event\": true, \"interval\": \"10s\" }"));
         node.Produce(Meters, Values(1, "S1"));
@@ -191,7 +191,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void Errors_are_retried_with_a_pause_that_doubles_and_the_last_one_is_the_answer()
+    public void Errors_are_retried_with_exponential_backoff_and_the_last_error_is_the_outcome()
     {
         var node = new CoreNode(OneModule("\"retries\": 2, \"retryDelay\": \"200ms\", \"batch\": { \"kind\": \"record\", \"deadline\": \"1min\" }"));
         node.Module("m", call => Error("attempt " + call.Call.Id.Attempt));
@@ -213,7 +213,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void A_retry_goes_before_later_triggers_and_sees_the_input_of_its_own()
+    public void A_retry_runs_before_later_triggers_and_keeps_its_own_input()
     {
         var node = new CoreNode(OneModule());
         node.Module("m", call => call.Call.Id.Attempt == 1 && (int)call.Input["value"]! == 1 ? Error("once") : Result("{}"));
@@ -229,14 +229,14 @@ public class TriggerTests
     {
         var node = new CoreNode(OneModule("\"batch\": \"none\", \"retries\": 0")).Module("m", _ => Error("broken"));
         node.Produce(Meters, Values(1, "S1"));
-        var letter = node.DeadLetters.ShouldHaveSingleItem();
-        ((string)letter["reason"]!).ShouldBe("call-failed");
-        ((string)letter["detail"]!).ShouldContain("broken");
-        ((string)letter["station"]!).ShouldBe("S1");
+        var deadLetter = node.DeadLetters.ShouldHaveSingleItem();
+        ((string)deadLetter["reason"]!).ShouldBe("call-failed");
+        ((string)deadLetter["detail"]!).ShouldContain("broken");
+        ((string)deadLetter["station"]!).ShouldBe("S1");
     }
 
     [Fact]
-    public void A_call_past_its_time_has_answered_but_keeps_its_slot()
+    public void A_timed_out_call_has_an_outcome_but_keeps_its_slot()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -256,7 +256,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void A_stuck_call_keeps_its_slot_although_the_station_holds_nothing_any_more()
+    public void A_stuck_call_keeps_its_slot_after_the_station_data_has_expired()
     {
         var node = new CoreNode(OneModule(topicOptions: "\"ttl\": \"1min\"")).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -270,7 +270,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void A_trigger_that_the_process_died_of_becomes_an_error_and_a_dead_letter()
+    public void A_trigger_that_repeatedly_crashes_the_process_becomes_an_error_and_a_dead_letter()
     {
         var node = new CoreNode(OneModule("\"retries\": 2, \"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }")).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2"));
@@ -283,16 +283,16 @@ public class TriggerTests
         node.Calls.Count(call => call.Station == "S1").ShouldBe(3, "the process also died during the last attempt");
         node.Calls.Count(call => call.Station == "S2").ShouldBe(1);
         Texts(node.Upload("m")["failed"]).ShouldBe(["S1"]);
-        var letter = node.DeadLetters.ShouldHaveSingleItem();
-        ((string)letter["reason"]!).ShouldBe("call-failed");
-        ((int)letter["offset"]!).ShouldBe(0);
+        var deadLetter = node.DeadLetters.ShouldHaveSingleItem();
+        ((string)deadLetter["reason"]!).ShouldBe("call-failed");
+        ((int)deadLetter["offset"]!).ShouldBe(0);
         node.Restart();
         node.Calls.Count.ShouldBe(4);
         node.DeadLetters.Count.ShouldBe(1);
     }
 
     [Fact]
-    public void A_failed_attempt_is_no_death_of_the_process()
+    public void A_failed_attempt_does_not_count_as_a_crash()
     {
         var node = new CoreNode(OneModule("\"retries\": 2, \"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }")).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -321,7 +321,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void An_orderly_stop_is_no_attempt()
+    public void A_graceful_stop_does_not_count_as_an_attempt()
     {
         var node = new CoreNode(OneModule("\"retries\": 1")).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -340,7 +340,7 @@ public class TriggerTests
 
     /// <summary>Simulates a worker that runs out of memory, after which the service manager stops its node.</summary>
     [Fact]
-    public void A_failed_attempt_counts_although_its_node_is_stopped_and_another_one_goes_on()
+    public void A_failed_attempt_counts_even_if_its_node_stops_and_another_node_continues()
     {
         var node = new CoreNode(OneModule("\"retries\": 2, \"batch\": \"none\"")).Hold("m");
         node.Produce(Meters, Values(1, "S1"));
@@ -358,7 +358,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void What_a_module_owes_is_answered_although_the_module_is_gone()
+    public void Pending_calls_end_when_their_module_is_disabled()
     {
         var before = With(""" "m": { "topics": ["METERS"] }, "n": { "topics": ["METERS"] } """);
         var node = new CoreNode(before, new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 3 } }).Hold("m");
@@ -375,7 +375,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void An_interval_that_was_taken_out_of_the_configuration_fires_no_more()
+    public void An_interval_that_was_removed_from_the_configuration_stops_firing()
     {
         var node = new CoreNode(OneModule("\"trigger\": { \"event\": true, \"interval\": \"10s\" }"));
         node.Produce(Meters, Values(1, "S1"));
@@ -385,7 +385,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void Reading_pauses_while_as_many_calls_are_owed_as_may_be()
+    public void Reading_pauses_while_pending_calls_are_at_the_limit()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Adjust = settings => settings with { CallsMax = 2 } }).Hold("m");
         for (var value = 1; value <= 5; value++) node.Produce(Meters, Values(value, "S1"));
@@ -396,7 +396,7 @@ public class TriggerTests
     }
 
     [Fact]
-    public void Checkpoints_write_the_input_of_a_call_that_waits_only_once()
+    public void Checkpoints_serialize_the_input_of_a_waiting_call_only_once()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { CheckpointIntervalMs = 60_000 }).Hold("m");
         var text = new string('x', 50_000);

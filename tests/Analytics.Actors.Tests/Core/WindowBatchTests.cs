@@ -18,7 +18,7 @@ public class WindowBatchTests
     private const string First = "METERS:2025-11-13T02:13:20Z", Second = "METERS:2025-11-13T02:13:30Z";
 
     [Fact]
-    public void A_window_gathers_all_stations_of_its_span_over_records_and_partitions_and_closes_after_a_record_beyond_it()
+    public void A_window_collects_stations_across_records_and_partitions_and_closes_after_a_later_record()
     {
         var node = Node();
         At(node, 0, "S1", "S2");
@@ -39,14 +39,14 @@ public class WindowBatchTests
 
     /// <summary>The first outcome has no manifest. Its record may have been too far ahead of the clock, which has since caught up.</summary>
     [Fact]
-    public void A_window_that_was_let_go_and_opens_again_in_one_checkpoint_is_stored()
+    public void A_window_that_is_dropped_and_reopened_in_one_checkpoint_is_stored()
     {
         var node = Node();
-        var answer = new Answer
+        var outcome = new BatchOutcome
         {
             Module = "m", BatchId = First, Station = "S1", Outcome = Outcome.Nothing, Topic = Meters, Partition = 77, Offset = 5, WindowStartMs = StartMs,
         };
-        node.Receive(MessageChannel.Batches, new BatchEnvelope { Answers = { answer } });
+        node.Receive(MessageChannel.Batches, new BatchEnvelope { Outcomes = { outcome } });
         var (before, opening) = (Announcing(6), Announcing(7));
         opening.Windows.Add(new WindowAddition { Module = "m", StartMs = StartMs, NewestMs = StartMs, Stations = { "S2" } });
         node.Receive(MessageChannel.Batches, new BatchEnvelope { Manifests = { before, opening } });
@@ -71,7 +71,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void Without_a_record_beyond_it_a_window_closes_by_its_deadline_after_its_last_record()
+    public void Without_a_later_record_a_window_closes_at_the_deadline_after_its_last_record()
     {
         var node = Node();
         At(node, 0, "S1");
@@ -85,7 +85,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void A_closed_window_waits_for_its_answers_until_its_deadline()
+    public void A_closed_window_waits_for_its_outcomes_until_its_deadline()
     {
         var node = Node().Hold("m");
         At(node, 0, "S1", "S2", "S3");
@@ -105,7 +105,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void Complete_at_a_share_counts_when_the_window_is_closed()
+    public void The_completeAt_share_applies_only_after_the_window_has_closed()
     {
         var node = Node("\"completeAt\": 0.5").Hold("m");
         At(node, 0, "S1", "S2");
@@ -118,7 +118,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void The_newest_result_of_a_station_stands_and_neither_an_error_nor_nothing_takes_its_place()
+    public void The_newest_result_of_a_station_is_not_replaced_by_an_error_or_an_empty_outcome()
     {
         var node = Node(module: "\"retries\": 0")
             .Module("m", call => (int)call.Input["value"]! switch { 3 => Error("no"), 4 => Nothing, var value => Result($$"""{"saw":{{value}}}""") });
@@ -133,7 +133,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void Calls_that_answer_several_records_of_one_window_settle_them_all()
+    public void A_coalesced_call_settles_all_of_its_records_in_a_window()
     {
         var node = Node(module: "\"coalesce\": \"latest\"").Hold("m");
         for (var number = 0; number < 4; number++) node.Produce(Meters, Values(number, "S1"), timestampMs: StartMs);
@@ -145,7 +145,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void Event_time_is_that_of_the_newest_item_of_a_part_and_the_records_where_there_is_none()
+    public void Event_time_comes_from_the_newest_item_of_a_station_event_or_else_from_the_record()
     {
         var node = Later(new CoreNode(OneModule(Window(), "\"time\": \"at\"")));
         node.Produce(Meters, """
@@ -168,7 +168,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void A_record_of_a_closed_window_is_late_and_its_answers_are_a_revision()
+    public void A_record_of_a_closed_window_is_late_and_its_outcomes_become_a_revision()
     {
         var node = Node();
         At(node, 0, "S1", "S2");
@@ -204,7 +204,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void A_window_that_is_owed_an_answer_is_kept_beyond_its_retention()
+    public void A_window_with_a_pending_outcome_is_kept_beyond_its_retention()
     {
         var node = Node("\"retention\": \"1min\"").Hold("m");
         At(node, 0, "S1", "S2");
@@ -220,7 +220,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void A_window_that_nobody_was_in_opens_late_and_ends_when_its_stations_have_answered()
+    public void An_empty_window_opens_late_and_ends_when_its_stations_have_outcomes()
     {
         var node = Node().Hold("m");
         At(node, 30_000, "S1");
@@ -266,7 +266,7 @@ public class WindowBatchTests
     [Theory]
     [InlineData(4096)]
     [InlineData(0)]
-    public void How_often_a_station_came_and_answered_survives_a_restart(int wholeBatchBytesMax)
+    public void The_event_and_outcome_counts_of_a_station_survive_a_restart(int wholeBatchBytesMax)
     {
         var node = Node(module: "\"retries\": 9",
             options: new CoreNodeOptions { Adjust = settings => settings with { WholeBatchBytesMax = wholeBatchBytesMax } }).Hold("m");
@@ -282,7 +282,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void Windows_and_batches_of_records_of_one_topic_live_side_by_side_in_any_shards()
+    public void Window_batches_and_record_batches_of_one_topic_coexist_across_shards()
     {
         var modules =
             $$""" "w": { "topics": ["METERS"], {{Window()}} }, "r": { "topics": ["METERS"] }, "v": { "topics": ["METERS", "PARAMS"], "requires": "any", {{Window()}} } """;
@@ -299,72 +299,72 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void Answers_that_come_before_their_manifest_are_held()
+    public void Outcomes_that_arrive_before_their_manifest_are_held()
     {
         var node = Node();
-        ReceiveAnswers(node, 0, WindowAnswer("S1", 0, StartMs), WindowAnswer("S2", 1, StartMs));
+        ReceiveOutcomes(node, 0, WindowOutcome("S1", 0, StartMs), WindowOutcome("S2", 1, StartMs));
         node.Run();
         node.Restart();
-        HearWindows(node, 0, StartMs, StartMs, "S1");
+        ReceiveWindows(node, 0, StartMs, StartMs, "S1");
         node.Run();
         // Event time has passed the window, but S2 has an outcome for a record whose manifest has not arrived.
-        HearWindows(node, 1, StartMs + 10_000, StartMs + 10_000, partition: 1, "S9");
+        ReceiveWindows(node, 1, StartMs + 10_000, StartMs + 10_000, partition: 1, "S9");
         node.Run();
         node.Uploads("m").ShouldBeEmpty();
-        HearWindows(node, 1, StartMs, StartMs, "S2");
+        ReceiveWindows(node, 1, StartMs, StartMs, "S2");
         node.Run();
         Revisions(node).ShouldBe(["1: S1 S2; ; "]);
     }
 
     [Fact]
-    public void A_late_record_whose_answer_comes_before_its_manifest_is_a_revision_all_the_same()
+    public void A_late_record_becomes_a_revision_even_if_its_outcome_precedes_its_manifest()
     {
         var node = Node();
-        HearWindows(node, 0, StartMs, StartMs + 20_000, "S1");
-        ReceiveAnswers(node, 0, WindowAnswer("S1", 0, StartMs), WindowAnswer("S2", 1, StartMs));
+        ReceiveWindows(node, 0, StartMs, StartMs + 20_000, "S1");
+        ReceiveOutcomes(node, 0, WindowOutcome("S1", 0, StartMs), WindowOutcome("S2", 1, StartMs));
         node.Run();
         node.Restart();
         node.Advance(2_000);
         Revisions(node).ShouldBe(["1: S1; ; "]);
-        HearWindows(node, 1, StartMs, StartMs, "S2");
+        ReceiveWindows(node, 1, StartMs, StartMs, "S2");
         node.Run();
         node.Advance(1_000);
         Revisions(node)[1].ShouldBe("2: S2; ; ");
     }
 
     [Fact]
-    public void Repeated_manifests_answers_and_parts_change_nothing()
+    public void Redelivered_manifests_outcomes_and_station_events_change_nothing()
     {
         var node = Node(options: new CoreNodeOptions { Shards = 3 }).Hold("m");
         At(node, 0, "S1", "S2");
-        Again();
+        RedeliverAll();
         node.Complete("m", "S1", Result("{}"));
-        Again();
+        RedeliverAll();
         At(node, 10_000, "S1");
-        Again();
+        RedeliverAll();
         node.Complete("m", "S2", Result("{}"));
-        Again();
+        RedeliverAll();
         Revisions(node).ShouldBe(["1: S1 S2; ; "]);
         node.Complete("m", "S1", Result("{}"));
-        Again();
+        RedeliverAll();
         node.Advance(10_000);
-        Again();
+        RedeliverAll();
         Revisions(node).ShouldBe(["1: S1 S2; ; ", "1: S1; ; "]);
         node.Calls.Count.ShouldBe(3);
         node.Advance(600_000);
-        Again();
+        RedeliverAll();
         node.Shard.Batches.Batches.ShouldBeEmpty();
         node.Shard.Batches.Finished.ShouldBeEmpty();
         node.Shard.Batches.LateOutcomes.ShouldBe(0);
 
-        void Again()
+        void RedeliverAll()
         {
             foreach (var message in node.Messages.ToList()) node.Redeliver(message);
         }
     }
 
     [Fact]
-    public void Invalid_parts_answer_their_windows_with_nothing()
+    public void Invalid_station_events_give_their_windows_an_empty_outcome()
     {
         var node = Later(new CoreNode(OneModule(Window()).Replace("\"fields\": [\"value\"]", "\"fields\": [{ \"from\": \"value\", \"type\": \"number\" }]")));
         node.Produce(Meters, """[{"stationId":"S1","value":"text"},{"stationId":"S2","value":2}]""", timestampMs: StartMs);
@@ -373,7 +373,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void Orders_and_what_modules_make_of_them_fall_into_windows_too()
+    public void Charging_orders_and_dependent_module_outputs_are_batched_by_window()
     {
         var node = new CoreNode(With($$""" "o": { "topics": ["ORDERS"], {{Window()}} }, "s": { "topics": [], "dependsOn": ["o"], {{Window()}} } """));
         node.Produce(Orders, Order("S1", 1), timestampMs: StartMs);
@@ -385,7 +385,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void Too_many_windows_kept_let_the_oldest_go_for_good()
+    public void The_oldest_windows_are_evicted_permanently_when_too_many_are_retained()
     {
         var node = Node(options: new CoreNodeOptions { Adjust = settings => settings with { RetainedStationsMax = 2 } });
         for (var window = 0; window < 4; window++) At(node, window * 10_000, "S1");
@@ -404,7 +404,7 @@ public class WindowBatchTests
     [InlineData("1970-01-01T00:00:00Z", "1h", -8, "1970-01-01T00:00:00Z")]
     [InlineData("1970-01-01T00:00:00Z", "1d", -8, "1969-12-31T08:00:00Z")]
     [InlineData("2025-11-13T02:13:20.600Z", "500ms", 8, "2025-11-13T02:13:20.500Z")]
-    public void Windows_are_laid_out_by_the_pipelines_clock(string time, string length, int zone, string start)
+    public void Windows_are_aligned_to_the_time_zone_of_the_pipeline(string time, string length, int zone, string start)
     {
         Analytics.Actors.Core.Configuration.DurationText.TryParse(length, out var lengthMs).ShouldBeTrue();
         var timeMs = DateTimeOffset.Parse(time, System.Globalization.CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
@@ -413,7 +413,7 @@ public class WindowBatchTests
     }
 
     [Fact]
-    public void How_times_are_read_is_a_pinned_rule_of_routing_where_windows_follow_from_it()
+    public void Time_parsing_is_a_pinned_routing_rule_if_windows_depend_on_it()
     {
         RoutingRules.Of(PipelineFiles.Valid(OneModule()), 1).ShouldNotContain(rule => rule.Name.StartsWith("windows", StringComparison.Ordinal));
         var rules = RoutingRules.Of(PipelineFiles.Valid(OneModule(Window(), "\"time\": \"at\"")), 1);
@@ -439,18 +439,18 @@ public class WindowBatchTests
     private static void At(CoreNode node, long ms, int partition, params string[] stations) =>
         node.Produce(Meters, Values(1, stations), partition, StartMs + ms);
 
-    private static Answer WindowAnswer(string station, long offset, long startMs)
+    private static BatchOutcome WindowOutcome(string station, long offset, long startMs)
     {
-        var answer = Answer(station, offset);
-        answer.BatchId = EventWindow.BatchId(Meters, startMs);
-        answer.WindowStartMs = startMs;
-        return answer;
+        var outcome = OutcomeOf(station, offset);
+        outcome.BatchId = EventWindow.BatchId(Meters, startMs);
+        outcome.WindowStartMs = startMs;
+        return outcome;
     }
 
-    private static void HearWindows(CoreNode node, long offset, long startMs, long newestMs, params string[] stations) =>
-        HearWindows(node, offset, startMs, newestMs, 0, stations);
+    private static void ReceiveWindows(CoreNode node, long offset, long startMs, long newestMs, params string[] stations) =>
+        ReceiveWindows(node, offset, startMs, newestMs, 0, stations);
 
-    private static void HearWindows(CoreNode node, long offset, long startMs, long newestMs, int partition, params string[] stations)
+    private static void ReceiveWindows(CoreNode node, long offset, long startMs, long newestMs, int partition, params string[] stations)
     {
         var manifest = new Manifest
         {

@@ -10,14 +10,14 @@ namespace Analytics.Actors.Tests.CoreRules;
 /// </summary>
 public class WriteAheadTests
 {
-    private const int Careful = 6;
+    private const int WriteAheadCount = 6;
 
     private readonly CoreNode node = new(
         With("""
             "m": { "topics": ["METERS"], "batch": "none", "callTimeout": "1h" },
             "minutes": { "topics": ["PARAMS"], "trigger": { "window": "1min" } }
             """),
-        new CoreNodeOptions { Adjust = settings => settings with { WriteAheadCheckpoints = Careful } });
+        new CoreNodeOptions { Adjust = settings => settings with { WriteAheadCheckpoints = WriteAheadCount } });
 
     // Records for each call whether a checkpoint held its attempt when the call started.
     private readonly List<(string Station, bool WasWritten)> begun = [];
@@ -31,7 +31,7 @@ public class WriteAheadTests
     }
 
     [Fact]
-    public void The_care_ends_after_so_many_checkpoints_and_begins_anew_with_the_next_crash()
+    public void Write_ahead_ends_after_the_configured_checkpoints_and_restarts_after_the_next_crash()
     {
         ProduceOthers();
         (begun[0].WasWritten, begun[^1].WasWritten).ShouldBe((true, false));
@@ -41,7 +41,7 @@ public class WriteAheadTests
     }
 
     [Fact]
-    public void A_call_that_was_triggered_meanwhile_is_written_down_however_late_it_begins()
+    public void A_call_triggered_during_write_ahead_is_persisted_however_late_it_starts()
     {
         node.Produce(Meters, Values(1, "slow"));
         node.Produce(Meters, Values(2, "slow"));
@@ -59,7 +59,7 @@ public class WriteAheadTests
     }
 
     [Fact]
-    public void So_is_one_for_a_span_that_silence_ends_long_after_the_crash()
+    public void A_call_for_a_span_that_closes_by_idleness_long_after_the_crash_is_persisted()
     {
         node.Produce(Params, """[{"stationId":"silent","capacity":5}]""");
         node.Advance(1_000);
@@ -80,6 +80,6 @@ public class WriteAheadTests
 
     private void ProduceOthers()
     {
-        for (var number = 0; number < Careful; number++) node.Produce(Meters, Values(1, $"S{number}"));
+        for (var number = 0; number < WriteAheadCount; number++) node.Produce(Meters, Values(1, $"S{number}"));
     }
 }

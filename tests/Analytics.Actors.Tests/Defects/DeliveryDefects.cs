@@ -91,7 +91,7 @@ public class DeliveryDefects
     }
 
     [Fact]
-    public void Defect02_a_position_is_stored_only_with_what_its_record_came_to()
+    public void Defect02_a_position_is_stored_only_together_with_the_effects_of_its_record()
     {
         var node = new CoreNode(OneModule());
         node.Write(Meters, Values(1, "S1", "S2"));
@@ -103,7 +103,7 @@ public class DeliveryDefects
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Defect03_what_comes_once_a_month_is_still_there_after_a_restart()
+    public void Defect03_monthly_data_survives_a_restart()
     {
         using var file = new DatabaseFile();
         var node = new CoreNode(PipelineFiles.DefaultConfiguration(),
@@ -122,7 +122,7 @@ public class DeliveryDefects
     }
 
     [Fact]
-    public void Defect04_a_station_answers_each_batch_with_what_that_batch_asked_for()
+    public void Defect04_each_batch_gets_the_result_for_its_own_input()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2"));
@@ -137,7 +137,7 @@ public class DeliveryDefects
     }
 
     [Fact]
-    public void Defect05_members_count_and_not_entries()
+    public void Defect05_a_batch_counts_distinct_stations_and_not_entries()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, """[{"stationId":"S1","value":1},{"stationId":"S1","value":2},{"stationId":"S2","value":3}]""");
@@ -149,7 +149,7 @@ public class DeliveryDefects
     }
 
     [Fact]
-    public void Defect05_late_answers_and_failed_uploads_do_not_vanish()
+    public void Defect05_late_outcomes_and_failed_uploads_are_not_lost()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2"));
@@ -185,7 +185,7 @@ public class DeliveryDefects
     }
 
     [Fact]
-    public void Defect20_all_topics_of_a_station_come_to_one_place()
+    public void Defect20_all_topics_of_a_station_reach_the_same_shard()
     {
         var node = new CoreNode(With(""" "m": { "topics": ["METERS", "PARAMS", "ORDERS"], "onIncomplete": "wait" } """), new CoreNodeOptions { Shards = 16 });
         var stations = Enumerable.Range(1, 30).Select(number => $"S{number}").ToArray();

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Tests.Defects;
 public class NodeDefects
 {
     [Fact]
-    public async Task Defect11_a_store_that_does_not_fit_is_refused_at_the_start()
+    public async Task Defect11_an_incompatible_store_is_refused_at_startup()
     {
         await using var node = new DefectTestNode(OneModule(), new Dictionary<string, int> { [Meters] = 1 }, new Dictionary<string, IModule>(), shards: 4);
         await node.Store.OpenAsync(DefectTestNode.Group, 8, default);
@@ -25,13 +25,13 @@ public class NodeDefects
     }
 
     [Fact]
-    public async Task Defect11_a_loop_that_ends_by_itself_is_heard_of()
+    public async Task Defect11_a_loop_that_fails_is_reported()
     {
         await using var node = new DefectTestNode(OneModule(), new Dictionary<string, int> { [Meters] = 1 }, new Dictionary<string, IModule>());
         await node.Host.StartAsync(default);
         node.Host.Failure.IsCompleted.ShouldBeFalse();
         // An unknown message type violates an invariant.
-        node.Host.Running!.Shards.Post(new UnheardOf());
+        node.Host.Running!.Shards.Post(new UnknownMessage());
         await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Running!.Executors.Completion.WaitAsync(Waiting.Timeout));
         await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Failure.WaitAsync(Waiting.Timeout));
         node.Host.Context.Observer.Failure.ShouldNotBeNull();
@@ -42,7 +42,7 @@ public class NodeDefects
     public async Task Defect12_a_module_that_blocks_stops_its_own_station_only()
     {
         using var gate = new ManualResetEventSlim();
-        var answers = new EventLog<NodeMessage>();
+        var messages = new EventLog<NodeMessage>();
         var blocked = new EventLog<string>();
         var clock = new PausedClock();
         var threads = new ConcurrentDictionary<int, byte>();
@@ -59,7 +59,7 @@ public class NodeDefects
             return ModuleResult.FromJson("{}"u8.ToArray());
         });
         using var pool = new ModulePool(new Dictionary<string, IModule> { ["m"] = module }, new Dictionary<string, int> { ["default"] = 1 },
-            message => answers.Add(message), time: clock);
+            message => messages.Add(message), time: clock);
         var configuration = PipelineFiles.Valid(OneModule("\"callTimeout\": \"2s\"")).Modules["m"];
         for (var station = 0; station < 40; station++) pool.Begin([Call(configuration, station)]);
         foreach (var station in (string[])["S0", "S1"])
@@ -68,17 +68,18 @@ public class NodeDefects
             clock.Advance(CallThreads.StallAfter);
         }
 
-        var others = await answers.WaitUntil(all => all.OfType<CallReturned>().Count(answer => answer.Outcome.Kind == CallOutcomeKind.Result) == 38);
-        others.OfType<CallReturned>().Where(answer => answer.Outcome.Kind == CallOutcomeKind.Result).ShouldAllBe(answer => answer.Call.Trigger >= 2);
+        var others = await messages.WaitUntil(all => all.OfType<CallReturned>().Count(returned => returned.Outcome.Kind == CallOutcomeKind.Result) == 38);
+        others.OfType<CallReturned>().Where(returned => returned.Outcome.Kind == CallOutcomeKind.Result).ShouldAllBe(returned => returned.Call.Trigger >= 2);
         threads.ShouldNotContainKey(Environment.CurrentManagedThreadId);
 
         // The blocked calls time out with an error, and keep their slots until their code returns.
         clock.Advance(TimeSpan.FromSeconds(2));
-        await answers.WaitUntil(all => all.OfType<CallReturned>().Count(answer => answer is { Outcome.Kind: CallOutcomeKind.Timeout, Releases: false }) == 2);
+        await messages.WaitUntil(all =>
+            all.OfType<CallReturned>().Count(returned => returned is { Outcome.Kind: CallOutcomeKind.Timeout, Releases: false }) == 2);
         pool.Stuck.Select(stuck => stuck.Station).Order().ShouldBe(["S0", "S1"]);
         pool.RunningCount.ShouldBe(2);
         gate.Set();
-        await answers.WaitUntil(all => all.OfType<CallReleased>().Select(released => released.Call.Trigger).Order().SequenceEqual([0L, 1L]));
+        await messages.WaitUntil(all => all.OfType<CallReleased>().Select(released => released.Call.Trigger).Order().SequenceEqual([0L, 1L]));
         pool.Stuck.ShouldBeEmpty();
     }
 
@@ -87,5 +88,5 @@ public class NodeDefects
         new ModuleInput($"S{station}", 0, [],
             new DataQuality { AvailableTopics = [], MissingTopics = [], FailedTopics = [], TotalTopics = 0, AgeSeconds = [], Overwritten = [] }));
 
-    private sealed record UnheardOf : NodeMessage;
+    private sealed record UnknownMessage : NodeMessage;
 }

@@ -29,7 +29,7 @@ public class StationDefects
     }
 
     [Fact]
-    public void Defect07_the_last_second_does_not_get_stuck_also_over_a_restart()
+    public void Defect07_the_last_second_is_delivered_even_after_a_restart()
     {
         var node = new CoreNode(With(OrderModule));
         node.Produce(Orders, Order("S1", 1));
@@ -71,7 +71,7 @@ public class StationDefects
     }
 
     [Fact]
-    public void Defect09_each_topic_has_its_own_limit_of_age()
+    public void Defect09_each_topic_has_its_own_ttl()
     {
         var node = new CoreNode(PipelineFiles.DefaultConfiguration()).Hold("load_prediction");
         node.Produce("SCHEDULE-STATION-PARAM", """[{"stationId":"1001","gunNum":2}]""");
@@ -93,7 +93,7 @@ public class StationDefects
     }
 
     [Fact]
-    public void Defect09_memory_does_not_grow_with_stations_that_fell_silent()
+    public void Defect09_memory_does_not_grow_with_idle_stations()
     {
         var node = new CoreNode(OneModule(topicOptions: "\"ttl\": \"10min\""));
         for (var minute = 0; minute < 60; minute++)
@@ -108,7 +108,7 @@ public class StationDefects
     }
 
     [Fact]
-    public void Defect14_a_bad_message_is_neither_skipped_in_silence_nor_in_the_way()
+    public void Defect14_a_bad_record_is_dead_lettered_and_does_not_block_later_records()
     {
         var bad = new (string Value, string Reason)[]
         {
@@ -125,9 +125,9 @@ public class StationDefects
         node.Run();
         node.Calls.Count.ShouldBe(bad.Length);
         node.Uploads("m").Count.ShouldBe(bad.Length);
-        node.DeadLetters.OrderBy(letter => (long)letter["offset"]!).Select(letter => ((long)letter["offset"]!, (string)letter["reason"]!))
+        node.DeadLetters.OrderBy(deadLetter => (long)deadLetter["offset"]!).Select(deadLetter => ((long)deadLetter["offset"]!, (string)deadLetter["reason"]!))
             .ShouldBe(bad.Select((item, index) => (index * 2L, item.Reason)));
-        var first = node.DeadLetters.MinBy(letter => (long)letter["offset"]!)!;
+        var first = node.DeadLetters.MinBy(deadLetter => (long)deadLetter["offset"]!)!;
         ((string)first["topic"]!).ShouldBe(Meters);
         Encoding.UTF8.GetString(Convert.FromBase64String((string)first["bytes"]!)).ShouldBe("not json");
         ((long)first["length"]!).ShouldBe(8);
@@ -135,16 +135,16 @@ public class StationDefects
     }
 
     [Fact]
-    public void Defect14_of_a_list_the_good_items_still_count()
+    public void Defect14_the_valid_items_of_a_list_are_still_applied()
     {
         var node = new CoreNode(OneModule());
         node.Produce(Meters, """[{"stationId":"S1","value":1},{"stationId":null},"text",{"stationId":"S2","value":2}]""");
         Stations(node.Upload("m")).ShouldBe(["S1", "S2"]);
-        node.DeadLetters.Select(letter => ((int)letter["index"]!, (string)letter["reason"]!)).ShouldBe([(1, "invalid-id"), (2, "item-not-object")]);
+        node.DeadLetters.Select(deadLetter => ((int)deadLetter["index"]!, (string)deadLetter["reason"]!)).ShouldBe([(1, "invalid-id"), (2, "item-not-object")]);
     }
 
     [Fact]
-    public void Defect17_a_module_cannot_change_what_is_held()
+    public void Defect17_a_module_cannot_modify_the_stored_data()
     {
         const string held = """{"deep":[1,2]}""";
         var node = new CoreNode(With(""" "m": { "topics": ["METERS"], "retries": 1 }, "n": { "topics": ["METERS"] } """));

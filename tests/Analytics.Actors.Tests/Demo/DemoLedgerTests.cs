@@ -27,11 +27,11 @@ public class DemoLedgerTests
         report.Modules.Select(module => module.Module).ShouldBe(["load_prediction", "evaluation_model", "station_guidance"]);
         report.Modules.ShouldAllBe(module => module.ReadyStations > 30 && module.CalledShare >= 0.95);
         run.Ledger.IsReconciled(run.ChecksumList).ShouldBeTrue();
-        report.PartsExpected.ShouldBe(run.Checksums.Values.Sum(mark => mark.Count));
+        report.PartsExpected.ShouldBe(run.Checksums.Values.Sum(checksum => checksum.Count));
     }
 
     [Fact]
-    public void Events_take_twenty_ms_and_orders_count_from_their_closing()
+    public void Event_latency_is_twenty_ms_and_order_latency_starts_when_the_second_closes()
     {
         var report = FlawlessRun.OfFleet().Report();
         report.LatencyDetailsMs.Events.ShouldSatisfyAllConditions(events => events.Count.ShouldBeGreaterThan(100), events => events.P99.ShouldBe(20),
@@ -43,7 +43,7 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void A_station_called_missing_at_once_is_not_a_deadline()
+    public void A_station_that_is_reported_missing_immediately_does_not_count_as_a_deadline()
     {
         var run = FlawlessRun.OfFleet(stations: 20, seconds: 8);
         run.Alter(run.IndexOfUpload("load_prediction", 3), upload =>
@@ -59,10 +59,10 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void A_lost_part_is_found_and_named()
+    public void A_lost_station_event_is_found_and_named()
     {
         var run = FlawlessRun.OfFleet();
-        var (key, place) = SomePart(run);
+        var (key, place) = SomeEvent(run);
         run.Checksums[key] = run.Checksums[key].Without(place);
         var report = run.Report();
         (report.RecordsLost, report.RecordsDuplicated).ShouldBe((1, 0));
@@ -74,10 +74,10 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void A_duplicated_part_is_found_and_named()
+    public void A_duplicated_station_event_is_found_and_named()
     {
         var run = FlawlessRun.OfFleet();
-        var (key, place) = SomePart(run);
+        var (key, place) = SomeEvent(run);
         run.Checksums[key] = run.Checksums[key].With(place);
         var report = run.Report();
         (report.RecordsLost, report.RecordsDuplicated).ShouldBe((0, 1));
@@ -87,10 +87,10 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void A_lost_and_a_duplicated_part_of_one_shard_and_partition_do_not_cancel_out()
+    public void A_lost_and_a_duplicated_event_of_one_shard_and_partition_do_not_cancel_out()
     {
         var run = FlawlessRun.OfFleet();
-        var (key, place) = SomePart(run);
+        var (key, place) = SomeEvent(run);
         run.Checksums[key] = run.Checksums[key].Without(place).With(place with { Offset = place.Offset + 3 });
         var report = run.Report();
         (report.RecordsLost, report.RecordsDuplicated).ShouldBe((1, 1));
@@ -98,10 +98,10 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void Two_lost_and_one_duplicated_are_told_from_one_lost()
+    public void Two_lost_events_and_one_duplicate_are_distinguished_from_one_lost_event()
     {
         var run = FlawlessRun.OfFleet();
-        var (key, place) = SomePart(run);
+        var (key, place) = SomeEvent(run);
         run.Checksums[key] = run.Checksums[key].Without(place).Without(place with { Offset = 123_456 }).With(place with { Offset = 234_567 });
         var report = run.Report();
         (report.RecordsLost, report.RecordsDuplicated).ShouldBe((2, 1));
@@ -116,7 +116,7 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void Parts_applied_of_records_that_nobody_sent_count_as_duplicates()
+    public void Applied_events_of_records_that_were_never_sent_count_as_duplicates()
     {
         var run = FlawlessRun.OfFleet();
         run.Checksums[new ChecksumKey(0, ScheduleTopics.Meter, 77)] = default(EventChecksum).With(new EventOffset(5, 0, 0));
@@ -124,7 +124,7 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void Marks_of_outputs_are_not_the_producers_business()
+    public void Checksums_of_output_topics_are_ignored()
     {
         var run = FlawlessRun.OfFleet();
         run.Checksums[new ChecksumKey(0, DemoPipeline.LoadOutput, 0)] = new EventChecksum(3, 99);
@@ -132,15 +132,15 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void Marks_of_several_incarnations_are_summed()
+    public void Checksums_of_several_incarnations_are_summed()
     {
         var run = FlawlessRun.OfFleet();
-        var (key, place) = SomePart(run);
+        var (key, place) = SomeEvent(run);
         run.Feed();
         run.Checksums[key] = run.Checksums[key].Without(place);
-        var marks = run.ChecksumList;
-        marks.Add(new AppliedChecksum(key.Shard, key.Topic, key.Partition, 1, place.Hash()));
-        run.Ledger.Report(marks).RecordsLost.ShouldBe(0);
+        var checksums = run.ChecksumList;
+        checksums.Add(new AppliedChecksum(key.Shard, key.Topic, key.Partition, 1, place.Hash()));
+        run.Ledger.Report(checksums).RecordsLost.ShouldBe(0);
     }
 
     [Fact]
@@ -150,8 +150,9 @@ public class DemoLedgerTests
         var gone = run.DeadLetters[3];
         run.DeadLetters.RemoveAt(3);
         var report = run.Report();
-        report.DeadLetterDifferences.ShouldSatisfyAllConditions(letters => letters.Missing.ShouldBe(1), letters => letters.Unexpected.ShouldBe(0),
-            letters => letters.Repeated.ShouldBe(0));
+        report.DeadLetterDifferences.ShouldSatisfyAllConditions(deadLetters => deadLetters.Missing.ShouldBe(1), deadLetters =>
+            deadLetters.Unexpected.ShouldBe(0),
+            deadLetters => deadLetters.Repeated.ShouldBe(0));
         report.DeadLetterDifferences.Examples.ShouldBe([$"missing: {gone}"]);
         report.ExitCode.ShouldBe(1);
         report.Canary.ShouldBe("passed");
@@ -164,21 +165,21 @@ public class DemoLedgerTests
     [InlineData(0, 1, 0, "")]
     [InlineData(0, 0, 1, "")]
     [InlineData(0, 0, 0, "wrong-type-of-code")]
-    public void A_dead_letter_of_another_place_or_reason_is_unexpected(int partition, int offset, int index, string code)
+    public void A_dead_letter_with_another_position_or_reason_is_unexpected(int partition, int offset, int index, string code)
     {
         var run = FlawlessRun.OfFleet();
-        var letter = run.DeadLetters[3];
-        var other = new DeadLetterKey(letter.Topic, letter.Partition + partition * 7, letter.Offset + offset * 10_000, letter.Index + index * 5,
-            code.Length > 0 ? code : letter.Code);
+        var deadLetter = run.DeadLetters[3];
+        var other = new DeadLetterKey(deadLetter.Topic, deadLetter.Partition + partition * 7, deadLetter.Offset + offset * 10_000, deadLetter.Index + index * 5,
+            code.Length > 0 ? code : deadLetter.Code);
         run.DeadLetters.Add(other);
         var differences = run.Report().DeadLetterDifferences;
-        if (other == letter) (differences.Unexpected, differences.Repeated).ShouldBe((0, 1));
+        if (other == deadLetter) (differences.Unexpected, differences.Repeated).ShouldBe((0, 1));
         else (differences.Unexpected, differences.Repeated).ShouldBe((1, 0));
         differences.Missing.ShouldBe(0);
     }
 
     [Fact]
-    public void A_late_result_is_counted_apart_from_the_letters_of_bad_records()
+    public void A_late_result_is_counted_separately_from_the_dead_letters_of_bad_records()
     {
         var ledger = new DemoLedger(DemoPipeline.Create(), 4);
         ledger.DeadLetterRead(new DeadLetterKey(ScheduleTopics.CarPrice, 2, 1, 0, "late-answer"), "5eedfeed0001.0.0.5", "g.dead-letters");
@@ -188,15 +189,15 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void A_dead_letter_sent_again_with_its_origin_is_a_repeat_and_no_fault()
+    public void A_dead_letter_that_is_resent_with_the_same_origin_is_not_a_fault()
     {
         var run = FlawlessRun.OfFleet();
         run.Feed();
-        var letter = new DeadLetterKey(ScheduleTopics.Meter, 9, 1, 0, "not-json");
-        run.Ledger.DeadLetterRead(letter, "5eedfeed0001.0.0.5", "g.dead-letters");
-        run.Ledger.DeadLetterRead(letter, "5eedfeed0001.0.0.5", "g.dead-letters");
-        run.Ledger.Report(run.ChecksumList).DeadLetterDifferences.ShouldSatisfyAllConditions(letters => letters.Unexpected.ShouldBe(1),
-            letters => letters.Repeated.ShouldBe(0));
+        var deadLetter = new DeadLetterKey(ScheduleTopics.Meter, 9, 1, 0, "not-json");
+        run.Ledger.DeadLetterRead(deadLetter, "5eedfeed0001.0.0.5", "g.dead-letters");
+        run.Ledger.DeadLetterRead(deadLetter, "5eedfeed0001.0.0.5", "g.dead-letters");
+        run.Ledger.Report(run.ChecksumList).DeadLetterDifferences.ShouldSatisfyAllConditions(deadLetters => deadLetters.Unexpected.ShouldBe(1),
+            deadLetters => deadLetters.Repeated.ShouldBe(0));
     }
 
     [Theory]
@@ -298,7 +299,7 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void An_upload_read_again_with_its_origin_is_a_repeat_and_no_fault()
+    public void An_upload_that_is_read_again_with_the_same_origin_is_not_a_fault()
     {
         var run = FlawlessRun.OfFleet();
         run.Uploads.Add(run.Uploads[5]);
@@ -309,7 +310,7 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void An_upload_that_vanished_leaves_a_hole_in_the_sequence()
+    public void A_lost_upload_leaves_a_gap_in_the_sequence()
     {
         var run = FlawlessRun.OfFleet();
         run.Uploads.RemoveAt(run.Uploads.Count / 2);
@@ -371,7 +372,8 @@ public class DemoLedgerTests
     public void A_module_that_skips_stations_fails()
     {
         var run = FlawlessRun.OfFleet();
-        var skipped = run.Acknowledgements.SelectMany(entry => entry.Record.Expectation.Events).Select(part => part.Station).Distinct().Take(3).ToHashSet();
+        var skipped = run.Acknowledgements.SelectMany(entry => entry.Record.Expectation.Events).Select(stationEvent => stationEvent.Station).Distinct().Take(3)
+            .ToHashSet();
         for (var upload = 0; upload < run.Uploads.Count; upload++)
         {
             if (run.Uploads[upload].Topic != DemoPipeline.LoadOutput) continue;
@@ -420,19 +422,19 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void Old_records_are_forgotten_but_stay_in_the_books()
+    public void Old_records_are_evicted_but_remain_in_the_totals()
     {
         var ledger = new DemoLedger(DemoPipeline.Create(), 4) { KeepMs = 10_000 };
         var record = new DemoRecord(ScheduleTopics.HostDcdc, "S1", 0, [], Expectation.Of("S1"));
         for (var offset = 0L; offset < 200_000; offset++) ledger.Acknowledged(record, 0, offset, offset);
-        var marks = ledger.ExpectedChecksums();
-        ledger.Report(marks).RecordsApplied.ShouldBe(200_000);
+        var checksums = ledger.ExpectedChecksums();
+        ledger.Report(checksums).RecordsApplied.ShouldBe(200_000);
         UploadRecord Of(long offset, long sequence) =>
             new(DemoPipeline.EvaluationOutput, 0, sequence, $"5eedfeed0001.0.0.{sequence}", System.Text.Encoding.UTF8.GetBytes(
             $$"""{"batch_id":"{{ScheduleTopics.HostDcdc}}:0:{{offset}}","module":"evaluation_model","timestamp":1,"stations":[{"station_id":"S1"}],"station_count":1,"expected_count":1,"failed":[],"missing":[],"revision":1}"""), 200_000);
         ledger.UploadRead(Of(5, 1));
         ledger.UploadRead(Of(199_999, 2));
-        var verdict = ledger.Report(marks);
+        var verdict = ledger.Report(checksums);
         verdict.UploadsUnchecked.ShouldBe(1);
         verdict.UploadFaults.ShouldBeEmpty();
     }
@@ -463,11 +465,11 @@ public class DemoLedgerTests
     }
 
     [Fact]
-    public void A_canary_that_a_comparison_cannot_hear_fails_the_report()
+    public void An_injected_fault_that_goes_undetected_fails_the_report()
     {
-        var witness = new Dictionary<ChecksumKey, EventChecksum> { [new ChecksumKey(0, ScheduleTopics.Meter, 0)] = default(EventChecksum).With(new EventOffset(1, 0, 0)) };
+        var checksums = new Dictionary<ChecksumKey, EventChecksum> { [new ChecksumKey(0, ScheduleTopics.Meter, 0)] = default(EventChecksum).With(new EventOffset(1, 0, 0)) };
         // The supplied offsets differ from those in the checksum, as if the ledger hashed incorrectly.
-        var canary = LedgerCanary.Run(witness, witness, _ => ([new EventOffset(9, 0, 0), new EventOffset(9, 0, 0)], true), new HashSet<DeadLetterKey>(),
+        var canary = LedgerCanary.Run(checksums, checksums, _ => ([new EventOffset(9, 0, 0), new EventOffset(9, 0, 0)], true), new HashSet<DeadLetterKey>(),
             new Dictionary<DeadLetterKey, int>(),
             [new UploadSample("m", false, ["A"],
                 """{"batch_id":"T:0:7","module":"other","timestamp":1.0,"stations":[],"station_count":0,"expected_count":1,"failed":[],"missing":[],"revision":1}"""u8.ToArray())]);
@@ -476,11 +478,11 @@ public class DemoLedgerTests
         (report.Canary, report.ExitCode).ShouldBe(("failed", 1));
     }
 
-    private static (ChecksumKey Key, EventOffset Place) SomePart(FlawlessRun run)
+    private static (ChecksumKey Key, EventOffset Place) SomeEvent(FlawlessRun run)
     {
         var (record, partition, offset, _) =
             run.Acknowledgements.First(entry => entry.Record.Expectation.Events.Count > 3 && entry.Record.Topic == ScheduleTopics.CarOrder);
-        var part = record.Expectation.Events[2];
-        return (new ChecksumKey(Core.Records.Binary.Murmur2.Partition(part.Station, FlawlessRun.Shards), record.Topic, partition), new EventOffset(offset, part.Index, 0));
+        var stationEvent = record.Expectation.Events[2];
+        return (new ChecksumKey(Core.Records.Binary.Murmur2.Partition(stationEvent.Station, FlawlessRun.Shards), record.Topic, partition), new EventOffset(offset, stationEvent.Index, 0));
     }
 }

@@ -20,7 +20,7 @@ public sealed class DemoNodeTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var options = LiveNode.Options(broker.BootstrapServers, folder.FullName) with { Executors = 1 };
-        node = new LiveNode(options, LiveNode.Meters, parts => parts with { WatchdogTime = watchdog });
+        node = new LiveNode(options, LiveNode.Meters, dependencies => dependencies with { WatchdogTime = watchdog });
         demo = new DemoNode(node.Host, node.Server);
         await node.StartAsync();
         await node.WaitReadyAsync();

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Tests.Demo;
 public class DemoReportTests
 {
     [Fact]
-    public void The_contracts_members_are_there_under_their_names()
+    public void The_JSON_report_has_the_fields_of_the_contract()
     {
         var json = JsonDocument.Parse(FlawlessRun.OfFleet(stations: 10, seconds: 8).Report().ToJson()).RootElement;
         foreach (var name in (string[])
@@ -26,7 +26,7 @@ public class DemoReportTests
     }
 
     [Fact]
-    public void A_steady_run_is_told_apart_from_its_beginning()
+    public void Steady_state_latency_is_reported_separately_from_the_warmup()
     {
         var run = FlawlessRun.OfFleet(stations: 10, seconds: 20);
         run.Ledger.SteadyFromMs = run.Acknowledgements[0].AckMs + 10_000;
@@ -34,14 +34,14 @@ public class DemoReportTests
         var latency = report.LatencyDetailsMs;
         latency.Steady.Count.ShouldBeInRange(1, latency.All().Count - 1);
         report.LatencySteadyMs.ShouldBe(LatencyReport.Of(latency.Steady));
-        JsonDocument.Parse(report.ToJson()).RootElement.GetProperty("latency_steady_ms").EnumerateObject().Select(member => member.Name)
+        JsonDocument.Parse(report.ToJson()).RootElement.GetProperty("latency_steady_ms").EnumerateObject().Select(field => field.Name)
             .ShouldBe(["p50", "p99", "max"]);
         report.ToText().ShouldContain("after the first 10 s: p50");
         (report with { Seconds = 9.9 }).ToText().ShouldNotContain("after the first 10 s");
     }
 
     [Fact]
-    public void The_text_says_what_failed()
+    public void The_text_report_names_the_failed_check()
     {
         var run = FlawlessRun.OfFleet(stations: 10, seconds: 8);
         run.DeadLetters.RemoveAt(0);
@@ -57,7 +57,7 @@ public class DemoReportTests
     }
 
     [Fact]
-    public void A_check_of_the_demo_itself_counts()
+    public void A_failed_check_of_the_demo_itself_sets_the_exit_code()
     {
         var report = FlawlessRun.OfFleet(stations: 10, seconds: 8).Report();
         (report with { Checks = [.. report.Checks, new LedgerCheck("the drain ended", false, "after 30 s")] }).ExitCode.ShouldBe(1);

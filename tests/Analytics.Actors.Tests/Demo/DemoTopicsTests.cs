@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tests.Demo;
 public class DemoTopicsTests
 {
     [Fact]
-    public void Topics_are_known_by_what_they_are_for()
+    public void Topics_are_classified_by_their_purpose()
     {
         var topics = new DemoTopics(DemoPipeline.Create(), "g", 8);
         topics.Internal.ShouldBe(new Dictionary<string, int> { ["g.dead-letters"] = 2, ["g.replays"] = 2 }, ignoreOrder: true);
@@ -18,7 +18,7 @@ public class DemoTopicsTests
     }
 
     [Fact]
-    public void What_topics_hold_already_is_not_read()
+    public void Existing_records_of_the_topics_are_not_read()
     {
         var text = """
             {

@@ -13,7 +13,7 @@ public class ExpectationAgreementTests
     private const long StartMs = 1_763_000_000_000;
 
     [Fact]
-    public void The_core_takes_every_record_apart_as_the_fleet_expects()
+    public void The_core_splits_every_record_as_the_fleet_expects()
     {
         var pipeline = Pipeline();
         var fleet = new StationFleet(new FleetOptions { StartMs = StartMs });
@@ -24,18 +24,18 @@ public class ExpectationAgreementTests
             var split = SampleRecords.Split(topic, record.Value);
             split.IsGlobal.ShouldBe(record.Expectation.IsGlobal);
             var rejections = split.Rejected.Select(item => new ExpectedRejection(item.Index, item.Reason.Code)).ToList();
-            foreach (var part in split.Events)
+            foreach (var stationEvent in split.Events)
             {
-                part.Ordinal.ShouldBe(0);
+                stationEvent.Ordinal.ShouldBe(0);
                 // A window's item indexes are relative to the station event. The events that a window rejects hold consecutive items.
-                rejections.AddRange(TopicWindows.Create(topic, pipeline.TimeZone).Apply(split.ItemsOf(part), record.TimestampMs, record.TimestampMs)
-                    .Rejected.Select(item => new ExpectedRejection(part.Index + item.Index, item.Reason.Code)));
+                rejections.AddRange(TopicWindows.Create(topic, pipeline.TimeZone).Apply(split.ItemsOf(stationEvent), record.TimestampMs, record.TimestampMs)
+                    .Rejected.Select(item => new ExpectedRejection(stationEvent.Index + item.Index, item.Reason.Code)));
             }
 
             rejections.ShouldBe(record.Expectation.Rejections,
                 $"{record.Topic} {record.Expectation.Bad}: {string.Join(", ", split.Rejected.Select(item => item.Reason))}");
             if (split.IsGlobal) split.Events.ShouldHaveSingleItem().Index.ShouldBe(0);
-            else split.Events.Select(part => new ExpectedEvent(part.StationText, part.Index)).ShouldBe(record.Expectation.Events);
+            else split.Events.Select(stationEvent => new ExpectedEvent(stationEvent.StationText, stationEvent.Index)).ShouldBe(record.Expectation.Events);
             if (rejections.Count > 0) bad++;
         }
 

@@ -36,7 +36,8 @@ internal sealed class FlawlessRun
     public List<DeadLetterKey> DeadLetters { get; } = [];
     public List<UploadRecord> Uploads { get; } = [];
     public List<AppliedChecksum> ChecksumList =>
-        [.. Checksums.Select(mark => new AppliedChecksum(mark.Key.Shard, mark.Key.Topic, mark.Key.Partition, mark.Value.Count, mark.Value.Hash))];
+        [.. Checksums.Select(checksum =>
+            new AppliedChecksum(checksum.Key.Shard, checksum.Key.Topic, checksum.Key.Partition, checksum.Value.Count, checksum.Value.Hash))];
 
     public static FlawlessRun OfFleet(int stations = 40, int seconds = 20, double rate = 100, PipelineConfiguration? pipeline = null)
     {
@@ -54,26 +55,26 @@ internal sealed class FlawlessRun
         Acknowledgements.Add((record, partition, offset, ackMs));
         if (record.Expectation.IsGlobal)
         {
-            for (var shard = 0; shard < Shards; shard++) Mark(shard, new EventOffset(offset, 0, 0));
+            for (var shard = 0; shard < Shards; shard++) AddToChecksum(shard, new EventOffset(offset, 0, 0));
             Has("*", record.Topic);
         }
 
         foreach (var rejection in record.Expectation.Rejections)
             DeadLetters.Add(new DeadLetterKey(record.Topic, partition, offset, rejection.Index, rejection.Code));
-        foreach (var part in record.Expectation.Events)
+        foreach (var stationEvent in record.Expectation.Events)
         {
-            Mark(Murmur2.Partition(part.Station, Shards), new EventOffset(offset, part.Index, 0));
-            Has(part.Station, record.Topic);
+            AddToChecksum(Murmur2.Partition(stationEvent.Station, Shards), new EventOffset(offset, stationEvent.Index, 0));
+            Has(stationEvent.Station, record.Topic);
         }
 
-        var stations = record.Expectation.Events.Select(part => part.Station).ToArray();
+        var stations = record.Expectation.Events.Select(stationEvent => stationEvent.Station).ToArray();
         if (stations.Length > 0) Upload(record.Topic, $"{record.Topic}:{partition}:{offset}", stations, ackMs);
         offset++;
 
-        void Mark(int shard, EventOffset place)
+        void AddToChecksum(int shard, EventOffset place)
         {
-            ref var witness = ref CollectionsMarshal.GetValueRefOrAddDefault(Checksums, new ChecksumKey(shard, record.Topic, partition), out _);
-            witness = new EventChecksum(witness.Count + 1, witness.Hash ^ place.Hash());
+            ref var checksum = ref CollectionsMarshal.GetValueRefOrAddDefault(Checksums, new ChecksumKey(shard, record.Topic, partition), out _);
+            checksum = new EventChecksum(checksum.Count + 1, checksum.Hash ^ place.Hash());
         }
     }
 
@@ -81,7 +82,7 @@ internal sealed class FlawlessRun
     {
         foreach (var (record, partition, offset, ackMs) in Acknowledgements) Ledger.Acknowledged(record, partition, offset, ackMs);
         foreach (var upload in Uploads) Ledger.UploadRead(upload);
-        foreach (var letter in DeadLetters) Ledger.DeadLetterRead(letter);
+        foreach (var deadLetter in DeadLetters) Ledger.DeadLetterRead(deadLetter);
     }
 
     public DemoReport Report()
@@ -109,12 +110,12 @@ internal sealed class FlawlessRun
 
     private void Upload(string topic, string batchId, string[] stations, long nowMs)
     {
-        var wave = Pipeline.Plans.Of(topic).Steps;
-        var results = new string[wave.Length][];
-        for (var index = 0; index < wave.Length; index++)
+        var steps = Pipeline.Plans.Of(topic).Steps;
+        var results = new string[steps.Length][];
+        for (var index = 0; index < steps.Length; index++)
         {
-            var (member, module) = (wave[index], wave[index].Module);
-            var called = member.IsDirect ? stations : stations.Where(station => member.WaitsFor.Any(before => results[before].Contains(station)));
+            var (step, module) = (steps[index], steps[index].Module);
+            var called = step.IsDirect ? stations : stations.Where(station => step.WaitsFor.Any(before => results[before].Contains(station)));
             var ready = results[index] = called.Where(station => module.RequiredTopics.All(required =>
                 hasTopic.GetValueOrDefault(station)?.Contains(required) == true || hasTopic.GetValueOrDefault("*")?.Contains(required) == true)).ToArray();
             if (ready.Length == 0) continue;

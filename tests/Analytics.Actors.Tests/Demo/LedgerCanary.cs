@@ -20,16 +20,17 @@ internal static class LedgerCanary
     {
         run.Feed();
         var places = run.Acknowledgements
-            .SelectMany(entry => entry.Record.Expectation.Events.Select(part => (
-                Key: new ChecksumKey(Murmur2.Partition(part.Station, FlawlessRun.Shards), entry.Record.Topic, entry.Partition),
-                Place: new EventOffset(entry.Offset, part.Index, 0))))
-            .ToLookup(part => part.Key, part => part.Place);
+            .SelectMany(entry => entry.Record.Expectation.Events.Select(stationEvent => (
+                Key: new ChecksumKey(Murmur2.Partition(stationEvent.Station, FlawlessRun.Shards), entry.Record.Topic, entry.Partition),
+                Place: new EventOffset(entry.Offset, stationEvent.Index, 0))))
+            .ToLookup(stationEvent => stationEvent.Key, stationEvent => stationEvent.Place);
         var stationsByBatch = run.Acknowledgements.ToDictionary(
-            entry => $"{entry.Record.Topic}:{entry.Partition}:{entry.Offset}", entry => entry.Record.Expectation.Events.Select(part => part.Station).ToList());
+            entry => $"{entry.Record.Topic}:{entry.Partition}:{entry.Offset}", entry =>
+                entry.Record.Expectation.Events.Select(stationEvent => stationEvent.Station).ToList());
         var samples = run.Uploads.GroupBy(upload => upload.Topic).Select(uploads => uploads.Select(Sample).MaxBy(sample => sample.Stations.Count)!);
         return Run(
             ChecksumComparison.Sum(run.Ledger.ExpectedChecksums(), _ => true), run.Checksums, key => (places[key], places.Contains(key)),
-            run.DeadLetters.ToHashSet(), run.DeadLetters.CountBy(letter => letter).ToDictionary(), [.. samples]);
+            run.DeadLetters.ToHashSet(), run.DeadLetters.CountBy(deadLetter => deadLetter).ToDictionary(), [.. samples]);
 
         UploadSample Sample(UploadRecord record)
         {
@@ -43,22 +44,23 @@ internal static class LedgerCanary
         IReadOnlySet<DeadLetterKey> deadLettersExpected, IReadOnlyDictionary<DeadLetterKey, int> deadLettersRead, IReadOnlyList<UploadSample> samples)
     {
         var planted = new List<PlantedFault>();
-        PlantInMarks(planted, expected, applied, places);
+        PlantInChecksums(planted, expected, applied, places);
         PlantInDeadLetters(planted, deadLettersExpected, deadLettersRead);
         foreach (var sample in samples.Count > 0 ? samples : [Invented()]) PlantInUpload(planted, sample);
         return planted;
     }
 
-    private static void PlantInMarks(
+    private static void PlantInChecksums(
         List<PlantedFault> planted, IReadOnlyDictionary<ChecksumKey, EventChecksum> expected, IReadOnlyDictionary<ChecksumKey, EventChecksum> applied,
         ChecksumComparison.PlacesOf places)
     {
         // The faults need a shard and partition whose checksums agree and that has a known record position.
-        var ground = expected.OrderBy(entry => entry.Key.Topic, StringComparer.Ordinal).ThenBy(entry => entry.Key.Partition).ThenBy(entry => entry.Key.Shard)
-            .Where(entry => applied.TryGetValue(entry.Key, out var witness) && witness == entry.Value && places(entry.Key).Places.Any())
+        var candidates = expected.OrderBy(entry => entry.Key.Topic, StringComparer.Ordinal).ThenBy(entry => entry.Key.Partition)
+            .ThenBy(entry => entry.Key.Shard)
+            .Where(entry => applied.TryGetValue(entry.Key, out var checksum) && checksum == entry.Value && places(entry.Key).Places.Any())
             .Select(entry => entry.Key).Take(1).ToArray();
         var copy = new Dictionary<ChecksumKey, EventChecksum>(applied);
-        if (ground.Length == 0)
+        if (candidates.Length == 0)
         {
             // No checksums agree, so add a synthetic partition to copies of both sides.
             var invented = new ChecksumKey(0, "canary", 0);
@@ -66,10 +68,10 @@ internal static class LedgerCanary
             copy[invented] = expected[invented];
             var known = places;
             places = key => key == invented ? ([new EventOffset(7, 0, 0), new EventOffset(8, 0, 0)], true) : known(key);
-            ground = [invented];
+            candidates = [invented];
         }
 
-        var at = ground[0];
+        var at = candidates[0];
         var whole = copy[at];
         var place = places(at).Places.First();
         var (lostBefore, duplicatedBefore) = Compare(whole);
@@ -89,25 +91,27 @@ internal static class LedgerCanary
 
     private static void PlantInDeadLetters(List<PlantedFault> planted, IReadOnlySet<DeadLetterKey> expected, IReadOnlyDictionary<DeadLetterKey, int> read)
     {
-        var should = expected.ToHashSet();
-        var was = read.ToDictionary();
-        var present = should.FirstOrDefault(key => was.GetValueOrDefault(key) == 1);
+        var expectedKeys = expected.ToHashSet();
+        var readCounts = read.ToDictionary();
+        var present = expectedKeys.FirstOrDefault(key => readCounts.GetValueOrDefault(key) == 1);
         if (present == default)
         {
             present = new DeadLetterKey("canary", 0, 7, 0, "not-json");
-            should.Add(present);
-            was[present] = 1;
+            expectedKeys.Add(present);
+            readCounts[present] = 1;
         }
 
-        var before = DeadLetterComparison.Compare(should, was);
-        was.Remove(present);
-        planted.Add(new PlantedFault("one dead letter is removed", DeadLetterComparison.Compare(should, was).Missing.Count == before.Missing.Count + 1));
-        was[present] = 2;
-        planted.Add(new PlantedFault("one dead letter is there twice", DeadLetterComparison.Compare(should, was).Repeated.Count == before.Repeated.Count + 1));
-        was[present] = 1;
-        was[present with { Index = present.Index + 1_000_000 }] = 1;
+        var before = DeadLetterComparison.Compare(expectedKeys, readCounts);
+        readCounts.Remove(present);
+        planted.Add(new PlantedFault("one dead letter is removed", DeadLetterComparison.Compare(expectedKeys, readCounts).Missing.Count == before.Missing.Count
+            + 1));
+        readCounts[present] = 2;
+        planted.Add(new PlantedFault(
+            "one dead letter is there twice", DeadLetterComparison.Compare(expectedKeys, readCounts).Repeated.Count == before.Repeated.Count + 1));
+        readCounts[present] = 1;
+        readCounts[present with { Index = present.Index + 1_000_000 }] = 1;
         planted.Add(new PlantedFault("a dead letter is there that nothing caused",
-            DeadLetterComparison.Compare(should, was).Unexpected.Count == before.Unexpected.Count + 1));
+            DeadLetterComparison.Compare(expectedKeys, readCounts).Unexpected.Count == before.Unexpected.Count + 1));
     }
 
     private static void PlantInUpload(List<PlantedFault> planted, UploadSample sample)

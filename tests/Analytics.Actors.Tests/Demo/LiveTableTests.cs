@@ -34,7 +34,7 @@ public class LiveTableTests
     }
 
     [Fact]
-    public async Task Where_there_is_no_terminal_a_line_a_second_comes()
+    public async Task Without_a_terminal_one_line_is_printed_per_second()
     {
         var writer = new StringWriter();
         var live = new LiveTable(Console(writer));
@@ -74,7 +74,7 @@ public class LiveTableTests
     }
 
     [Fact]
-    public async Task A_terminal_that_does_not_take_anything_holds_nobody_up()
+    public async Task A_blocked_terminal_does_not_block_the_caller()
     {
         using var gate = new ManualResetEventSlim();
         var writer = new GatedWriter { Gate = gate };
@@ -92,7 +92,8 @@ public class LiveTableTests
     }
 
     [Fact]
-    public async Task Cancellation_ends_it() => await Should.NotThrowAsync(new LiveTable(Console(new StringWriter())).RunAsync(new CancellationToken(true)));
+    public async Task Cancellation_ends_the_table() =>
+        await Should.NotThrowAsync(new LiveTable(Console(new StringWriter())).RunAsync(new CancellationToken(true)));
 
     private sealed class GatedWriter : TextWriter
     {

@@ -17,7 +17,7 @@ public class OrderSecondsTests
     }
 
     [Fact]
-    public void Or_after_a_second_of_silence()
+    public void A_second_closes_after_one_second_of_inactivity()
     {
         var seconds = new OrderSeconds();
         seconds.Acknowledged(10_100, 10_110);
@@ -41,7 +41,7 @@ public class OrderSecondsTests
     }
 
     [Fact]
-    public void What_is_too_long_ago_is_unknown()
+    public void The_closing_time_of_a_very_old_second_is_unknown()
     {
         var seconds = new OrderSeconds();
         for (var second = 1; second <= 100; second++) seconds.Acknowledged(second * 1_000, second * 1_000 + 10);

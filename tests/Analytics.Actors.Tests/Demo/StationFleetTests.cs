@@ -26,7 +26,7 @@ public class StationFleetTests
         $"{record.Topic} {record.Key} {record.TimestampMs} {Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(record.Value))} {string.Join(",", record.Expectation.Events)} {string.Join(",", record.Expectation.Rejections)}";
 
     [Fact]
-    public void The_seed_decides_every_byte_whatever_the_steps_of_the_caller()
+    public void The_seed_determines_every_byte_regardless_of_the_step_size()
     {
         var options = new FleetOptions { StartMs = StartMs, Stations = 50 };
         var once = Run(options, 8_000, 8_000).Select(Print).ToArray();
@@ -36,7 +36,7 @@ public class StationFleetTests
     }
 
     [Fact]
-    public void A_limit_of_the_caller_only_postpones()
+    public void A_record_limit_only_postpones_records()
     {
         var options = new FleetOptions { StartMs = StartMs, Stations = 30 };
         var fleet = new StationFleet(options);
@@ -51,7 +51,7 @@ public class StationFleetTests
     }
 
     [Fact]
-    public void Within_half_a_minute_every_topic_appears_in_the_mix_of_the_users()
+    public void Within_half_a_minute_every_topic_appears_in_the_proportions_that_users_have()
     {
         var records = HalfMinute.Value;
         records.Select(record => record.Topic).Distinct().Order().ShouldBe(ScheduleTopics.All.Order());
@@ -80,7 +80,7 @@ public class StationFleetTests
     }
 
     [Fact]
-    public void Without_a_rate_the_callers_count_decides()
+    public void Without_a_rate_the_requested_count_sets_the_number_of_records()
     {
         var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, RecordsPerSecond = 0 });
         fleet.Next(StartMs + 60_000, 5_000).Count().ShouldBe(5_000);
@@ -100,17 +100,17 @@ public class StationFleetTests
                 continue;
             }
 
-            var parts = new List<ExpectedEvent>();
+            var events = new List<ExpectedEvent>();
             for (var index = 0; index < items.Count; index++)
             {
                 var id = items[index].GetProperty("stationId");
                 var text = id.ValueKind == JsonValueKind.Number ? id.GetRawText() : id.GetString()!;
-                if (!parts.Exists(part => part.Station == text)) parts.Add(new ExpectedEvent(text, index));
+                if (!events.Exists(stationEvent => stationEvent.Station == text)) events.Add(new ExpectedEvent(text, index));
             }
 
-            record.Expectation.Events.ShouldBe(parts);
+            record.Expectation.Events.ShouldBe(events);
             record.Expectation.Rejections.ShouldBeEmpty();
-            if (record.Key is not null) record.Key.ShouldBe(parts.ShouldHaveSingleItem().Station);
+            if (record.Key is not null) record.Key.ShouldBe(events.ShouldHaveSingleItem().Station);
         }
     }
 
@@ -118,7 +118,7 @@ public class StationFleetTests
     private static List<JsonElement> Items(DemoRecord record)
     {
         var json = JsonDocument.Parse(record.Value).RootElement;
-        var member = record.Topic switch
+        var field = record.Topic switch
         {
             ScheduleTopics.RealtimeData => "realTimeData",
             ScheduleTopics.Calendar => "calendar",
@@ -127,10 +127,10 @@ public class StationFleetTests
             ScheduleTopics.Pv when json.TryGetProperty("photovoltaicMessage", out _) => "photovoltaicMessage",
             _ => null,
         };
-        if (member is not null)
+        if (field is not null)
         {
-            json.EnumerateObject().ShouldHaveSingleItem().Name.ShouldBe(member);
-            return [.. json.GetProperty(member).EnumerateArray()];
+            json.EnumerateObject().ShouldHaveSingleItem().Name.ShouldBe(field);
+            return [.. json.GetProperty(field).EnumerateArray()];
         }
 
         if (record.Topic == ScheduleTopics.StationParam || (record.Topic == ScheduleTopics.CarOrder && json.ValueKind == JsonValueKind.Array))
@@ -152,7 +152,7 @@ public class StationFleetTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Orders_have_fourteen_members_and_a_session_only_goes_forward()
+    public void Orders_have_fourteen_fields_and_the_state_of_charge_never_decreases_in_a_session()
     {
         var orders = Run(new FleetOptions { StartMs = StartMs, Stations = 12, RecordsPerSecond = 20, LateEvery = 0 }, 40 * 60_000)
             .Where(record => record.Topic == ScheduleTopics.CarOrder && record.Expectation.Bad is null).SelectMany(Items).ToArray();
@@ -183,8 +183,8 @@ public class StationFleetTests
         burst[0].Topic.ShouldBe(ScheduleTopics.Calendar);
         (fleet.FlowFromMs - StartMs).ShouldBeLessThan(3_000);
         string[] needed = [ScheduleTopics.StationParam, ScheduleTopics.CarPrice, ScheduleTopics.Weather, ScheduleTopics.RealtimeData];
-        var told = needed.ToDictionary(topic => topic, topic => Stations(burst, topic));
-        foreach (var topic in needed) told[topic].Count.ShouldBeGreaterThan((int)(fleet.StationCount * 0.9));
+        var stationsByTopic = needed.ToDictionary(topic => topic, topic => Stations(burst, topic));
+        foreach (var topic in needed) stationsByTopic[topic].Count.ShouldBeGreaterThan((int)(fleet.StationCount * 0.9));
 
         // Late stations follow within ten seconds. Silent stations send nothing.
         burst.AddRange(fleet.Next(StartMs + 10_000));
@@ -196,7 +196,7 @@ public class StationFleetTests
 
     private static HashSet<string> Stations(IEnumerable<DemoRecord> records, string topic) =>
         records.Where(record => record.Topic == topic && record.Expectation.Bad is null).SelectMany(record => record.Expectation.Events)
-        .Select(part => part.Station).ToHashSet();
+        .Select(stationEvent => stationEvent.Station).ToHashSet();
 
     [Fact]
     public void Some_stations_are_late_and_some_fall_silent()
@@ -209,7 +209,7 @@ public class StationFleetTests
     }
 
     [Fact]
-    public void A_push_tells_168_hours_of_every_gun_in_less_than_300_KB_and_always_the_same_past()
+    public void A_push_has_168_hours_of_every_gun_in_less_than_300_KB_and_a_consistent_history()
     {
         var pushes = Run(new FleetOptions { StartMs = StartMs, Stations = 30, RealtimePushEveryMs = 5_000 }, 14_000)
             .Where(record => record.Topic == ScheduleTopics.RealtimeData && record.Expectation.Bad is null).ToArray();
@@ -257,7 +257,7 @@ public class StationFleetTests
     }
 
     [Fact]
-    public void Bad_records_are_many_of_many_kinds_and_are_really_bad()
+    public void Bad_records_cover_all_kinds_and_are_really_invalid()
     {
         var bad = HalfMinute.Value.Where(record => record.Expectation.Bad is not null).ToArray();
         bad.Length.ShouldBeGreaterThanOrEqualTo(20);
@@ -317,7 +317,8 @@ public class StationFleetTests
                 var hasId = item.TryGetProperty("stationId", out var id);
                 (rejection.Code == "no-id").ShouldBe(!hasId);
                 if (hasId) (id.ValueKind == JsonValueKind.String && id.GetString()!.Length <= 256).ShouldBeFalse();
-                foreach (var part in record.Expectation.Events) Items(record)[part.Index].GetProperty("stationId").ToString().ShouldBe(part.Station);
+                foreach (var stationEvent in record.Expectation.Events)
+                    Items(record)[stationEvent.Index].GetProperty("stationId").ToString().ShouldBe(stationEvent.Station);
                 break;
         }
     }

@@ -16,7 +16,7 @@ public sealed class ApplicationConfigurationTests : IDisposable
     public void Dispose() => Directory.Delete(folder, recursive: true);
 
     [Fact]
-    public void A_section_of_the_application_says_everything_and_paths_begin_at_the_content_root()
+    public void A_configuration_section_sets_all_options_and_paths_are_relative_to_the_content_root()
     {
         var options = Valid($$"""
             { "Analytics": { {{Needed}}, "Shards": 8, "MaxTimestampAheadSeconds": 60, "Pipeline": "analytics/pipeline.json",
@@ -56,7 +56,7 @@ public sealed class ApplicationConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void Messages_name_the_key_as_the_application_has_it()
+    public void Messages_name_the_key_as_it_appears_in_the_application_configuration()
     {
         var problems = Read($$"""{ "Platform": { "Node": { {{Needed}}, "Shards": "none", "Shardz": 3 } } }""",
             given => given.Section = "Platform:Node").Problems.Select(problem => problem.ToString()).ToList();
@@ -66,7 +66,7 @@ public sealed class ApplicationConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void Where_something_is_missing_no_variable_is_named_that_does_not_count() =>
+    public void Messages_about_missing_settings_name_no_inapplicable_environment_variable() =>
         Read("{}").Problems.Select(problem => problem.ToString()).ShouldBe(
         [
             "configuration section Analytics: kafka.bootstrapServers: value \"\": must be a comma-separated list of brokers in the form host:port",
@@ -74,7 +74,7 @@ public sealed class ApplicationConfigurationTests : IDisposable
         ]);
 
     [Fact]
-    public void What_the_page_says_works_as_it_stands()
+    public void The_examples_in_the_embedding_page_work_unchanged()
     {
         var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "embedding.md"));
         var blocks = page.Split("```json\n").Skip(1).Select(part => part[..part.IndexOf("```", StringComparison.Ordinal)]).ToList();

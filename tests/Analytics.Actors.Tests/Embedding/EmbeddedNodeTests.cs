@@ -25,7 +25,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     public void Dispose() => Directory.Delete(folder, recursive: true);
 
     [Fact]
-    public async Task A_wrong_configuration_fails_the_start_and_says_what_would_be_right()
+    public async Task An_invalid_configuration_fails_the_start_and_names_the_valid_values()
     {
         using var host = Build("127.0.0.1:9", node => node.Settings["shards"] = "none");
         var wrong = await Should.ThrowAsync<BadArgumentsException>(() => host.StartAsync());
@@ -33,13 +33,13 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_starts_and_stops_with_the_host_and_uses_what_the_application_has()
+    public async Task A_node_starts_and_stops_with_the_host_and_uses_the_services_of_the_application()
     {
         using var broker = StartBroker();
         var extended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var host = Build(broker.BootstrapServers, node => node.Akka = (akka, services) =>
         {
-            services.GetRequiredService<Told>();
+            services.GetRequiredService<AppService>();
             akka.WithTestTimeouts().WithActors((_, _) => extended.TrySetResult());
         });
         await host.StartAsync();
@@ -63,7 +63,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task It_listens_where_the_application_wants_it_to()
+    public async Task The_node_listens_if_the_application_enables_it()
     {
         using var broker = StartBroker();
         using var host = Build(broker.BootstrapServers, node =>
@@ -96,7 +96,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task The_application_ends_with_a_node_that_was_told_to_leave()
+    public async Task The_application_stops_when_its_node_is_asked_to_leave()
     {
         using var broker = StartBroker();
         using var host = Build(broker.BootstrapServers);
@@ -110,7 +110,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task An_application_may_go_on_without_a_node_that_cannot()
+    public async Task An_application_can_keep_running_after_its_node_has_failed()
     {
         using var broker = StartBroker();
         using var host = Build(broker.BootstrapServers, behavior: BackgroundServiceExceptionBehavior.Ignore);
@@ -143,19 +143,19 @@ public sealed class EmbeddedNodeTests : IDisposable
         builder.Logging.AddProvider(log);
         builder.Services.Configure<HostOptions>(options => options.BackgroundServiceExceptionBehavior = behavior);
         builder.Services.AddAnalytics(configure ?? (node => node.Akka = (akka, _) => akka.WithTestTimeouts()));
-        builder.Services.AddSingleton<Told>();
-        builder.Services.AddSingleton<IModule>(services => new Module("known", services.GetRequiredService<Told>()));
-        builder.Services.AddSingleton<IModule>(services => new Module("stranger", services.GetRequiredService<Told>()));
+        builder.Services.AddSingleton<AppService>();
+        builder.Services.AddSingleton<IModule>(services => new Module("known", services.GetRequiredService<AppService>()));
+        builder.Services.AddSingleton<IModule>(services => new Module("stranger", services.GetRequiredService<AppService>()));
         return builder.Build();
     }
 
-    private sealed class Told;
+    private sealed class AppService;
 
-    private sealed class Module(string name, Told told) : SynchronousModule
+    private sealed class Module(string name, AppService service) : SynchronousModule
     {
         public override string Name => name;
 
         public override ModuleResult Call(ModuleInput input, CancellationToken cancellation) =>
-            told is null ? throw new InvalidOperationException() : ModuleResult.Nothing;
+            service is null ? throw new InvalidOperationException() : ModuleResult.Nothing;
     }
 }

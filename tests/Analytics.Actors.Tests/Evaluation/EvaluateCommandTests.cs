@@ -84,7 +84,7 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData("--module last --every 0h", 2, "--every 0h")]
     [InlineData("--module last --page day.html", 2, "--page requires --data")]
     [InlineData("--module last --data measurements", 2, "--records cannot be combined with --data")]
-    public async Task A_mistake_gets_a_message_that_says_what_to_do(string arguments, int code, string message)
+    public async Task A_mistake_gets_a_message_with_the_remedy(string arguments, int code, string message)
     {
         var run = await EvaluateAsync(arguments.Split(' '));
         run.Error.ShouldContain(message);

@@ -172,7 +172,7 @@ public sealed class ExportCommandTests : IDisposable
     [InlineData("model", "0", "out.jsonl", "All records of load were rejected or filtered out.")]
     [InlineData("counter", null, "out.jsonl", "There are no records of its topics (load).")]
     [InlineData("model", null, "out.parquet", "It waits for data of its required topics load.")]
-    public async Task A_run_without_inputs_says_why_and_keeps_the_existing_file(string module, string? station, string file, string cause)
+    public async Task A_run_without_inputs_explains_why_and_keeps_the_existing_file(string module, string? station, string file, string cause)
     {
         await File.WriteAllTextAsync(PathOf(file), "earlier");
 

@@ -15,7 +15,7 @@ public sealed class TopicFairnessTests
     [InlineData(1, false)]
     [InlineData(Records, false)]
     [InlineData(Records, true)]
-    public void A_backlog_whose_module_is_blocked_leaves_room_for_other_topics(int runLength, bool isKeyed)
+    public void A_backlog_whose_module_is_blocked_leaves_capacity_for_other_topics(int runLength, bool isKeyed)
     {
         var node = Node(runLength, isKeyed);
         WriteBacklog(node, Meters, partitions: 1);

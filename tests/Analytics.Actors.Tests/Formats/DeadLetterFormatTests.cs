@@ -18,23 +18,23 @@ public class DeadLetterFormatTests
 
     private static readonly IReadOnlyDictionary<string, IMessage> Messages = new Dictionary<string, IMessage>
     {
-        ["parts-envelope"] = new PartsEnvelope
+        ["parts-envelope"] = new EventsEnvelope
         {
             Records =
             {
-                new RecordParts
+                new RecordEvents
                 {
                     Topic = "core.replays", Offset = 7, Origin = "c0decafe0123.4.5.6", Replay = From,
-                    Parts =
+                    Events =
                     {
-                        new Part { Station = "S1", Items = { ByteString.CopyFromUtf8("{}"), ByteString.CopyFromUtf8("[]") }, ItemIndexes = { 3, 300 } },
-                        new Part { Index = 9, Rejected = new RejectedPart { Code = "no-id", Length = 3, Form = 2 } },
+                        new RecordEvent { Station = "S1", Items = { ByteString.CopyFromUtf8("{}"), ByteString.CopyFromUtf8("[]") }, ItemIndexes = { 3, 300 } },
+                        new RecordEvent { Index = 9, Rejected = new RejectedEvent { Code = "no-id", Length = 3, Form = 2 } },
                     },
                 },
             },
         },
         ["replayed-record"] = new ReplayedRecord { From = From, TimestampMs = 1_763_000_000_000, Station = "站点1", Value = ByteString.CopyFromUtf8("{}") },
-        ["shard-state"] = new ShardState { NextTrigger = 44, LastLetter = 17, LastLetterMs = 1_763_000_000_000 },
+        ["shard-state"] = new ShardState { NextTrigger = 44, LastDeadLetter = 17, LastDeadLetterMs = 1_763_000_000_000 },
     };
 
     [Theory]
@@ -49,15 +49,16 @@ public class DeadLetterFormatTests
     }
 
     [Fact]
-    public void A_letter_keeps_its_form_with_its_id_and_what_it_replayed()
+    public void A_dead_letter_keeps_its_format_with_its_id_and_replay_source()
     {
-        var letter = new DeadLetter(new SourcePartition("METERS", 1, 2), 3, 4, "S1", new Rejection("wrong-type", "why"), "xyz"u8.ToArray(), 70_000, 0xfedcba98,
+        var deadLetter = new DeadLetter(
+            new SourcePartition("METERS", 1, 2), 3, 4, "S1", new Rejection("wrong-type", "why"), "xyz"u8.ToArray(), 70_000, 0xfedcba98,
             1_763_000_000_000)
         {
             Id = new DeadLetterId(new ShardId(3), 17), ReplayOf = new DeadLetterId(new ShardId(5), 9_000_000_000), Form = RejectedForm.Item,
             RecordTimestampMs = 1,
         };
-        System.Text.Encoding.UTF8.GetString(letter.ToJson()).ShouldBe((string)Golden["texts"]!["dead-letter"]!);
+        System.Text.Encoding.UTF8.GetString(deadLetter.ToJson()).ShouldBe((string)Golden["texts"]!["dead-letter"]!);
     }
 
     [Fact]

@@ -10,29 +10,29 @@ public class EventWireTests
 {
     private static readonly string[] Texts = ["", "S1", "METERS", "站点七", "é", new string('x', 200), "0123456789abcdef0123456789abcdef"];
     private static readonly long[] Numbers = [0, 1, -1, 127, 128, 300, 16_384, int.MaxValue, int.MinValue, 1L << 35, long.MaxValue, long.MinValue];
-    private readonly RoutedEvents parts = new();
+    private readonly RoutedEvents tables = new();
 
     [Fact]
-    public void A_message_comes_back_as_it_was()
+    public void A_message_survives_a_round_trip()
     {
         for (var seed = 0; seed < 1_000; seed++)
         {
             var envelope = Envelope(TestSeed.Random(seed));
-            ThereAndBack(envelope).ShouldBe(envelope, $"seed {seed}");
+            RoundTrip(envelope).ShouldBe(envelope, $"seed {seed}");
         }
     }
 
     [Fact]
-    public void No_bytes_make_reading_throw()
+    public void Reading_never_throws_for_arbitrary_bytes()
     {
         var (broken, read) = (0, 0);
         for (var seed = 0; seed < 10_000; seed++)
         {
             var random = TestSeed.Random(seed);
             var bytes = Mutated(Envelope(random).ToByteArray(), random);
-            if (WireMessages.Read(PartsEnvelope.Parser, bytes, out var failure) is { } envelope)
+            if (WireMessages.Read(EventsEnvelope.Parser, bytes, out var failure) is { } envelope)
             {
-                ThereAndBack(envelope).Records.Count.ShouldBe(envelope.Records.Count);
+                RoundTrip(envelope).Records.Count.ShouldBe(envelope.Records.Count);
                 read++;
                 continue;
             }
@@ -49,66 +49,66 @@ public class EventWireTests
     [InlineData("v0.1.json")]
     [InlineData("v0.2.json")]
     [InlineData("v0.2-dead-letters.json")]
-    public void What_an_older_version_wrote_is_read_and_written_back_identically(string file)
+    public void Messages_of_older_versions_are_read_and_written_back_identically(string file)
     {
         var golden = JsonNode.Parse(File.ReadAllText(Path.Combine(Repository.Root, "tests", "Analytics.Actors.Tests", "Formats", file)))!;
         var bytes = Convert.FromHexString((string)golden["messages"]!["parts-envelope"]!);
-        ThereAndBack(PartsEnvelope.Parser.ParseFrom(bytes)).ToByteArray().ShouldBe(bytes);
+        RoundTrip(EventsEnvelope.Parser.ParseFrom(bytes)).ToByteArray().ShouldBe(bytes);
     }
 
     [Fact]
-    public void A_message_has_bytes_of_its_own()
+    public void A_message_copies_its_bytes()
     {
         var bytes = "S1{}x"u8.ToArray();
-        parts.Clear();
-        parts.Items.Add(bytes.AsMemory(2, 2));
-        parts.Events.Add(new RoutedEvents.Event
+        tables.Clear();
+        tables.Items.Add(bytes.AsMemory(2, 2));
+        tables.Events.Add(new RoutedEvents.Event
         {
-            Station = bytes.AsMemory(0, 2), Items = parts.Items.Since(0),
-            Rejected = new RejectedPart { Bytes = UnsafeByteOperations.UnsafeWrap(bytes.AsMemory(4, 1)) },
+            Station = bytes.AsMemory(0, 2), Items = tables.Items.Since(0),
+            Rejected = new RejectedEvent { Bytes = UnsafeByteOperations.UnsafeWrap(bytes.AsMemory(4, 1)) },
         });
-        parts.Records.Add(new RoutedEvents.Record { Topic = "T", Origin = "", Events = parts.Events.Since(0) });
-        var message = EventMessages.Of(parts, parts.Records[0]);
+        tables.Records.Add(new RoutedEvents.Record { Topic = "T", Origin = "", Events = tables.Events.Since(0) });
+        var message = EventMessages.Of(tables, tables.Records[0]);
         Array.Clear(bytes);
-        var part = message.Parts.ShouldHaveSingleItem();
+        var part = message.Events.ShouldHaveSingleItem();
         (part.Station, part.Items[0].ToStringUtf8(), part.Rejected.Bytes.ToStringUtf8()).ShouldBe(("S1", "{}", "x"));
     }
 
-    private PartsEnvelope ThereAndBack(PartsEnvelope envelope)
+    private EventsEnvelope RoundTrip(EventsEnvelope envelope)
     {
-        parts.Clear();
-        foreach (var record in envelope.Records) EventMessages.Add(record, parts);
-        var back = new PartsEnvelope();
-        foreach (ref readonly var record in parts.Records.Span) back.Records.Add(EventMessages.Of(parts, record));
+        tables.Clear();
+        foreach (var record in envelope.Records) EventMessages.Add(record, tables);
+        var back = new EventsEnvelope();
+        foreach (ref readonly var record in tables.Records.Span) back.Records.Add(EventMessages.Of(tables, record));
         return back;
     }
 
-    private static PartsEnvelope Envelope(Random random)
+    private static EventsEnvelope Envelope(Random random)
     {
-        var envelope = new PartsEnvelope();
+        var envelope = new EventsEnvelope();
         for (var records = random.Next(4); records > 0; records--)
         {
-            var record = new RecordParts
+            var record = new RecordEvents
             {
                 Topic = Text(random), Incarnation = (int)Number(random), Partition = (int)Number(random), Offset = Number(random), TimestampMs = Number(random),
                 PreviousOffset = Number(random), Origin = Text(random), Global = random.Next(3) == 0, Rules = Number(random),
                 Replay = random.Next(4) == 0 ? new ReplayedFrom { Topic = Text(random), Offset = Number(random), Item = random.Next(2) == 0 } : null,
             };
             for (var batches = random.Next(3); batches > 0; batches--) record.Batches.Add(Batch(random));
-            for (var count = random.Next(5); count > 0; count--) record.Parts.Add(PartOf(random));
+            for (var count = random.Next(5); count > 0; count--) record.Events.Add(PartOf(random));
             envelope.Records.Add(record);
         }
 
         return envelope;
     }
 
-    private static Part PartOf(Random random)
+    private static RecordEvent PartOf(Random random)
     {
-        var part = new Part
+        var part = new RecordEvent
         {
             Station = Text(random), Index = (int)Number(random), Ordinal = (int)Number(random), Removes = random.Next(4) == 0,
             Rejected = random.Next(4) == 0
-                ? new RejectedPart { Code = Text(random), Bytes = ByteString.CopyFromUtf8(Text(random)), Length = Number(random),
+                ? new RejectedEvent { Code = Text(random), Bytes = ByteString.CopyFromUtf8(Text(random)), Length = Number(random),
                     Checksum = (uint)Number(random) }
                 : null,
         };

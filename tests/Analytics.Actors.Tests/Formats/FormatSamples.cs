@@ -8,23 +8,23 @@ internal static class FormatSamples
 {
     public static IReadOnlyDictionary<string, IMessage> Messages { get; } = new Dictionary<string, IMessage>
     {
-        ["parts-envelope"] = new PartsEnvelope
+        ["parts-envelope"] = new EventsEnvelope
         {
             Records =
             {
-                new RecordParts
+                new RecordEvents
                 {
                     Topic = "METERS", Incarnation = 1, Partition = 2, Offset = 3_000_000_000, TimestampMs = 1_763_000_000_000, PreviousOffset = -1,
                     Origin = "c0decafe0123.4.5.6",
                     Batches = { new BatchReference { Module = "m", BatchId = "METERS:2:3000000000" } },
-                    Parts =
+                    Events =
                     {
-                        new Part { Station = "站点1", Index = 7, Ordinal = 8, Items = { Text("""{"a":1}"""), Text("""{"b":2}""") } },
-                        new Part { Index = 9,
-                            Rejected = new RejectedPart { Code = "no-id", Detail = "why", Bytes = Text("xyz"), Length = 70_000, Checksum = 0xfedcba98 } },
+                        new RecordEvent { Station = "站点1", Index = 7, Ordinal = 8, Items = { Text("""{"a":1}"""), Text("""{"b":2}""") } },
+                        new RecordEvent { Index = 9,
+                            Rejected = new RejectedEvent { Code = "no-id", Detail = "why", Bytes = Text("xyz"), Length = 70_000, Checksum = 0xfedcba98 } },
                     },
                 },
-                new RecordParts { Topic = "CALENDAR", Global = true, PreviousOffset = 5, Parts = { new Part { Items = { Text("{}") } } } },
+                new RecordEvents { Topic = "CALENDAR", Global = true, PreviousOffset = 5, Events = { new RecordEvent { Items = { Text("{}") } } } },
             },
         },
         ["batch-envelope-manifests"] = new BatchEnvelope
@@ -41,22 +41,23 @@ internal static class FormatSamples
         ["batch-envelope-answers"] = new BatchEnvelope
         {
             Origin = "c0decafe0123.0.1.2",
-            Answers =
+            Outcomes =
             {
-                new Answer
+                new BatchOutcome
                 {
                     Module = "m", BatchId = "METERS:2:3", Station = "S1", Outcome = Outcome.Result, Result = Text("""{"x":1}"""),
                     Topic = "METERS", Incarnation = 1, Partition = 2, Offset = 3, Attempt = 4,
                 },
-                new Answer { Module = "m", BatchId = "METERS:2:3", Station = "S2", Outcome = Outcome.Nothing, Reason = "not ready", Topic = "METERS",
+                new BatchOutcome { Module = "m", BatchId = "METERS:2:3", Station = "S2", Outcome = Outcome.Nothing, Reason = "not ready", Topic = "METERS",
                     Partition = 2, Offset = 3 },
-                new Answer { Module = "m", BatchId = "METERS:2:3", Station = "S3", Outcome = Outcome.Error, Reason = "broken", Topic = "METERS", Partition = 2,
+                new BatchOutcome { Module = "m", BatchId = "METERS:2:3", Station = "S3", Outcome = Outcome.Error, Reason = "broken", Topic = "METERS",
+                    Partition = 2,
                     Offset = 3 },
             },
         },
         ["shard-state"] = new ShardState
         {
-            NextTrigger = 44, MissingRecords = 2, LateAnswers = 3,
+            NextTrigger = 44, MissingRecords = 2, LateOutcomes = 3,
             Destinations =
             {
                 new DestinationState { Topic = "MODULE-OUTPUT-M", Partition = 1, NextSequence = 12 },
@@ -99,16 +100,16 @@ internal static class FormatSamples
         {
             Module = "m", Batch = new OpenBatch { BatchId = "METERS:2:3", Topic = "METERS", Incarnation = 1, Partition = 2, Offset = 3 },
             ManifestSeen = true, OpenedMs = 1_763_000_000_000, DeadlineMs = 1_763_000_005_000, Expected = { "S1", "S2", "S3" },
-            Answers =
+            Outcomes =
             {
-                new BatchAnswerState { Station = "S1", Outcome = 1, Result = Text("""{"x":1}""") },
-                new BatchAnswerState { Station = "S2", Outcome = 3, Reason = "broken" },
+                new BatchOutcomeState { Station = "S1", Outcome = 1, Result = Text("""{"x":1}""") },
+                new BatchOutcomeState { Station = "S2", Outcome = 3, Reason = "broken" },
             },
         },
         ["batch-state-held"] = new BatchState
         {
             Module = "m", Batch = new OpenBatch { BatchId = "METERS:2:4", Topic = "METERS", Incarnation = 1, Partition = 2, Offset = 4 },
-            Answers = { new BatchAnswerState { Station = "S1", Outcome = 2, Reason = "not ready" } },
+            Outcomes = { new BatchOutcomeState { Station = "S1", Outcome = 2, Reason = "not ready" } },
         },
         ["window-entries"] = new WindowState
         {

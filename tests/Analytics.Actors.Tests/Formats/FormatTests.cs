@@ -58,7 +58,7 @@ public class FormatTests
     }
 
     [Fact]
-    public void Every_message_has_golden_bytes_and_the_other_way_round() =>
+    public void The_messages_and_the_golden_bytes_have_the_same_names() =>
         Golden["messages"]!.AsObject().Select(entry => entry.Key).ShouldBe(FormatSamples.Messages.Keys, ignoreOrder: true);
 
     [Theory]
@@ -86,7 +86,7 @@ public class FormatTests
     [Theory]
     [InlineData("batch-state")]
     [InlineData("batch-state-held")]
-    public void A_batch_of_version_01_goes_on_where_it_was(string name)
+    public void A_batch_of_version_01_resumes_from_its_saved_state(string name)
     {
         var batch = BatchStateMessage.Load(Bytes(name));
         batch.Key.Module.ShouldBe("m");
@@ -99,7 +99,7 @@ public class FormatTests
     }
 
     [Fact]
-    public void A_shard_of_version_01_goes_on_where_it_was_and_loses_nothing_of_its_state()
+    public void A_shard_of_version_01_resumes_with_all_of_its_state()
     {
         var shard = new Shard(
             new ShardSettings { Pipeline = Pipeline, Group = "core", ShardCount = 1, StoreId = "c0decafe0123" },
@@ -148,21 +148,21 @@ public class FormatTests
     }
 
     [Fact]
-    public void Marks_keep_their_text_forms()
+    public void Deduplication_offsets_keep_their_text_formats()
     {
         var log = new TopicPartition("core.station-events", 3);
-        var marks = new DedupOffsets();
-        marks.Restore(new DedupState(log, Text("mark-of-source"), new EventOffset(7, 1, 2), 5, 99));
-        marks.Restore(new DedupState(log, Text("mark-of-origin"), new EventOffset(8, 0, 0), 0, 0));
-        var bySource = marks.Of(log, new SourcePartition("METERS", 1, 2));
+        var offsets = new DedupOffsets();
+        offsets.Restore(new DedupState(log, Text("mark-of-source"), new EventOffset(7, 1, 2), 5, 99));
+        offsets.Restore(new DedupState(log, Text("mark-of-origin"), new EventOffset(8, 0, 0), 0, 0));
+        var bySource = offsets.Of(log, new SourcePartition("METERS", 1, 2));
         bySource.Highest.ShouldBe(new EventOffset(7, 1, 2));
         bySource.AppliedCount.ShouldBe(5);
-        var byOrigin = marks.Of(log, new OriginStream("c0decafe0123", new ShardId(4), "MODULE-OUTPUT-M", 5));
+        var byOrigin = offsets.Of(log, new OriginStream("c0decafe0123", new ShardId(4), "MODULE-OUTPUT-M", 5));
         byOrigin.Highest.Offset.ShouldBe(8);
         bySource.Advance(new EventOffset(9, 0, 0)).ShouldBeTrue();
         byOrigin.Advance(new EventOffset(9, 0, 0)).ShouldBeTrue();
-        marks.TakeChanged().Select(mark => mark.Source).ShouldBe([Text("mark-of-source"), Text("mark-of-origin")]);
-        Should.Throw<InvalidDataException>(() => marks.Restore(new DedupState(log, "x|METERS|1|2", EventOffset.None, 0, 0)));
+        offsets.TakeChanged().Select(changed => changed.Source).ShouldBe([Text("mark-of-source"), Text("mark-of-origin")]);
+        Should.Throw<InvalidDataException>(() => offsets.Restore(new DedupState(log, "x|METERS|1|2", EventOffset.None, 0, 0)));
     }
 
     [Fact]
@@ -188,13 +188,14 @@ public class FormatTests
     [Fact]
     public void A_dead_letter_keeps_its_form()
     {
-        var letter = new DeadLetter(new SourcePartition("METERS", 1, 2), 3, 4, "S1", new Rejection("wrong-type", "why"), "xyz"u8.ToArray(), 70_000, 0xfedcba98,
+        var deadLetter = new DeadLetter(
+            new SourcePartition("METERS", 1, 2), 3, 4, "S1", new Rejection("wrong-type", "why"), "xyz"u8.ToArray(), 70_000, 0xfedcba98,
             1_763_000_000_000);
-        System.Text.Encoding.UTF8.GetString(letter.ToJson()).ShouldBe(Text("dead-letter"));
+        System.Text.Encoding.UTF8.GetString(deadLetter.ToJson()).ShouldBe(Text("dead-letter"));
     }
 
     [Fact]
-    public void Stations_stay_in_their_shards_and_witnesses_comparable()
+    public void Station_partitioning_and_checksums_are_stable()
     {
         foreach (var (key, hash) in Golden["functions"]!["murmur2-of-100000"]!.AsObject()) Murmur2.Partition(key, 100_000).ShouldBe((int)hash!, key);
         foreach (var (text, checksum) in Golden["functions"]!["crc32c"]!.AsObject())

@@ -18,10 +18,10 @@ public class ModuleStateFormatTests
         { new StationState { StatesExpireMs = TimeMs }, "30" + Time },
         { new TriggerState { RecordMs = TimeMs, Batches = { new OpenBatch { RecordMs = TimeMs } } }, "1A0750" + Time + "78" + Time },
         {
-            new BatchState { RecordMs = TimeMs, PipelineVersion = 0, Version = "a", Answers = { new BatchAnswerState { Version = "" } } },
+            new BatchState { RecordMs = TimeMs, PipelineVersion = 0, Version = "a", Outcomes = { new BatchOutcomeState { Version = "" } } },
             "3A024200" + "78" + Time + "800100" + "8A010161"
         },
-        { new Answer { RecordMs = TimeMs, PipelineVersion = 0, Version = "a" }, "8801" + Time + "900100" + "9A010161" },
+        { new BatchOutcome { RecordMs = TimeMs, PipelineVersion = 0, Version = "a" }, "8801" + Time + "900100" + "9A010161" },
     };
 
     [Theory]

@@ -26,6 +26,6 @@ public class PausedStationFormatTests
     public void A_station_of_an_earlier_version_is_not_paused() => StationState.Parser.ParseFrom(Convert.FromHexString("20C0843D")).Paused.ShouldBeFalse();
 
     [Fact]
-    public void Orders_keep_their_numbers() =>
-        string.Join(' ', Enum.GetValues<StationCommand>().Select(order => $"{order}={(int)order}")).ShouldBe("Pause=1 Resume=2 Forget=3");
+    public void Station_commands_keep_their_numbers() =>
+        string.Join(' ', Enum.GetValues<StationCommand>().Select(command => $"{command}={(int)command}")).ShouldBe("Pause=1 Resume=2 Forget=3");
 }

@@ -19,17 +19,17 @@ public class Version02Tests
 
     private static readonly Dictionary<string, IMessage> Messages = new()
     {
-        ["parts-envelope"] = new PartsEnvelope
+        ["parts-envelope"] = new EventsEnvelope
         {
             Records =
             {
-                new RecordParts
+                new RecordEvents
                 {
                     Topic = "METERS", Incarnation = 1, Partition = 2, Offset = 3, TimestampMs = WindowMs + 1, PreviousOffset = -1,
                     Batches = { new BatchReference { Module = "m", BatchId = "METERS:2:3" } },
-                    Parts =
+                    Events =
                     {
-                        new Part
+                        new RecordEvent
                         {
                             Station = "S1", Items = { Text("""{"a":1}""") },
                             Batches = { new BatchReference { Module = "w", BatchId = "METERS:2025-11-13T02:13:20Z", WindowStartMs = WindowMs } },
@@ -56,9 +56,9 @@ public class Version02Tests
         ["batch-envelope-answers"] = new BatchEnvelope
         {
             Origin = "c0decafe0123.0.1.2",
-            Answers =
+            Outcomes =
             {
-                new Answer
+                new BatchOutcome
                 {
                     Module = "w", BatchId = "METERS:2025-11-13T02:13:20Z", Station = "S1", Outcome = Outcome.Result, Result = Text("""{"x":1}"""),
                     Topic = "METERS", Partition = 2, Offset = 3, Attempt = 1, WindowStartMs = WindowMs,
@@ -88,10 +88,10 @@ public class Version02Tests
             Module = "w",
             Batch = new OpenBatch { BatchId = "METERS:2025-11-13T02:13:20Z", Topic = "METERS", Partition = 2, Offset = 3, WindowStartMs = WindowMs },
             ManifestSeen = true, OpenedMs = WindowMs + 100, DeadlineMs = WindowMs + 5_100, Expected = { "S1", "S2" }, Announced = { 3, 1 },
-            Answers =
+            Outcomes =
             {
-                new BatchAnswerState { Station = "S1", Outcome = 1, Result = Text("""{"x":1}"""), Answered = 2 },
-                new BatchAnswerState { Station = "S9", Outcome = 2, Reason = "early" },
+                new BatchOutcomeState { Station = "S1", Outcome = 1, Result = Text("""{"x":1}"""), OutcomeCount = 2 },
+                new BatchOutcomeState { Station = "S9", Outcome = 2, Reason = "early" },
             },
         },
         // An additional row with the third outcome of S1 and an outcome of S2.
@@ -100,10 +100,10 @@ public class Version02Tests
             Module = "w",
             Batch = new OpenBatch { BatchId = "METERS:2025-11-13T02:13:20Z", Topic = "METERS", Partition = 2, Offset = 3, WindowStartMs = WindowMs },
             ManifestSeen = true, OpenedMs = WindowMs + 100, DeadlineMs = WindowMs + 6_000, Expected = { "S1", "S2" }, Announced = { 3, 1 },
-            Answers =
+            Outcomes =
             {
-                new BatchAnswerState { Station = "S1", Outcome = 1, Result = Text("""{"x":2}"""), Answered = 3 },
-                new BatchAnswerState { Station = "S2", Outcome = 3, Reason = "no" },
+                new BatchOutcomeState { Station = "S1", Outcome = 1, Result = Text("""{"x":2}"""), OutcomeCount = 3 },
+                new BatchOutcomeState { Station = "S2", Outcome = 3, Reason = "no" },
             },
         },
         ["batch-state-window-over"] = new BatchState
@@ -111,14 +111,14 @@ public class Version02Tests
             Module = "w",
             Batch = new OpenBatch { BatchId = "METERS:2025-11-13T02:13:20Z", Topic = "METERS", Partition = 2, Offset = 3, WindowStartMs = WindowMs },
             ManifestSeen = true, OpenedMs = WindowMs + 100, DeadlineMs = WindowMs + 6_000, Expected = { "S1" }, Announced = { 1 },
-            Answers = { new BatchAnswerState { Station = "S1", Outcome = 1, Told = true } },
+            Outcomes = { new BatchOutcomeState { Station = "S1", Outcome = 1, Uploaded = true } },
             EndedMs = WindowMs + 6_000, RetainedUntilMs = WindowMs + 606_000, Revision = 1, ExpectedCount = 1,
         },
         ["batch-state-over"] = new BatchState
         {
             Module = "m", Batch = new OpenBatch { BatchId = "METERS:2:3", Topic = "METERS", Partition = 2, Offset = 3 },
             ManifestSeen = true, OpenedMs = WindowMs, DeadlineMs = WindowMs + 5_000, Expected = { "S3", "S4" },
-            Answers = { new BatchAnswerState { Station = "S3", Outcome = 1, Result = Text("""{"x":3}""") } },
+            Outcomes = { new BatchOutcomeState { Station = "S3", Outcome = 1, Result = Text("""{"x":3}""") } },
             EndedMs = WindowMs + 5_000, RetainedUntilMs = WindowMs + 605_000, Revision = 1, ExpectedCount = 4, RevisionDueMs = WindowMs + 7_000,
         },
     };
@@ -135,11 +135,11 @@ public class Version02Tests
     }
 
     [Fact]
-    public void Every_message_has_golden_bytes_and_the_other_way_round() =>
+    public void The_messages_and_the_golden_bytes_have_the_same_names() =>
         Golden["messages"]!.AsObject().Select(entry => entry.Key).ShouldBe(Messages.Keys, ignoreOrder: true);
 
     [Fact]
-    public void A_window_of_version_02_goes_on_where_it_was()
+    public void A_window_of_version_02_resumes_from_its_saved_state()
     {
         var batch = BatchStateMessage.Load(Bytes("batch-state-window"));
         batch.Opening.ShouldBe(new Analytics.Actors.Core.Outputs.PendingBatch("METERS:2025-11-13T02:13:20Z", new SourcePartition("METERS", 0, 2), 3, WindowMs));
@@ -148,7 +148,7 @@ public class Version02Tests
     }
 
     [Fact]
-    public void The_rows_of_a_large_batch_of_version_02_give_it_back()
+    public void A_large_batch_of_version_02_is_restored_from_its_rows()
     {
         var head = new EntityState(EntityKind.Batch, Key("batch-key"), Bytes("batch-state-window"));
         var tail = new EntityState(EntityKind.Batch, Key("batch-tail-key"), Bytes("batch-state-window-tail"));
@@ -162,11 +162,11 @@ public class Version02Tests
     [Theory]
     [InlineData("batch-state-over", WindowMs + 7_000, 4, 3)]
     [InlineData("batch-state-window-over", WindowMs + 606_000, 1, 1)]
-    public void A_batch_of_version_02_that_is_over_still_takes_late_answers(string name, long dueMs, int expected, int answered)
+    public void A_finished_batch_of_version_02_still_accepts_late_outcomes(string name, long dueMs, int expected, int reported)
     {
         var batch = BatchStateMessage.Load(Bytes(name));
         (batch.IsFinished, batch.IsOpen, batch.Revision).ShouldBe((true, false, 1));
-        (batch.DueMs, batch.ExpectedCount, batch.ReportedCount).ShouldBe((dueMs, expected, answered));
+        (batch.DueMs, batch.ExpectedCount, batch.ReportedCount).ShouldBe((dueMs, expected, reported));
         Convert.ToHexString(batch.Save()).ShouldBe(Hex(name));
     }
 

@@ -94,21 +94,21 @@ public class HandlerCallTests
         node.Produce(Meters, Values(1, [.. Enumerable.Range(0, 1_000).Select(number => $"S{number}")]));
         node.Advance(60_000);
         node.HandlerCalls().Count.ShouldBe(3);
-        var letter = node.Letter().Letter;
-        letter.Reason.Detail.ShouldBe("m.handler failed for batch METERS:0:0, revision 1: the grid operator is down");
-        (letter.IsTruncated, letter.Station).ShouldBe((false, ""));
-        Convert.FromBase64String((string)node.DeadLetters.ShouldHaveSingleItem()["bytes"]!).Length.ShouldBe(fitsRecord ? letter.Bytes.Length : 65_536);
-        DeadLetterReplay.FindObstacle(letter, node.Settings.Pipeline).ShouldBeNull();
+        var deadLetter = node.FindDeadLetter().DeadLetter;
+        deadLetter.Reason.Detail.ShouldBe("m.handler failed for batch METERS:0:0, revision 1: the grid operator is down");
+        (deadLetter.IsTruncated, deadLetter.Station).ShouldBe((false, ""));
+        Convert.FromBase64String((string)node.DeadLetters.ShouldHaveSingleItem()["bytes"]!).Length.ShouldBe(fitsRecord ? deadLetter.Bytes.Length : 65_536);
+        DeadLetterReplay.FindObstacle(deadLetter, node.Settings.Pipeline).ShouldBeNull();
 
         node.Replay();
         node.Recover();
         node.Advance(60_000);
-        node.Letter(2).Letter.ReplayOf.ShouldBe(letter.Id);
+        node.FindDeadLetter(2).DeadLetter.ReplayOf.ShouldBe(deadLetter.Id);
         node.Module(Handler, Echo).Replay(2);
         node.Replay(2);
         node.Upload("m")["results"]!.AsArray().Count.ShouldBe(1_000);
         node.HandlerCalls().Select(call => call.Input.ToJsonString()).Distinct().Count().ShouldBe(1);
-        node.Letter(2).State.ShouldBe(DeadLetterState.Replayed);
+        node.FindDeadLetter(2).State.ShouldBe(DeadLetterState.Replayed);
     }
 
     [Theory]
@@ -120,8 +120,8 @@ public class HandlerCallTests
             .Module(Handler, _ => hasCode ? Result($$"""{"text":"{{new string('x', 9_000)}}"}""") : CallOutcome.WithoutCode);
         node.Produce(Meters, Values(1, "A"));
         node.Uploads("m").ShouldBeEmpty();
-        node.Letter().Letter.Reason.Detail.ShouldEndWith(reason);
-        Encoding.UTF8.GetString(node.Letter().Letter.Bytes.Span).ShouldContain("""[{"ok":true,"station_id":"A"}]""");
+        node.FindDeadLetter().DeadLetter.Reason.Detail.ShouldEndWith(reason);
+        Encoding.UTF8.GetString(node.FindDeadLetter().DeadLetter.Bytes.Span).ShouldContain("""[{"ok":true,"station_id":"A"}]""");
         node.Events.OfType<HandlerCallEnded>().ShouldHaveSingleItem().Outcome.ShouldBe(CallOutcomeKind.Error);
     }
 
@@ -156,7 +156,7 @@ public class HandlerCallTests
     {
         var node = new CoreNode(Handled("\"retries\": 0")).Module(Handler, _ => Error("no"));
         node.Produce(Meters, Values(1, "A"));
-        DeadLetterReplay.FindObstacle(node.Letter().Letter, PipelineFiles.Valid(Handled("\"enabled\": false")))
+        DeadLetterReplay.FindObstacle(node.FindDeadLetter().DeadLetter, PipelineFiles.Valid(Handled("\"enabled\": false")))
             .ShouldBe("Module m is disabled or is not declared in the pipeline. Enable the module first.");
     }
 }

@@ -62,7 +62,7 @@ public class HandlerRecoveryTests
         node.Calls.ShouldNotContain(call => call.Station == "B", "the last attempt runs alone");
         node.Module(Handler, Echo).Recover();
         node.HandlerCalls().Where(call => call.Station == First).Select(call => call.Call.Id.Attempt).ShouldBe([1, 2, 3]);
-        node.Letter().Letter.Reason.Detail.ShouldEndWith("the process terminated 3 times during this call");
+        node.FindDeadLetter().DeadLetter.Reason.Detail.ShouldEndWith("the process terminated 3 times during this call");
         ((string)node.Upload("m")["batch_id"]!).ShouldBe("METERS:0:1");
     }
 
@@ -109,7 +109,7 @@ public class HandlerRecoveryTests
         var node = new CoreNode(Handled()).Hold(Handler);
         node.Produce(Meters, Values(1, "A", "B"));
         node.Recover(With(""" "other": { "topics": ["METERS"] } """));
-        node.Letter().Letter.Reason.Detail.ShouldEndWith("the module was removed or disabled");
+        node.FindDeadLetter().DeadLetter.Reason.Detail.ShouldEndWith("the module was removed or disabled");
         node.Module(Handler, Echo).Recover(Handled());
         node.Replay();
         node.Upload("m")["results"]!.AsArray().Count.ShouldBe(2);

@@ -44,8 +44,8 @@ public sealed class HandlerReplayNodeTests : IDisposable
         await node.WaitUntilAsync("the dead letter", async () => (await node.ReadAsync("/api/v1/dead-letters?reason=handler-failed")).AsArray().Count == 1);
         (await node.Log.WaitFor("HandlerFailed")).ShouldContain("m.handler for batch METERS:0:0, revision 1");
         var id = (string)(await node.ReadAsync("/api/v1/dead-letters"))[0]!["id"]!;
-        var letter = await node.ReadAsync($"/api/v1/dead-letters/{id}");
-        JsonNode.Parse(Convert.FromBase64String((string)letter["bytes"]!))!["stations"]!.AsArray().Count.ShouldBe(1_000);
+        var deadLetter = await node.ReadAsync($"/api/v1/dead-letters/{id}");
+        JsonNode.Parse(Convert.FromBase64String((string)deadLetter["bytes"]!))!["stations"]!.AsArray().Count.ShouldBe(1_000);
         (await Run("dead-letters", "show", id)).ShouldContain("the grid operator is down");
         var problems = (await node.ReadAsync("/api/v1/problems"))["problems"]!.AsArray();
         problems.Where(problem => (string)problem!["kind"]! == "call-error").ShouldHaveSingleItem()!["station"].ShouldBeNull("a batch is no station");

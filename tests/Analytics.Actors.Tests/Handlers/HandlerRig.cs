@@ -29,11 +29,11 @@ internal static class HandlerRig
     public static IReadOnlyList<EntityState> HandlerRows(this CoreNode node) =>
         node.Store.ReadEntitiesAsync(new ShardId(0), EntityKind.HandlerCall, null, default).AsTask().GetAwaiter().GetResult();
 
-    public static StoredDeadLetter Letter(this CoreNode node, long number = 1) =>
+    public static StoredDeadLetter FindDeadLetter(this CoreNode node, long number = 1) =>
         node.Store.FindDeadLetterAsync(new DeadLetterId(new ShardId(0), number), default).AsTask().GetAwaiter().GetResult()!;
 
     public static void Replay(this CoreNode node, long number = 1) =>
-        node.Send(new DeadLettersRequested(node.Shard.Id, node.Shard.Epoch, [node.Letter(number).Letter], DeadLetterState.Replayed, "anna"));
+        node.Send(new DeadLettersRequested(node.Shard.Id, node.Shard.Epoch, [node.FindDeadLetter(number).DeadLetter], DeadLetterState.Replayed, "anna"));
 
     /// <summary>Restarts the node after a crash, and fires the timers that are due.</summary>
     public static void Recover(this CoreNode node, string? pipeline = null)

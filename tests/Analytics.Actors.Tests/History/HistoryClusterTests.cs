@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tests.History;
 public sealed class HistoryClusterTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
     [Fact]
-    public async Task The_other_node_continues_when_the_feeder_stops_and_a_node_without_shards_answers_queries()
+    public async Task The_other_node_continues_when_the_feeder_stops_and_a_node_without_shards_serves_queries()
     {
         await using var rig = new HistoryRig();
         var options = rig.Options with { Store = new StoreOptions { Url = server.NewSchema() } };

@@ -106,7 +106,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     }
 
     [Fact]
-    public async Task A_pipeline_without_a_history_says_how_to_keep_one()
+    public async Task A_pipeline_without_a_history_explains_how_to_enable_one()
     {
         await StartAsync(PipelineFiles.Valid(Declared.Replace("\"history\": \"90d\",", "", StringComparison.Ordinal)));
         var run = await CommandRun.AtAsync(node, "history", "0");
@@ -218,7 +218,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
 
     private async Task StartAsync(PipelineConfiguration pipeline)
     {
-        node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder), pipeline, parts => parts with { MinQueryTimeout = minTimeout },
+        node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder), pipeline, dependencies => dependencies with { MinQueryTimeout = minTimeout },
             Module("ahead", kw => new { next = (int[])[kw + 101, kw + 102, kw + 103] }), Module("latest", kw => new { negated = -kw, note = "=<b>1</b>" }),
             Module("plain", kw => new { kw }));
         await node.StartAsync();

@@ -23,7 +23,7 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_tells_of_itself_from_the_start_to_the_end()
+    public async Task A_node_reports_its_state_from_start_to_stop()
     {
         var (node, _) = Start("node-1");
         await BeatAsync();
@@ -41,13 +41,13 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         (await node.LeaveAsync("1 call still ran")).ShouldBeTrue();
         (await database.ReadNodesAsync(default)).Single().Entry.State.ShouldBe(NodeState.Left);
         var events = await EventsAsync();
-        events.Select(happened => happened.Kind).ShouldBe(["joined", "takenOver", "left"]);
+        events.Select(entry => entry.Kind).ShouldBe(["joined", "takenOver", "left"]);
         events[0].Detail.ShouldBe("version 1.2.3, roles router+shard, http://node-1:8000");
         events[2].Detail.ShouldBe("1 call still ran");
     }
 
     [Fact]
-    public async Task Without_the_store_a_node_goes_on_and_tells_later_what_happened_meanwhile()
+    public async Task A_node_keeps_running_during_a_store_outage_and_reports_its_events_afterwards()
     {
         var (node, store) = Start("node-1");
         await BeatAsync();
@@ -62,12 +62,12 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         await BeatAsync();
         node.Rows.Single().AgeMs.ShouldBeLessThan(1_000);
         var events = await EventsAsync();
-        events.Select(happened => happened.Kind).ShouldBe(["joined", "joined", "lost"]);
+        events.Select(entry => entry.Kind).ShouldBe(["joined", "joined", "lost"]);
         events[1].Detail.ShouldMatch("^rejoined after 1[0-9] s without a heartbeat$");
     }
 
     [Fact]
-    public async Task Events_that_nobody_takes_do_not_pile_up()
+    public async Task Unsent_events_are_bounded()
     {
         var (node, store) = Start("node-1");
         await BeatAsync();
@@ -76,13 +76,13 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         await BeatAsync();
         store.IsUnavailable = false;
         await BeatAsync();
-        var told = (await EventsAsync()).Where(happened => happened.Kind == "gap").ToList();
-        told.Count.ShouldBe(1_000);
-        told[^1].DurationMs.ShouldBe(2_999);
+        var gaps = (await EventsAsync()).Where(entry => entry.Kind == "gap").ToList();
+        gaps.Count.ShouldBe(1_000);
+        gaps[^1].DurationMs.ShouldBe(2_999);
     }
 
     [Fact]
-    public async Task Of_two_processes_with_one_id_the_earlier_is_told_to_end()
+    public async Task The_earlier_of_two_processes_with_the_same_id_is_dismissed()
     {
         var (earlier, _) = Start("node-1");
         await BeatAsync();
@@ -95,11 +95,11 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         later.Dismissed.IsCompleted.ShouldBeFalse();
         var row = (await database.ReadNodesAsync(default)).Single();
         (row.Entry.Session, row.Entry.State).ShouldBe((later.Session, NodeState.Starting));
-        (await EventsAsync()).Select(happened => happened.Kind).ShouldBe(["joined", "joined"]);
+        (await EventsAsync()).Select(entry => entry.Kind).ShouldBe(["joined", "joined"]);
     }
 
     [Fact]
-    public async Task A_node_that_was_declared_down_hears_who_did_it_and_when()
+    public async Task A_node_that_was_declared_down_learns_who_did_it_and_when()
     {
         var (node, _) = Start("node-1");
         await BeatAsync();
@@ -109,11 +109,11 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         (await node.Dismissed).ShouldMatch("^Node \"node-1\" was declared down by ann at 2025-05-01 08:00:0[0-9]Z[.]$");
         await node.LeaveAsync("");
         (await database.ReadNodesAsync(default)).Single().Entry.State.ShouldBe(NodeState.Down);
-        (await EventsAsync()).Select(happened => happened.Kind).ShouldBe(["joined", "down"], "it tells nothing in the name of a node that is down");
+        (await EventsAsync()).Select(entry => entry.Kind).ShouldBe(["joined", "down"], "it tells nothing in the name of a node that is down");
     }
 
     [Fact]
-    public async Task A_node_that_vanished_is_told_of_once_whoever_is_there()
+    public async Task A_vanished_node_is_reported_once_regardless_of_which_nodes_remain()
     {
         var first = Start("node-1");
         var second = Start("node-2");
@@ -136,12 +136,12 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         third.Store.IsUnavailable = true;
         for (var beat = 0; beat < 6; beat++) await BeatAsync();
         (await VanishedAsync()).ShouldBe(["node-3", "node-3"]);
-        (await EventsAsync()).Last(happened => happened.Kind == "vanished").Detail.ShouldMatch("^no heartbeat for [0-9]+ s, detected by node-2$");
+        (await EventsAsync()).Last(entry => entry.Kind == "vanished").Detail.ShouldMatch("^no heartbeat for [0-9]+ s, detected by node-2$");
         second.Node.Rows.Single(row => row.Entry.Node == "node-3").IsVanished.ShouldBeTrue();
     }
 
     [Fact]
-    public async Task When_the_store_was_away_for_all_nobody_is_called_vanished()
+    public async Task No_node_is_reported_as_vanished_after_a_store_outage_that_affected_all_nodes()
     {
         Start("node-1");
         Start("node-2");
@@ -181,27 +181,27 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
     private async Task BeatAsync(params ClusterRegistrar[] only)
     {
         var waited = nodes.Where(node => only.Length == 0 || only.Contains(node.Registrar)).Select(node => node.Time).ToList();
-        using var patience = new CancellationTokenSource(Waiting.Timeout);
+        using var timeout = new CancellationTokenSource(Waiting.Timeout);
         await UntilAsync(node => node.Waits > 0);
         var before = waited.ToDictionary(node => node, node => node.Waits);
         time.Advance(ClusterRegistrar.Interval);
         await UntilAsync(node => node.Waits > before[node]);
 
-        async Task UntilAsync(Func<NodeTime, bool> isSo)
+        async Task UntilAsync(Func<NodeTime, bool> condition)
         {
-            while (!waited.All(isSo))
+            while (!waited.All(condition))
             {
-                patience.Token.ThrowIfCancellationRequested();
+                timeout.Token.ThrowIfCancellationRequested();
                 await Task.Yield();
                 time.Advance(TimeSpan.Zero);
             }
         }
     }
 
-    private async Task<List<ClusterEvent>> EventsAsync() => [.. (await database.ReadEventsAsync(0, 10_000, default)).Select(happened => happened.Event)];
+    private async Task<List<ClusterEvent>> EventsAsync() => [.. (await database.ReadEventsAsync(0, 10_000, default)).Select(entry => entry.Event)];
 
     private async Task<List<string>> VanishedAsync() =>
-        [.. (await EventsAsync()).Where(happened => happened.Kind == "vanished").Select(happened => happened.Node)];
+        [.. (await EventsAsync()).Where(entry => entry.Kind == "vanished").Select(entry => entry.Node)];
 
     /// <summary>
     /// One node's view of the shared clock. It counts how often the node has started to wait for its next heartbeat. The short coalescing delay after

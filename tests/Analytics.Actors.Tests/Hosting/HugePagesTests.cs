@@ -12,25 +12,25 @@ public class HugePagesTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Only_a_large_heap_is_gathered_and_once_after_each_full_collection()
+    public void Only_a_large_heap_is_collapsed_and_only_once_per_full_collection()
     {
         var pages = new HugePages();
         pages.IsDue(HugePages.MinHeapBytes - 1, 7).ShouldBeFalse("a node that does little has no such heap");
         pages.IsDue(HugePages.MinHeapBytes, 7).ShouldBeTrue();
-        pages.Gather(TimeSpan.MaxValue, 7);
+        pages.CollapseHeap(TimeSpan.MaxValue, 7);
         pages.IsDue(HugePages.MinHeapBytes, 7).ShouldBeFalse();
         pages.IsDue(HugePages.MinHeapBytes, 8).ShouldBeTrue("the collector has moved what lives");
     }
 
     [HugePagesFact]
-    public void What_the_collector_has_committed_becomes_huge_a_part_at_a_time()
+    public void Committed_heap_memory_is_collapsed_into_huge_pages_incrementally()
     {
         var held = GC.AllocateUninitializedArray<byte>(64 * Megabyte, pinned: true);
         Array.Fill(held, (byte)1);
         var pages = new HugePages();
-        pages.Gather(TimeSpan.FromTicks(-1), 1);
+        pages.CollapseHeap(TimeSpan.FromTicks(-1), 1);
         pages.IsDue(HugePages.MinHeapBytes, 1).ShouldBeTrue("the time was too short for any");
-        pages.Gather(TimeSpan.MaxValue, 1);
+        pages.CollapseHeap(TimeSpan.MaxValue, 1);
         pages.IsDue(HugePages.MinHeapBytes, 1).ShouldBeFalse();
         HugeBytes(held).ShouldBeGreaterThanOrEqualTo(48 * Megabyte);
         held.AsSpan().IndexOfAnyExcept((byte)1).ShouldBe(-1);

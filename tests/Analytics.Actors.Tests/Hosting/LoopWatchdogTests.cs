@@ -8,7 +8,7 @@ public class LoopWatchdogTests
     private readonly ManualTime time = new();
 
     [Fact]
-    public async Task A_loop_that_stands_still_is_hung_after_ten_seconds_and_one_that_moves_once_in_between_is_not()
+    public async Task A_loop_is_hung_after_ten_seconds_without_progress_but_not_if_it_progresses_occasionally()
     {
         var (turns, looks) = (0L, 0);
         await using var watch = new LoopWatchdog(

@@ -5,7 +5,7 @@ namespace Analytics.Actors.Tests.Hosting;
 public class MailboxTests
 {
     [Fact]
-    public void Who_takes_no_data_gets_the_orders_and_finds_the_data_in_its_order_later()
+    public void Control_messages_can_be_taken_alone_and_data_stays_in_order()
     {
         var mailbox = new Mailbox<string>(1_000);
         mailbox.Post("first", 10);
@@ -19,7 +19,7 @@ public class MailboxTests
     }
 
     [Fact]
-    public void Lanes_take_turns_and_each_keeps_its_order()
+    public void Channels_take_turns_and_each_keeps_its_order()
     {
         var mailbox = new Mailbox<string>(1_000);
         foreach (var item in (string[])["a1", "a2", "a3", "b1", "c1", "c2"]) mailbox.Post(item, 1, item[0]);
@@ -27,36 +27,36 @@ public class MailboxTests
     }
 
     [Fact]
-    public async Task A_writer_waits_for_room_unless_its_lane_is_almost_empty()
+    public async Task A_writer_waits_for_capacity_unless_its_channel_is_almost_empty()
     {
         var mailbox = new Mailbox<string>(10);
         mailbox.Post("backlog", 10, 1);
         mailbox.Post("more backlog", 10, 1);
-        var backlog = Task.Run(() => mailbox.WaitForRoom(1));
+        var backlog = Task.Run(() => mailbox.WaitForCapacity(1));
         mailbox.Post("fresh", 10, 2).ShouldBeTrue();
-        mailbox.WaitForRoom(2);
+        mailbox.WaitForCapacity(2);
         backlog.IsCompleted.ShouldBeFalse();
 
         mailbox.Take(TimeSpan.Zero, 1).ShouldBe([("backlog", 10)]);
         mailbox.Done(10);
-        mailbox.WaitForRoom(1);
+        mailbox.WaitForCapacity(1);
         await backlog.WaitAsync(Waiting.Timeout);
     }
 
     [Fact]
-    public async Task Closing_a_full_mailbox_ends_the_wait_for_room()
+    public async Task Closing_a_full_mailbox_ends_the_wait_for_capacity()
     {
         var mailbox = new Mailbox<string>(10);
         mailbox.Post("large", 20);
         mailbox.Post("another", 20);
-        var waiting = Task.Run(() => mailbox.WaitForRoom(0));
+        var waiting = Task.Run(() => mailbox.WaitForCapacity(0));
         mailbox.Close();
         await waiting.WaitAsync(Waiting.Timeout);
         mailbox.Post("late", 1).ShouldBeFalse();
     }
 
     [Fact]
-    public void Who_waits_for_orders_alone_is_not_woken_by_data()
+    public void Data_does_not_wake_a_reader_that_waits_only_for_control_messages()
     {
         var mailbox = new Mailbox<string>(1_000);
         mailbox.Post("data", 10);

@@ -31,7 +31,7 @@ public class MemoryTrimmerTests
     [InlineData(24, 100, 30, 900, 300, MemoryStep.Background)]
     [InlineData(1, 1, 600, 900, 300, MemoryStep.Background)]
     [InlineData(100, 100, 30, 900, 300, MemoryStep.None)]
-    internal void It_collects_when_a_flood_is_over_or_has_left_too_much(
+    internal void The_trimmer_collects_after_a_burst_has_ended_or_has_left_too_much_memory(
         int allocated, int peak, int seconds, int committed, int live, MemoryStep step) =>
         MemoryTrimmer.Decide(Reading(allocated, peak, seconds, committed, live, MemoryTrimmer.MinDelay)).ShouldBe(step);
 
@@ -39,23 +39,23 @@ public class MemoryTrimmerTests
     /// Uses measured values: 62 MB of live data, 300 MB allocated per second, and a heap that regrows within half a minute of each collection.
     /// </summary>
     [Fact]
-    public void A_node_that_is_busy_is_not_stopped_every_half_minute()
+    public void A_busy_node_is_not_paused_every_half_minute()
     {
-        var patience = MemoryTrimmer.MinDelay;
+        var delay = MemoryTrimmer.MinDelay;
         List<int> collected = [];
         for (int second = 5, last = 0; second <= 4 * 3_600; second += 5)
         {
-            var reading = Reading(1_500, 1_600, second - last, 170, 75, patience);
+            var reading = Reading(1_500, 1_600, second - last, 170, 75, delay);
             if (MemoryTrimmer.Decide(reading) == MemoryStep.None) continue;
             collected.Add(second - last);
             last = second;
-            patience = MemoryTrimmer.NextDelay(reading);
+            delay = MemoryTrimmer.NextDelay(reading);
         }
 
         collected.ShouldBe([30, 60, 120, 240, 480, 960, 1_920, 3_600, 3_600]);
-        MemoryTrimmer.NextDelay(Reading(100, 1_600, 60, 170, 75, patience)).ShouldBe(MemoryTrimmer.MinDelay, "a flood was over");
+        MemoryTrimmer.NextDelay(Reading(100, 1_600, 60, 170, 75, delay)).ShouldBe(MemoryTrimmer.MinDelay, "a flood was over");
     }
 
-    private static MemoryReading Reading(int allocated, int peak, int seconds, int committed, int live, TimeSpan patience) =>
-        new(allocated * Megabyte, peak * Megabyte, TimeSpan.FromSeconds(seconds), committed * Megabyte, live * Megabyte, patience);
+    private static MemoryReading Reading(int allocated, int peak, int seconds, int committed, int live, TimeSpan delay) =>
+        new(allocated * Megabyte, peak * Megabyte, TimeSpan.FromSeconds(seconds), committed * Megabyte, live * Megabyte, delay);
 }

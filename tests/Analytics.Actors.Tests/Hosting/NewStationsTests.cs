@@ -5,7 +5,7 @@ namespace Analytics.Actors.Tests.Hosting;
 public class NewStationsTests
 {
     [Fact]
-    public void Few_among_many_are_told_for_an_hour()
+    public void A_few_new_stations_among_many_are_reported_for_an_hour()
     {
         var time = new ManualTime();
         var stations = new NewStations(time);
@@ -22,7 +22,7 @@ public class NewStationsTests
     }
 
     [Fact]
-    public void A_fleet_that_moves_in_is_no_news()
+    public void A_whole_new_fleet_is_not_reported()
     {
         var time = new ManualTime();
         var stations = new NewStations(time);

@@ -10,15 +10,15 @@ public class OutcomePriorityTests
     private readonly OutcomePriority turns = new();
 
     [Fact]
-    public void Records_wait_while_many_calls_are_owed_and_come_back()
+    public void Records_wait_while_many_calls_are_pending_and_outcomes_keep_arriving()
     {
         turns.WaitFor(Long, 0).ShouldBeNull("nothing was read yet");
-        OweLittleByLittle(Few);
+        AddPendingGradually(Few);
         turns.WaitFor(Long, 1).ShouldBeNull();
-        turns.TurnEnded(isForAnswers: false, isEmpty: false, Many, 0);
+        turns.TurnEnded(isOutcomesOnly: false, isEmpty: false, Many, 0);
         turns.WaitFor(Long, 1).ShouldNotBeNull();
         turns.WaitFor(TimeSpan.Zero, 1).ShouldBe(TimeSpan.Zero, "what is due does not wait");
-        turns.TurnEnded(isForAnswers: true, isEmpty: false, Many, 100);
+        turns.TurnEnded(isOutcomesOnly: true, isEmpty: false, Many, 100);
         turns.WaitFor(Long, 200).ShouldNotBeNull();
         turns.WaitFor(Long, 250).ShouldBeNull("records have a turn four times a second at least");
         turns.WaitFor(Long, -3_600_000).ShouldBeNull("also where the clock was set back");
@@ -30,23 +30,23 @@ public class OutcomePriorityTests
     public void A_large_record_is_a_burst_although_each_executor_sees_only_its_share(int executors, bool isBurst)
     {
         var shared = new OutcomePriority(executors);
-        shared.TurnEnded(isForAnswers: false, isEmpty: false, 1_000 / 8, 0);
+        shared.TurnEnded(isOutcomesOnly: false, isEmpty: false, 1_000 / 8, 0);
         shared.IsInBurst.ShouldBe(isBurst);
-        shared.TurnEnded(isForAnswers: true, isEmpty: false, 40, 1);
+        shared.TurnEnded(isOutcomesOnly: true, isEmpty: false, 40, 1);
         shared.IsInBurst.ShouldBe(isBurst);
-        shared.TurnEnded(isForAnswers: true, isEmpty: false, 8, 2);
+        shared.TurnEnded(isOutcomesOnly: true, isEmpty: false, 8, 2);
         shared.IsInBurst.ShouldBeFalse();
     }
 
     [Fact]
-    public void Where_no_call_comes_back_records_go_on_and_many_at_once()
+    public void Without_outcomes_records_continue_in_larger_batches()
     {
-        OweLittleByLittle(Many);
+        AddPendingGradually(Many);
         var usual = turns.DataBytes;
-        turns.TurnEnded(isForAnswers: true, isEmpty: true, Many, 25);
+        turns.TurnEnded(isOutcomesOnly: true, isEmpty: true, Many, 25);
         turns.WaitFor(Long, 26).ShouldBeNull();
         turns.DataBytes.ShouldBeGreaterThan(usual);
-        turns.TurnEnded(isForAnswers: false, isEmpty: false, Many, 30);
+        turns.TurnEnded(isOutcomesOnly: false, isEmpty: false, Many, 30);
         turns.DataBytes.ShouldBe(usual);
     }
 
@@ -55,13 +55,13 @@ public class OutcomePriorityTests
     [InlineData(true, 800, 5)]
     [InlineData(false, 700, 25)]
     [InlineData(false, 700, -3_600_000)]
-    public void A_burst_of_calls_is_waited_for_until_it_is_answered_and_only_while_that_goes_quickly(bool isEmpty, int owed, long nowMs)
+    public void A_burst_of_calls_has_priority_until_it_completes_and_only_while_outcomes_arrive_quickly(bool isEmpty, int pending, long nowMs)
     {
-        turns.TurnEnded(isForAnswers: false, isEmpty: false, Few, 0);
-        turns.TurnEnded(isForAnswers: true, isEmpty: false, 800, 2);
+        turns.TurnEnded(isOutcomesOnly: false, isEmpty: false, Few, 0);
+        turns.TurnEnded(isOutcomesOnly: true, isEmpty: false, 800, 2);
         turns.IsInBurst.ShouldBeTrue();
         turns.WaitFor(TimeSpan.Zero, 2).ShouldNotBeNull().ShouldBeGreaterThan(TimeSpan.Zero);
-        turns.TurnEnded(isForAnswers: true, isEmpty, owed, nowMs);
+        turns.TurnEnded(isOutcomesOnly: true, isEmpty, pending, nowMs);
         turns.IsInBurst.ShouldBeFalse();
         turns.WaitFor(Long, nowMs).ShouldBeNull();
     }
@@ -69,22 +69,22 @@ public class OutcomePriorityTests
     [Fact]
     public void A_burst_resumes_once_when_its_first_outcomes_arrive_late()
     {
-        turns.TurnEnded(isForAnswers: false, isEmpty: false, Few, 0);
-        turns.TurnEnded(isForAnswers: true, isEmpty: true, Few, 2);
+        turns.TurnEnded(isOutcomesOnly: false, isEmpty: false, Few, 0);
+        turns.TurnEnded(isOutcomesOnly: true, isEmpty: true, Few, 2);
         turns.IsInBurst.ShouldBeFalse();
 
-        turns.TurnEnded(isForAnswers: false, isEmpty: false, 950, 60);
-        turns.TurnEnded(isForAnswers: true, isEmpty: false, 500, 61);
+        turns.TurnEnded(isOutcomesOnly: false, isEmpty: false, 950, 60);
+        turns.TurnEnded(isOutcomesOnly: true, isEmpty: false, 500, 61);
         turns.IsInBurst.ShouldBeTrue();
 
-        turns.TurnEnded(isForAnswers: true, isEmpty: true, 500, 63);
-        turns.TurnEnded(isForAnswers: false, isEmpty: false, 400, 70);
+        turns.TurnEnded(isOutcomesOnly: true, isEmpty: true, 500, 63);
+        turns.TurnEnded(isOutcomesOnly: false, isEmpty: false, 400, 70);
         turns.IsInBurst.ShouldBeFalse();
     }
 
-    private void OweLittleByLittle(int calls)
+    private void AddPendingGradually(int calls)
     {
-        for (var owed = 1; owed <= calls; owed++) turns.TurnEnded(isForAnswers: false, isEmpty: false, owed, 0);
+        for (var pending = 1; pending <= calls; pending++) turns.TurnEnded(isOutcomesOnly: false, isEmpty: false, pending, 0);
         turns.IsInBurst.ShouldBeFalse();
     }
 }

@@ -20,28 +20,28 @@ namespace Analytics.Actors.Tests.Hosting;
 public class OutputChannelsTests
 {
     [Fact]
-    public async Task A_batch_that_the_broker_refuses_goes_on_one_at_a_time_and_what_it_refuses_alone_is_told_and_waited_for()
+    public async Task A_rejected_batch_is_resent_one_by_one_and_a_rejected_output_is_reported_and_blocks_its_partition()
     {
         using var setup = new Setup(new Dictionary<string, int> { ["t"] = 2 });
-        var (broker, kafka, observer, reports, lanes) = setup;
-        lanes.Prepare();
+        var (broker, kafka, observer, reports, channels) = setup;
+        channels.Prepare();
         var (shard, epoch, refused, other) = (new ShardId(3), new Epoch(2), new TopicPartition("t", 0), new TopicPartition("t", 1));
         OutboxEntry Entry(TopicPartition destination, long sequence, string value) =>
             new(destination, sequence, Encoding.UTF8.GetBytes("key"), Encoding.UTF8.GetBytes(value),
                 [new(Header.Origin, $"c0decafe0123.3.{destination.Partition}.{sequence}")], 1_234);
-        lanes.Send(new SendOutputs(shard, epoch, [Entry(refused, 4, "first")]));
+        channels.Send(new SendOutputs(shard, epoch, [Entry(refused, 4, "first")]));
         await reports.WaitFor(report => report is OutputsSent { UpToSequence: 4 });
 
         // The broker rejects the output first in its batch and then alone.
         broker.PushErrors(KafkaApi.Produce, BrokerError.InvalidRecord, BrokerError.InvalidRecord);
-        lanes.Send(new SendOutputs(shard, epoch, [Entry(refused, 5, "not for this topic"), Entry(refused, 6, "next")]));
-        var told = (OutputRefused)await reports.WaitFor(report => report is OutputRefused);
-        (told.Destination, told.Sequence).ShouldBe((refused, 5));
-        told.Reason.ShouldContain("InvalidRecord");
+        channels.Send(new SendOutputs(shard, epoch, [Entry(refused, 5, "not for this topic"), Entry(refused, 6, "next")]));
+        var refusal = (OutputRefused)await reports.WaitFor(report => report is OutputRefused);
+        (refusal.Destination, refusal.Sequence).ShouldBe((refused, 5));
+        refusal.Reason.ShouldContain("InvalidRecord");
         // Later outputs for this partition wait, but other partitions continue.
-        lanes.Send(new SendOutputs(shard, epoch, [Entry(other, 0, "elsewhere")]));
+        channels.Send(new SendOutputs(shard, epoch, [Entry(other, 0, "elsewhere")]));
         await reports.WaitFor(report => report is OutputsSent sent && sent.Destination == other);
-        lanes.Release(new ReleaseOutputs(shard, epoch, refused));
+        channels.Release(new ReleaseOutputs(shard, epoch, refused));
         await reports.WaitFor(report => report is OutputsSent { UpToSequence: 6 });
 
         var sink = new RecordingSink();
@@ -55,18 +55,18 @@ public class OutputChannelsTests
     }
 
     [Fact]
-    public async Task A_missing_right_is_named_and_tried_again_and_holds_up_only_its_own_destination()
+    public async Task A_missing_ACL_is_reported_and_retried_and_blocks_only_its_own_destination()
     {
         using var setup = new Setup(new Dictionary<string, int> { ["t"] = 1, ["u"] = 1 });
-        var (broker, kafka, observer, reports, lanes) = setup;
-        lanes.Prepare();
+        var (broker, kafka, observer, reports, channels) = setup;
+        channels.Prepare();
         var (forbidden, other) = (new TopicPartition("t", 0), new TopicPartition("u", 0));
         OutboxEntry Entry(TopicPartition destination, long sequence) => new(destination, sequence, null, [1], [], 1_234);
 
         broker.PushErrors(KafkaApi.Produce, [.. Enumerable.Repeat(BrokerError.TopicAuthorizationFailed, 4)]);
-        lanes.Send(new SendOutputs(new ShardId(0), new Epoch(1), [Entry(forbidden, 0), Entry(forbidden, 1)]));
+        channels.Send(new SendOutputs(new ShardId(0), new Epoch(1), [Entry(forbidden, 0), Entry(forbidden, 1)]));
         await reports.WaitFor(report => report is OutputsSent sent && sent.Destination == forbidden && sent.UpToSequence == 1);
-        lanes.Send(new SendOutputs(new ShardId(0), new Epoch(1), [Entry(other, 0)]));
+        channels.Send(new SendOutputs(new ShardId(0), new Epoch(1), [Entry(other, 0)]));
         await reports.WaitFor(report => report is OutputsSent sent && sent.Destination == other);
 
         reports.All.ShouldAllBe(report => report is OutputsSent);
@@ -74,16 +74,16 @@ public class OutputChannelsTests
     }
 
     [Fact]
-    public async Task An_entry_that_the_broker_refuses_for_its_timestamp_leaves_whole_with_the_time_of_now()
+    public async Task An_entry_with_a_rejected_timestamp_is_resent_unchanged_with_the_current_time()
     {
         using var setup = new Setup(new Dictionary<string, int> { ["t"] = 1 });
-        var (broker, kafka, observer, reports, lanes) = setup;
-        lanes.Prepare();
+        var (broker, kafka, observer, reports, channels) = setup;
+        channels.Prepare();
         var destination = new TopicPartition("t", 0);
         var begunMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
         broker.PushErrors(KafkaApi.Produce, BrokerError.InvalidTimestamp);
-        lanes.Send(new SendOutputs(new ShardId(3), new Epoch(2), [new(destination, 5, null, "a result"u8.ToArray(), [], 1_234)]));
+        channels.Send(new SendOutputs(new ShardId(3), new Epoch(2), [new(destination, 5, null, "a result"u8.ToArray(), [], 1_234)]));
         await reports.WaitFor(report => report is OutputsSent { UpToSequence: 5 });
 
         var sink = new RecordingSink();
@@ -96,14 +96,14 @@ public class OutputChannelsTests
     }
 
     [Fact]
-    public async Task Where_a_producer_that_takes_many_is_forbidden_outputs_go_one_at_a_time_in_their_order()
+    public async Task If_the_idempotent_producer_is_forbidden_outputs_are_sent_one_at_a_time_in_order()
     {
         using var setup = new Setup(new Dictionary<string, int> { ["t"] = 1 });
-        var (broker, kafka, observer, reports, lanes) = setup;
+        var (broker, kafka, observer, reports, channels) = setup;
         broker.PushErrors(KafkaApi.InitProducerId, [.. Enumerable.Repeat(BrokerError.ClusterAuthorizationFailed, 10)]);
-        lanes.Prepare();
+        channels.Prepare();
         var destination = new TopicPartition("t", 0);
-        lanes.Send(new SendOutputs(new ShardId(3), new Epoch(2),
+        channels.Send(new SendOutputs(new ShardId(3), new Epoch(2),
             [.. Enumerable.Range(0, 20).Select(sequence => new OutboxEntry(destination, sequence, null, [(byte)sequence], [], 1_234))]));
         await reports.WaitFor(report => report is OutputsSent { UpToSequence: 19 });
 
@@ -116,31 +116,31 @@ public class OutputChannelsTests
     }
 
     [Fact]
-    public async Task Where_no_producer_can_be_made_it_is_tried_again()
+    public async Task Creating_the_producer_is_retried_after_a_failure()
     {
         var made = 0;
         using var setup = new Setup(new Dictionary<string, int> { ["t"] = 1 }, () => ++made == 2 ? throw new InvalidOperationException("no such certificate") : []);
-        var (broker, kafka, observer, reports, lanes) = setup;
-        lanes.Prepare();
+        var (broker, kafka, observer, reports, channels) = setup;
+        channels.Prepare();
         OutboxEntry Entry(long sequence) => new(new TopicPartition("t", 0), sequence, null, [1], [], 1_234);
 
         broker.PushErrors(KafkaApi.Produce, BrokerError.InvalidRecord);
-        lanes.Send(new SendOutputs(new ShardId(0), new Epoch(1), [Entry(0), Entry(1)]));
+        channels.Send(new SendOutputs(new ShardId(0), new Epoch(1), [Entry(0), Entry(1)]));
         await reports.WaitFor(report => report is OutputsSent { UpToSequence: 1 });
         observer.Problems.Take(10).Newest.ShouldContain(problem => problem.Text.Contains("no such certificate", StringComparison.Ordinal));
     }
 
     [Fact]
-    public async Task Where_the_producer_of_single_outputs_cannot_be_made_it_is_tried_again()
+    public async Task Creating_the_producer_for_single_outputs_is_retried_after_a_failure()
     {
         using var setup = new Setup(new Dictionary<string, int> { ["t"] = 1 });
-        var (broker, _, _, reports, lanes) = setup;
-        lanes.Prepare();
+        var (broker, _, _, reports, channels) = setup;
+        channels.Prepare();
         setup.ProducerOptions["no.such.option"] = "1";
 
         broker.PushErrors(KafkaApi.Produce, BrokerError.InvalidRecord);
-        lanes.Send(new SendOutputs(new ShardId(0), new Epoch(1), [new(new TopicPartition("t", 0), 0, null, [1], [], 1_234)]));
-        SpinWait.SpinUntil(() => lanes.Waiting.Values.Any(reason => reason.Contains("no.such.option", StringComparison.Ordinal)), Waiting.Timeout)
+        channels.Send(new SendOutputs(new ShardId(0), new Epoch(1), [new(new TopicPartition("t", 0), 0, null, [1], [], 1_234)]));
+        SpinWait.SpinUntil(() => channels.Waiting.Values.Any(reason => reason.Contains("no.such.option", StringComparison.Ordinal)), Waiting.Timeout)
             .ShouldBeTrue("the reason is shown");
         setup.ProducerOptions.Clear();
         await reports.WaitFor(report => report is OutputsSent { UpToSequence: 0 });
@@ -153,14 +153,14 @@ public class OutputChannelsTests
         private readonly KafkaClientOptions kafka;
         private readonly NodeObserver observer = new(NullLogger.Instance, PipelineFiles.Valid(SmallPipelines.OneModule()), TimeProvider.System);
         private readonly EventLog<NodeMessage> reports = new();
-        private readonly OutputChannels lanes;
+        private readonly OutputChannels channels;
 
-        /// <param name="learnt">Is called for the topic list whenever a producer is created.</param>
-        public Setup(IReadOnlyDictionary<string, int> topics, Func<IReadOnlyCollection<string>>? learnt = null)
+        /// <param name="listTopics">Is called for the topic list whenever a producer is created.</param>
+        public Setup(IReadOnlyDictionary<string, int> topics, Func<IReadOnlyCollection<string>>? listTopics = null)
         {
             broker = EmbeddedBroker.Start(topics: topics);
             kafka = KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers) with { Producer = ProducerOptions };
-            lanes = new OutputChannels(new OutputProducers(kafka, learnt ?? (() => [.. topics.Keys])), observer, message =>
+            channels = new OutputChannels(new OutputProducers(kafka, listTopics ?? (() => [.. topics.Keys])), observer, message =>
             {
                 reports.Add(message);
                 return true;
@@ -171,12 +171,13 @@ public class OutputChannelsTests
         public ConcurrentDictionary<string, string> ProducerOptions { get; } = [];
 
         public void Deconstruct(
-            out EmbeddedBroker broker, out KafkaClientOptions kafka, out NodeObserver observer, out EventLog<NodeMessage> reports, out OutputChannels lanes) =>
-            (broker, kafka, observer, reports, lanes) = (this.broker, this.kafka, this.observer, this.reports, this.lanes);
+            out EmbeddedBroker broker, out KafkaClientOptions kafka, out NodeObserver observer, out EventLog<NodeMessage> reports,
+                out OutputChannels channels) =>
+            (broker, kafka, observer, reports, channels) = (this.broker, this.kafka, this.observer, this.reports, this.channels);
 
         public void Dispose()
         {
-            lanes.Dispose();
+            channels.Dispose();
             observer.Dispose();
             broker.Dispose();
         }

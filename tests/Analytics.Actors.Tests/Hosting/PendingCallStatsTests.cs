@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tests.Hosting;
 public class PendingCallStatsTests
 {
     [Fact]
-    public void What_is_owed_is_told_with_its_age_and_when_it_will_be_done()
+    public void Pending_calls_are_reported_with_their_age_and_estimated_completion_time()
     {
         var node = new CoreNode(OneModule(), new CoreNodeOptions { Shards = 3 }).Hold("m");
         var hour = new RecentActivity();
@@ -19,26 +19,26 @@ public class PendingCallStatsTests
         node.Advance(90_000);
         PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs).ShouldBe(new PendingCallStats(6, 90, null), "nothing was answered");
         node.Complete("m", "S1", Result("{}"));
-        for (var second = 0; second < 60; second++) Answer(hour, node.NowMs + second * 1_000);
+        for (var second = 0; second < 60; second++) AddOutcome(hour, node.NowMs + second * 1_000);
         node.Advance(59_000);
-        var owed = PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs);
-        owed.Count.ShouldBe(5);
-        owed.OldestSeconds.ShouldBe(149);
-        owed.DoneInSeconds!.Value.ShouldBe(5, 0.5);
+        var pending = PendingCallStats.Of([.. node.Core.Running.Select(PendingCallStats.Sample)], hour, node.NowMs);
+        pending.Count.ShouldBe(5);
+        pending.OldestSeconds.ShouldBe(149);
+        pending.DoneInSeconds!.Value.ShouldBe(5, 0.5);
     }
 
     [Fact]
-    public void Answers_a_second_are_those_of_the_last_minute()
+    public void Outcomes_per_second_cover_the_last_minute()
     {
         var hour = new RecentActivity();
-        for (var second = 0; second < 10; second++) Answer(hour, StartMs + second * 1_000);
+        for (var second = 0; second < 10; second++) AddOutcome(hour, StartMs + second * 1_000);
         hour.OutcomesPerSecond(StartMs + 10_000).ShouldBe(1);
         hour.OutcomesPerSecond(StartMs + 40_000).ShouldBe(0.25);
         hour.OutcomesPerSecond(StartMs + 80_000).ShouldBe(0);
     }
 
     [Fact]
-    public void An_hour_is_told_step_by_step_and_what_is_older_is_gone()
+    public void The_history_keeps_one_hour_of_steps_and_drops_older_ones()
     {
         var hour = new RecentActivity();
         var begin = StartMs / RecentActivity.StepMs * RecentActivity.StepMs;
@@ -60,7 +60,7 @@ public class PendingCallStatsTests
     }
 
     [Fact]
-    public void Silence_is_told_where_it_is_much_longer_than_the_pauses_before()
+    public void Silence_is_reported_when_it_is_much_longer_than_earlier_pauses()
     {
         var hour = new RecentActivity();
         var begin = StartMs / RecentActivity.StepMs * RecentActivity.StepMs;
@@ -75,5 +75,6 @@ public class PendingCallStatsTests
         hour.SilentSince(lastMs + 8 * 60_000).ShouldBeNull();
     }
 
-    private static void Answer(RecentActivity hour, long atMs) => hour.Add(atMs, default(ActivityBucket).WithCall(CallOutcomeKind.Result, isFinal: true, 0));
+    private static void AddOutcome(RecentActivity hour, long atMs) =>
+        hour.Add(atMs, default(ActivityBucket).WithCall(CallOutcomeKind.Result, isFinal: true, 0));
 }

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Tests.Hosting;
 public class RecentLogTests
 {
     [Fact]
-    public void What_was_wrong_stays_when_details_have_pushed_it_out()
+    public void Warnings_are_kept_when_debug_entries_overflow_the_log()
     {
         using var log = new RecentLog(TimeProvider.System);
         var logger = log.CreateLogger("node");

@@ -28,7 +28,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
     public async Task DisposeAsync() => await registry.DisposeAsync();
 
     [Fact]
-    public async Task A_partition_that_is_read_anew_is_read_on_though_its_old_reader_misses_a_schema()
+    public async Task A_reopened_partition_is_read_although_its_old_reader_waits_for_a_schema()
     {
         var partition = new TopicPartition(fixture.NewTopic(1), 0);
         // The records arrive together but do not fit into one buffer, so the second run goes to the same reader as the first.
@@ -48,9 +48,9 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
     [InlineData(2)]
     [InlineData(3)]
     [Trait("Tier", "Full")]
-    public async Task Whatever_is_ordered_while_schemas_are_learned_every_partition_is_read_to_its_end(int seed)
+    public async Task Every_partition_is_read_to_its_end_under_random_commands_while_schemas_are_fetched(int seed)
     {
-        const int Partitions = 6, Orders = 12;
+        const int Partitions = 6, CommandsMax = 12;
         var random = TestSeed.Random(seed);
         var topic = fixture.NewTopic(Partitions);
         List<(TopicPartition Partition, int Count)> logs = [];
@@ -58,9 +58,9 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
         for (var number = 0; number < Partitions; number++)
         {
             // One partition has enough records to move to the backlog consumer and back.
-            var (count, together) = number == 0 ? (12_000, 1_000) : (60, 5);
+            var (count, batchSize) = number == 0 ? (12_000, 1_000) : (60, 5);
             logs.Add((new TopicPartition(topic, number), count));
-            await SendAsync(logs[^1].Partition, together, [.. Enumerable.Range(0, count).Select(_ =>
+            await SendAsync(logs[^1].Partition, batchSize, [.. Enumerable.Range(0, count).Select(_ =>
                 random.Next(count) < 8 ? FakeSchemaRegistry.Prefixed(++schema, "1"u8) : "2"u8.ToArray())]);
         }
 
@@ -70,7 +70,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
         registry.IsUnavailable = schema => schema % 30 == 0 && asked.AddOrUpdate(schema, 1, (_, before) => before + 1) <= 2;
         await using var reader = new Reader(fixture.Options, registry, logs, (reader, place) =>
         {
-            if (place.Commands >= Orders || random.Next(2) == 0) return;
+            if (place.Commands >= CommandsMax || random.Next(2) == 0) return;
             place.Commands++;
             switch (random.Next(5))
             {
@@ -84,11 +84,11 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
     }
 
     // Sends the records in batches of the given size. A consumer receives each batch whole.
-    private async Task SendAsync(TopicPartition partition, int together, params byte[][] values)
+    private async Task SendAsync(TopicPartition partition, int batchSize, params byte[][] values)
     {
         using var producer = new PartitionProducer(fixture.Options with
         {
-            Producer = new Dictionary<string, string> { ["linger.ms"] = "600000", ["batch.num.messages"] = $"{together}", ["batch.size"] = "10000000" },
+            Producer = new Dictionary<string, string> { ["linger.ms"] = "600000", ["batch.num.messages"] = $"{batchSize}", ["batch.size"] = "10000000" },
         });
         var all = values.Select(value => producer.SendAsync(partition, value)).ToList();
         producer.Flush(Waiting.Timeout).ShouldBeTrue();
@@ -191,7 +191,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
 
         public ValueTask DisposeAsync() => consumers.DisposeAsync();
 
-        private void Later(PartitionProgress place, Action order)
+        private void Later(PartitionProgress place, Action command)
         {
             place.Pending++;
             _ = Task.Run(() =>
@@ -199,7 +199,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
                 lock (gate)
                 {
                     place.Pending--;
-                    order();
+                    command();
                     EndIfAllIsRead();
                 }
             });

@@ -17,7 +17,7 @@ namespace Analytics.Actors.Tests.Http;
 public sealed class AccessTests : IDisposable
 {
     private const string ReadToken = "read-0123456789abcdef";
-    private const string SteerToken = "steer-0123456789abcdef";
+    private const string AdminToken = "steer-0123456789abcdef";
     private const string ClusterToken = "cluster-0123456789abcdef";
     private const string WrongToken = "wrong-0123456789abcdef";
 
@@ -39,25 +39,25 @@ public sealed class AccessTests : IDisposable
     }
 
     [Fact]
-    public async Task Every_route_lets_in_whom_it_should_and_nobody_else()
+    public async Task Every_route_admits_only_authorized_callers()
     {
         await using var node = await StartAsync(Tls(Tokens()));
         using var reader = authority.Client("reader");
-        using var steerer = authority.Client("steerer");
+        using var admin = authority.Client("steerer");
         using var stranger = authority.Client("stranger");
         (string Name, Right? Right, HttpStatusCode Refused, string? Authorization, System.Security.Cryptography.X509Certificates.X509Certificate2? Certificate)[] callers =
         [
             ("nobody", null, HttpStatusCode.Unauthorized, null, null),
             ("a wrong token", null, HttpStatusCode.Unauthorized, $"Bearer {WrongToken}", null),
-            ("a token cut short", null, HttpStatusCode.Unauthorized, $"Bearer {SteerToken[..^1]}", null),
+            ("a token cut short", null, HttpStatusCode.Unauthorized, $"Bearer {AdminToken[..^1]}", null),
             ("an empty token", null, HttpStatusCode.Unauthorized, "Bearer ", null),
-            ("another scheme", null, HttpStatusCode.Unauthorized, $"Basic {SteerToken}", null),
-            ("a wrong token with a certificate", null, HttpStatusCode.Unauthorized, $"Bearer {WrongToken}", steerer),
+            ("another scheme", null, HttpStatusCode.Unauthorized, $"Basic {AdminToken}", null),
+            ("a wrong token with a certificate", null, HttpStatusCode.Unauthorized, $"Bearer {WrongToken}", admin),
             ("the token to read", Right.Read, HttpStatusCode.Forbidden, $"Bearer {ReadToken}", null),
-            ("the token to steer", Right.Admin, HttpStatusCode.Forbidden, $"Bearer {SteerToken}", null),
+            ("the token to steer", Right.Admin, HttpStatusCode.Forbidden, $"Bearer {AdminToken}", null),
             ("the cluster's token", Right.Admin, HttpStatusCode.Forbidden, $"bearer {ClusterToken}", null),
             ("a certificate to read", Right.Read, HttpStatusCode.Forbidden, null, reader),
-            ("a certificate to steer", Right.Admin, HttpStatusCode.Forbidden, null, steerer),
+            ("a certificate to steer", Right.Admin, HttpStatusCode.Forbidden, null, admin),
             ("a certificate without rights", null, HttpStatusCode.Forbidden, null, stranger),
         ];
         var routes = node.Server.Routes.OfType<RouteEndpoint>().ToList();
@@ -76,17 +76,17 @@ public sealed class AccessTests : IDisposable
                 var needed = OpenRoutes.Contains(path) || path.EndsWith(".js", StringComparison.Ordinal) ? (Right?)null : method == "GET" || ReadByPost.Contains(path) ? Right.Read : Right.Admin;
                 var what = $"{method} {path} by {name}";
                 var isAllowed = needed is null || right >= needed;
-                using var answer = await SendAsync(http, node.Server.Address!, method, path, "{}");
-                var body = await answer.Content.ReadAsStringAsync();
+                using var response = await SendAsync(http, node.Server.Address!, method, path, "{}");
+                var body = await response.Content.ReadAsStringAsync();
                 if (isAllowed)
                 {
-                    answer.StatusCode.ShouldNotBeOneOf(HttpStatusCode.Unauthorized, HttpStatusCode.Forbidden, HttpStatusCode.NotFound,
+                    response.StatusCode.ShouldNotBeOneOf(HttpStatusCode.Unauthorized, HttpStatusCode.Forbidden, HttpStatusCode.NotFound,
                         HttpStatusCode.MethodNotAllowed, HttpStatusCode.UnsupportedMediaType);
                 }
                 else
                 {
-                    answer.StatusCode.ShouldBe(refusal, what);
-                    if (refusal == HttpStatusCode.Unauthorized) answer.Headers.WwwAuthenticate.ShouldHaveSingleItem().Scheme.ShouldBe("Bearer");
+                    response.StatusCode.ShouldBe(refusal, what);
+                    if (refusal == HttpStatusCode.Unauthorized) response.Headers.WwwAuthenticate.ShouldHaveSingleItem().Scheme.ShouldBe("Bearer");
                     refused.Add(body);
                 }
 
@@ -106,13 +106,13 @@ public sealed class AccessTests : IDisposable
             """{"error":"This request requires the \"steer\" right."}""",
             """{"error":"This request requires the \"read\" right."}""",
         ], ignoreOrder: true);
-        foreach (var secret in (string[])[ReadToken, SteerToken, ClusterToken, WrongToken, SteerToken[..^1]])
+        foreach (var secret in (string[])[ReadToken, AdminToken, ClusterToken, WrongToken, AdminToken[..^1]])
             node.Log.All.ShouldAllBe(line => !line.Contains(secret));
         node.Log.Of("AccessRefused").Count.ShouldBeInRange(1, 20);
     }
 
     [Fact]
-    public async Task A_certificate_must_come_from_the_authority_be_valid_now_and_be_a_clients()
+    public async Task A_certificate_must_come_from_the_authority_and_be_currently_valid_for_client_use()
     {
         await using var node = await StartAsync(Tls(Tokens()));
         using var other = new TestAuthority(folder.FullName, "other");
@@ -135,7 +135,7 @@ public sealed class AccessTests : IDisposable
 
     /// <summary>Otherwise any client could make a node connect to an arbitrary address.</summary>
     [Fact]
-    public async Task Nobody_asks_the_network_for_the_issuer_of_a_clients_certificate()
+    public async Task The_node_does_not_download_the_issuer_of_a_client_certificate()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
@@ -148,7 +148,7 @@ public sealed class AccessTests : IDisposable
     }
 
     [Fact]
-    public async Task Nodes_and_verbs_are_known_by_token_or_certificate_and_check_whom_they_ask()
+    public async Task Nodes_and_commands_authenticate_by_token_or_certificate_and_verify_the_server()
     {
         await using var node = await StartAsync(Tls(Tokens()));
         var log = new LogLines();
@@ -170,23 +170,23 @@ public sealed class AccessTests : IDisposable
         log.All.ShouldAllBe(line => !line.Contains(WrongToken));
 
         var (certificate, key) = authority.ClientFiles("reader");
-        async Task<(bool IsAnswered, string Error)> VerbAsync(string? token, string ca, string? client)
+        async Task<(bool HasResponse, string Error)> RunCommandAsync(string? token, string ca, string? client)
         {
             using var error = new StringWriter();
             using var http = NodeClient.Connect(node.Address, token, ca, client, client is null ? null : key, Waiting.Timeout);
             return (await new NodeClient(http, error).GetAsync("/health", default) is not null, error.ToString());
         }
 
-        (await VerbAsync(ReadToken, authority.Pem, null)).ShouldBe((true, ""));
-        (await VerbAsync(null, authority.Pem, certificate)).ShouldBe((true, ""));
-        (await VerbAsync(null, authority.Pem, null)).Error.ShouldContain("requires authentication");
-        (await VerbAsync(WrongToken, authority.Pem, null)).Error.ShouldContain("rejected the token (--token or ANALYTICS_TOKEN). Use a token from");
-        (await VerbAsync(ReadToken, other.Pem, null)).Error.ShouldContain("Cannot connect to a node");
-        (await VerbAsync(ReadToken, other.Pem, null)).Error.ShouldNotContain("inner exception");
+        (await RunCommandAsync(ReadToken, authority.Pem, null)).ShouldBe((true, ""));
+        (await RunCommandAsync(null, authority.Pem, certificate)).ShouldBe((true, ""));
+        (await RunCommandAsync(null, authority.Pem, null)).Error.ShouldContain("requires authentication");
+        (await RunCommandAsync(WrongToken, authority.Pem, null)).Error.ShouldContain("rejected the token (--token or ANALYTICS_TOKEN). Use a token from");
+        (await RunCommandAsync(ReadToken, other.Pem, null)).Error.ShouldContain("Cannot connect to a node");
+        (await RunCommandAsync(ReadToken, other.Pem, null)).Error.ShouldNotContain("inner exception");
         using var plain = NodeClient.Connect(node.Address, null, null, null, null, Waiting.Timeout);
-        using var told = new StringWriter();
-        (await new NodeClient(plain, told).GetAsync("/health", default)).ShouldBeNull();
-        told.ToString().ShouldContain($"Try --address https://{node.Address}, and add --ca FILE");
+        using var errors = new StringWriter();
+        (await new NodeClient(plain, errors).GetAsync("/health", default)).ShouldBeNull();
+        errors.ToString().ShouldContain($"Try --address https://{node.Address}, and add --ca FILE");
         Should.Throw<BadArgumentsException>(() =>
             NodeClient.Connect(node.Address, "secret", null, null, null, TimeSpan.FromSeconds(1))).Message.ShouldNotContain("secret");
         Should.Throw<BadArgumentsException>(() => NodeClient.Connect(node.Address, null, key, null, null, TimeSpan.FromSeconds(1))).Message.ShouldStartWith(
@@ -195,7 +195,7 @@ public sealed class AccessTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_credentials_this_machine_may_do_all_but_no_page_of_another_site()
+    public async Task Without_credentials_local_callers_have_full_access_but_cross_site_requests_are_refused()
     {
         await using var node = await StartAsync(AccessOptions.None);
         (await node.GetAsync("/health")).Status.ShouldBe(HttpStatusCode.OK);
@@ -205,8 +205,8 @@ public sealed class AccessTests : IDisposable
             using var request = new HttpRequestMessage(HttpMethod.Post, positions) { Content = new StringContent("{}", new MediaTypeHeaderValue(type)) };
             if (origin is not null) request.Headers.Add("Origin", origin);
             request.Headers.Host = host;
-            using var answer = await node.Http.SendAsync(request);
-            return answer.StatusCode;
+            using var response = await node.Http.SendAsync(request);
+            return response.StatusCode;
         }
 
         var passes = HttpStatusCode.BadRequest;
@@ -250,7 +250,7 @@ public sealed class AccessTests : IDisposable
     }
 
     [Fact]
-    public async Task A_certificate_that_cannot_be_read_is_told_with_its_key()
+    public async Task An_unreadable_certificate_is_reported_with_its_configuration_key()
     {
         var missing = Path.Combine(folder.FullName, "none.pem");
         await using var node =
@@ -276,7 +276,7 @@ public sealed class AccessTests : IDisposable
 
     private AccessOptions Tokens() => new()
     {
-        Tokens = [AccessToken.Of("grafana", Right.Read, ReadToken), AccessToken.Of("ops", Right.Admin, SteerToken)],
+        Tokens = [AccessToken.Of("grafana", Right.Read, ReadToken), AccessToken.Of("ops", Right.Admin, AdminToken)],
         ClusterToken = new SecretText(ClusterToken),
     };
 

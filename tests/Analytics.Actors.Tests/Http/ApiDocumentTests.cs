@@ -14,7 +14,7 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
     private readonly OpenApiValidator api = new();
 
     [Fact]
-    public void It_describes_every_route_with_the_right_that_it_needs()
+    public void The_document_describes_every_route_with_its_required_right()
     {
         var mapped = from route in node.Server.Routes.OfType<RouteEndpoint>()
                      let path = route.RoutePattern.RawText!.Replace("**", "", StringComparison.Ordinal)
@@ -27,12 +27,12 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
     }
 
     [Fact]
-    public async Task Answers_have_the_members_that_it_names_and_no_others()
+    public async Task Responses_have_exactly_the_documented_fields()
     {
-        var letter = (string)(await node.ReadAsync("/api/v1/dead-letters"))[0]!["id"]!;
+        var deadLetterId = (string)(await node.ReadAsync("/api/v1/dead-letters"))[0]!["id"]!;
         var station = $$"""{"id": "{{LiveNodeFixture.Plain}}", "by": "anna"}""";
         var pipeline = new JsonObject { ["text"] = (string)(await node.ReadAsync("/api/v1/config"))["text"]!, ["by"] = "anna" }.ToJsonString();
-        var ordered = new Dictionary<string, string>(StringComparer.Ordinal)
+        var bodies = new Dictionary<string, string>(StringComparer.Ordinal)
         {
             ["/api/v1/station/pause"] = station,
             ["/api/v1/station/resume"] = station,
@@ -40,7 +40,7 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
             ["/api/v1/modules/reload"] = """{"module": "load_prediction", "by": "anna"}""",
             ["/api/v1/positions"] = """{"topic": "SCHEDULE-CAR-ORDER", "to": "earliest", "by": "anna"}""",
             ["/api/v1/dead-letters/replay"] = """{"ids": ["9-99"], "by": "anna"}""",
-            ["/api/v1/dead-letters/discard"] = $$"""{"ids": ["{{letter}}"], "by": "anna"}""",
+            ["/api/v1/dead-letters/discard"] = $$"""{"ids": ["{{deadLetterId}}"], "by": "anna"}""",
             ["/api/v1/config/plan"] = pipeline,
             ["/api/v1/config/apply"] = pipeline,
             ["/api/v1/config/code"] = pipeline,
@@ -54,19 +54,20 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
         {
             // This node keeps no history. HistoryCommandTests validates that response.
             if (path.EndsWith("/history", StringComparison.Ordinal)) continue;
-            using var answer = method == "GET"
-                ? await node.Http.GetAsync(new Uri(node.Server.Address!, api.RequestPath(path, path.Contains("letters") ? letter : LiveNodeFixture.Plain)))
-                : await node.Http.PostAsync(new Uri(node.Server.Address!, path), new StringContent(ordered[path], Encoding.UTF8, "application/json"));
-            var body = await answer.Content.ReadAsStringAsync();
-            answer.StatusCode.ShouldBe(HttpStatusCode.OK, $"{method} {path}: {body}");
-            wrong.AddRange(api.Validate(method, path, (int)answer.StatusCode, JsonNode.Parse(body)!).Select(problem => $"{method} {path}: {problem}"));
+            using var response = method == "GET"
+                ? await node.Http.GetAsync(
+                    new Uri(node.Server.Address!, api.RequestPath(path, path.Contains("letters") ? deadLetterId : LiveNodeFixture.Plain)))
+                : await node.Http.PostAsync(new Uri(node.Server.Address!, path), new StringContent(bodies[path], Encoding.UTF8, "application/json"));
+            var body = await response.Content.ReadAsStringAsync();
+            response.StatusCode.ShouldBe(HttpStatusCode.OK, $"{method} {path}: {body}");
+            wrong.AddRange(api.Validate(method, path, (int)response.StatusCode, JsonNode.Parse(body)!).Select(problem => $"{method} {path}: {problem}"));
         }
 
         wrong.ShouldBeEmpty("describe it in src/Analytics.Actors.Node/Http/openapi.json:\n" + string.Join('\n', wrong));
     }
 
     [Fact]
-    public void Its_examples_of_orders_are_right() =>
+    public void The_documented_request_examples_are_valid() =>
         api.Examples.SelectMany(given => api.Validate(given.Schema, given.Example)).ShouldBeEmpty();
 
     [Theory]
@@ -77,9 +78,9 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
     [InlineData("/api/v1/problems", """{"counts": {}, "problems": [{"time": "2025-05-01T08:00:00Z", "node": "n", "kind": "gap", "station": null}]}""", "text")]
     [InlineData("/api/v1/shards", """[{"shard": 1, "node": null, "phase": "unowned", "epoch": 1, "stale": true, "age_seconds": null}]""", "")]
     [InlineData("/api/v1/shards", """[{"shard": 1, "node": null, "phase": "unowned", "epoch": 1}]""", "stale")]
-    public void What_is_not_as_it_says_is_noticed(string path, string answer, string place)
+    public void The_validator_detects_responses_that_differ_from_the_document(string path, string response, string place)
     {
-        var wrong = api.Validate("GET", path, 200, JsonNode.Parse(answer)!);
+        var wrong = api.Validate("GET", path, 200, JsonNode.Parse(response)!);
         if (place.Length == 0) wrong.ShouldBeEmpty();
         else wrong.ShouldContain(problem => problem.Contains(place, StringComparison.Ordinal));
     }

@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tests.Http;
 public class BatchViewTests
 {
     [Fact]
-    public void Batches_that_wait_come_first_and_those_that_ended_are_kept_until_nothing_is_owed()
+    public void Open_batches_come_first_and_ended_batches_are_kept_while_outcomes_are_pending()
     {
         var node = new CoreNode(OneModule()).Hold("m");
         node.Produce(Meters, Values(1, "S1", "S2", "S3"));

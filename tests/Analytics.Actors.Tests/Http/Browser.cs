@@ -66,18 +66,18 @@ internal sealed class BrowserPage : IAsyncDisposable
         Page = page;
         page.PageError += (_, failure) => Complain(failure.Message);
         page.Dialog += (_, dialog) => Complain($"a dialog: {dialog.Dialog.Message}");
-        page.Console += (_, said) =>
+        page.Console += (_, entry) =>
         {
             // The pages handle two responses that the browser logs as errors: 404, and 409 from the history of a pipeline that keeps none.
-            var isHandled = said.Message.Text.Contains("status of 404", StringComparison.Ordinal)
-                || (said.Message.Text.Contains("status of 409", StringComparison.Ordinal)
-                    && said.Message.Location?.URL?.Contains("/station/history?", StringComparison.Ordinal) == true);
-            if (said.Message.Type == ConsoleType.Error && !isHandled) Complain(said.Message.Text);
+            var isHandled = entry.Message.Text.Contains("status of 404", StringComparison.Ordinal)
+                || (entry.Message.Text.Contains("status of 409", StringComparison.Ordinal)
+                    && entry.Message.Location?.URL?.Contains("/station/history?", StringComparison.Ordinal) == true);
+            if (entry.Message.Type == ConsoleType.Error && !isHandled) Complain(entry.Message.Text);
         };
-        page.Request += (_, asked) =>
+        page.Request += (_, sent) =>
         {
-            if (!asked.Request.Url.StartsWith(address.ToString(), StringComparison.Ordinal) && !asked.Request.Url.StartsWith("data:", StringComparison.Ordinal))
-                Complain($"asked {asked.Request.Url}");
+            if (!sent.Request.Url.StartsWith(address.ToString(), StringComparison.Ordinal) && !sent.Request.Url.StartsWith("data:", StringComparison.Ordinal))
+                Complain($"asked {sent.Request.Url}");
         };
     }
 

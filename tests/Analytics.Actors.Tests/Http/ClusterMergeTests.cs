@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tests.Http;
 public class ClusterMergeTests
 {
     [Fact]
-    public void Counts_are_added_up_also_of_names_that_only_one_node_has()
+    public void Counters_are_summed_including_names_that_only_one_node_has()
     {
         var sum = ClusterMerge.Counters(Of(
             """{"since":"2025-02-02","records":{"A":2},"checkpoint_seconds":0.5,"answers":1}""",
@@ -19,7 +19,7 @@ public class ClusterMergeTests
     }
 
     [Fact]
-    public void A_module_is_one_line_installed_where_all_have_it()
+    public void A_module_is_merged_into_one_entry_and_is_installed_only_if_all_nodes_have_it()
     {
         var modules = ClusterMerge.Modules(Of(
             """[{"module":"a","installed":true,"topics":["T"],"calls":{"result":1}},{"module":"b","installed":true,"calls":{"result":0}}]""",
@@ -29,7 +29,7 @@ public class ClusterMergeTests
     }
 
     [Fact]
-    public void Lists_are_ordered_by_numbers_as_numbers_and_name_their_nodes()
+    public void Lists_are_sorted_numerically_and_name_their_nodes()
     {
         var shards =
             ClusterMerge.List(Of("""[{"shard":10,"epoch":1},{"shard":2,"epoch":7}]""", """[{"shard":9,"epoch":1},{"shard":2,"epoch":8}]"""), "shard", "epoch");
@@ -38,7 +38,7 @@ public class ClusterMergeTests
     }
 
     [Fact]
-    public void Stations_of_all_nodes_and_of_the_store_make_one_page_after_another()
+    public void Stations_of_all_nodes_and_of_the_store_are_merged_into_pages()
     {
         JsonObject Page(string after, int limit)
         {
@@ -74,7 +74,7 @@ public class ClusterMergeTests
     }
 
     [Fact]
-    public void Batches_that_wait_come_first_the_oldest_before_the_others_then_those_that_ended_last()
+    public void Open_batches_come_first_by_age_and_are_followed_by_the_most_recently_ended_ones()
     {
         var batches = ClusterMerge.Batches(Of(
             """[{"batch_id":"b","open":true,"opened":5,"ended":null},{"batch_id":"c","open":false,"opened":null,"ended":null},{"batch_id":"d","open":false,"opened":1,"ended":20}]""",
@@ -82,6 +82,6 @@ public class ClusterMergeTests
         batches.Select(line => (string)line!["batch_id"]!).ShouldBe(["a", "b", "c", "e"]);
     }
 
-    private static ClusterResponses Of(params string[] answers) =>
-        new([.. answers.Select((text, index) => new NodeResponse($"n{index}", 200, JsonNode.Parse(text)!))], Array.Empty<NodeRow>());
+    private static ClusterResponses Of(params string[] responses) =>
+        new([.. responses.Select((text, index) => new NodeResponse($"n{index}", 200, JsonNode.Parse(text)!))], Array.Empty<NodeRow>());
 }

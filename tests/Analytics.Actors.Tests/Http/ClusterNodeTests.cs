@@ -17,7 +17,7 @@ public sealed class ClusterNodeTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    public async Task A_node_that_joins_gets_its_share_and_one_that_leaves_gives_it_back_and_the_other_shards_never_move()
+    public async Task Only_the_shards_of_a_joining_or_leaving_node_move()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
         using var broker = LiveNode.StartBroker(pipeline);
@@ -34,21 +34,21 @@ public sealed class ClusterNodeTests : IDisposable
         kept.ShouldBeSubsetOf(before, "what stays is neither released nor taken over");
         var moved = (await EpochsAsync(two)).Keys.Order().ToList();
         await EventsAsync(one,
-            events => events.Count(happened => happened.Kind == "takenOver" && happened.Node == "node-2") == moved.Count
-                && events.Count(happened => happened.Kind == "released") == moved.Count);
+            events => events.Count(entry => entry.Kind == "takenOver" && entry.Node == "node-2") == moved.Count
+                && events.Count(entry => entry.Kind == "released") == moved.Count);
         var events = await EventsAsync(one, _ => true);
         foreach (var shard in moved)
         {
-            var released = events.Single(happened => happened.Kind == "released" && happened.Shard?.Value == shard);
+            var released = events.Single(entry => entry.Kind == "released" && entry.Shard?.Value == shard);
             released.Node.ShouldBe("node-1");
             released.DurationMs.ShouldNotBeNull();
-            var taken = events.Last(happened => happened.Kind == "takenOver" && happened.Shard?.Value == shard);
+            var taken = events.Last(entry => entry.Kind == "takenOver" && entry.Shard?.Value == shard);
             // Each node writes its own events, so their order in the store is not defined.
             (taken.Node, taken.DurationMs is not null).ShouldBe(("node-2", true));
         }
 
         // On a very busy machine, a node may miss heartbeats and rejoin.
-        events.Count(happened => happened.Kind == "joined" && !happened.Detail.StartsWith("rejoined after", StringComparison.Ordinal))
+        events.Count(entry => entry.Kind == "joined" && !entry.Detail.StartsWith("rejoined after", StringComparison.Ordinal))
             .ShouldBe(2, string.Join("; ", events));
         (await two.ScrapeAsync()).Value("data_analysis_shard_move_seconds_count", "kind", "takeover").ShouldBe(moved.Count);
         (await one.ScrapeAsync()).Value("data_analysis_shard_move_seconds_count", "kind", "release").ShouldBe(moved.Count);
@@ -60,17 +60,17 @@ public sealed class ClusterNodeTests : IDisposable
         (await two.Host.StopAsync()).ShouldBeEmpty();
         await OwnsAsync(one, LiveNode.Shards);
         kept.ShouldBeSubsetOf(await EpochsAsync(one));
-        events = await EventsAsync(one, seen => seen.Any(happened => happened.Kind == "left"));
-        events.Single(happened => happened.Kind == "leaving").ShouldBe(new ClusterEvent("leaving", "node-2", null, null, "ann", ""));
-        events.Count(happened => happened is { Kind: "released", Node: "node-2" }).ShouldBe(moved.Count);
-        events.ShouldAllBe(happened => happened.Kind != "lost" && happened.Kind != "fenced");
+        events = await EventsAsync(one, seen => seen.Any(entry => entry.Kind == "left"));
+        events.Single(entry => entry.Kind == "leaving").ShouldBe(new ClusterEvent("leaving", "node-2", null, null, "ann", ""));
+        events.Count(entry => entry is { Kind: "released", Node: "node-2" }).ShouldBe(moved.Count);
+        events.ShouldAllBe(entry => entry.Kind != "lost" && entry.Kind != "fenced");
         one.Host.Connections!.Registrar.Wake();
         await one.WaitUntilAsync("the node is seen to have left",
             () => Task.FromResult(one.Host.Connections!.Registrar.Rows.Single(row => row.Entry.Node == "node-2").Entry.State == NodeState.Left));
     }
 
     [Fact]
-    public async Task A_node_that_is_declared_down_stops_says_who_did_it_and_its_shards_run_elsewhere()
+    public async Task A_node_that_is_declared_down_stops_and_reports_who_did_it_and_its_shards_move()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
         using var broker = LiveNode.StartBroker(pipeline);
@@ -90,11 +90,11 @@ public sealed class ClusterNodeTests : IDisposable
         await two.Host.StopAsync();
         await OwnsAsync(one, LiveNode.Shards);
         (await one.Host.Connections!.Registrar.Store.ReadNodesAsync(default)).Single(row => row.Entry.Node == "node-2").Entry.State.ShouldBe(NodeState.Down);
-        (await EventsAsync(one, _ => true)).Single(happened => happened.Kind == "down").By.ShouldBe("ann");
+        (await EventsAsync(one, _ => true)).Single(entry => entry.Kind == "down").By.ShouldBe("ann");
     }
 
     [Fact]
-    public async Task What_a_node_could_not_finish_in_time_is_told_for_each_shard_and_the_stop_keeps_its_deadline()
+    public async Task Unfinished_work_is_reported_per_shard_and_the_stop_keeps_its_deadline()
     {
         using var begun = new SemaphoreSlim(0);
         using var release = new ManualResetEventSlim();
@@ -108,7 +108,7 @@ public sealed class ClusterNodeTests : IDisposable
             return default!;
         });
         await using var one =
-            new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName), pipeline, parts => parts with { Time = clock }, blocking);
+            new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName), pipeline, dependencies => dependencies with { Time = clock }, blocking);
         await one.StartAsync();
         await OwnsAsync(one, LiveNode.Shards);
         await using var platform = new Platform(broker, pipeline);
@@ -132,7 +132,7 @@ public sealed class ClusterNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task Nodes_do_what_their_roles_say_and_together_all_of_it()
+    public async Task Nodes_perform_only_their_roles_and_together_process_everything()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
         using var broker = LiveNode.StartBroker(pipeline);
@@ -217,13 +217,13 @@ public sealed class ClusterNodeTests : IDisposable
         (await node.Host.Running!.Shards.PhasesAsync()).Where(slot => slot.Phase == ShardPhase.Running)
             .ToDictionary(slot => slot.Shard.Value, slot => slot.Epoch!.Value.Value);
 
-    private static async Task<List<ClusterEvent>> EventsAsync(LiveNode node, Func<List<ClusterEvent>, bool> isSo)
+    private static async Task<List<ClusterEvent>> EventsAsync(LiveNode node, Func<List<ClusterEvent>, bool> condition)
     {
         List<ClusterEvent> events = [];
         await node.WaitUntilAsync("the cluster was told", async () =>
         {
-            events = [.. (await node.Host.Connections!.Registrar.Store.ReadEventsAsync(0, 1_000, default)).Select(happened => happened.Event)];
-            return isSo(events);
+            events = [.. (await node.Host.Connections!.Registrar.Store.ReadEventsAsync(0, 1_000, default)).Select(entry => entry.Event)];
+            return condition(events);
         });
         return events;
     }

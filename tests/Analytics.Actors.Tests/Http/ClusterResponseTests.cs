@@ -17,7 +17,7 @@ namespace Analytics.Actors.Tests.Http;
 [Trait("Tier", "Full")]
 public sealed class ClusterResponseTests : IDisposable
 {
-    private const string SteerToken = "steer-0123456789abcdef";
+    private const string AdminToken = "steer-0123456789abcdef";
     private const string ReadToken = "read-0123456789abcdef";
     private static readonly IReadOnlyList<string> Stations = [.. Enumerable.Range(1, 12).Select(number => $"S{number:00}")];
 
@@ -33,7 +33,7 @@ public sealed class ClusterResponseTests : IDisposable
     }
 
     [Fact]
-    public async Task Any_node_shows_and_steers_the_whole_cluster_and_tells_whom_it_could_not_hear()
+    public async Task Any_node_shows_and_administers_the_whole_cluster_and_reports_unreachable_nodes()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.Build(
             """ "METERS": { "envelope": "list", "window": 9, "fields": [{ "from": "value", "type": "number" }], "start": "earliest" } """,
@@ -47,14 +47,14 @@ public sealed class ClusterResponseTests : IDisposable
                     NodeId = id,
                     Access = new AccessOptions
                     {
-                        Tokens = [AccessToken.Of("ops", Right.Admin, SteerToken), AccessToken.Of("grafana", Right.Read, ReadToken)],
+                        Tokens = [AccessToken.Of("ops", Right.Admin, AdminToken), AccessToken.Of("grafana", Right.Read, ReadToken)],
                         Jwt = issuer.Options,
                         ClusterToken = new SecretText("cluster-0123456789abcdef"),
                     },
                 },
                 pipeline, new TestModule("m", (_, _) => Core.Modules.ModuleResult.Write(writer => writer.WriteBoolean("seen", true))));
             node.Http.DefaultRequestHeaders.Authorization =
-                new AuthenticationHeaderValue("Bearer", id == "node-1" ? issuer.Token("ops", "analytics:steer") : SteerToken);
+                new AuthenticationHeaderValue("Bearer", id == "node-1" ? issuer.Token("ops", "analytics:steer") : AdminToken);
             return node;
         }
 
@@ -83,7 +83,7 @@ public sealed class ClusterResponseTests : IDisposable
 
         var ownerOf = await SamePictureAsync(nodes);
         await OneNodeAloneAsync(nodes);
-        await SteerAsync(first, ownerOf);
+        await AdministerAsync(first, ownerOf);
         await WithoutTheOtherAsync(first, second, ownerOf);
     }
 
@@ -136,7 +136,7 @@ public sealed class ClusterResponseTests : IDisposable
             var positions = (await node.ReadAsync("/api/v1/positions")).AsArray();
             positions.ShouldAllBe(line => line!["node"] != null && line["stale"] == null);
             positions.Count.ShouldBe(2 * LiveNode.Partitions, "the source and the replays");
-            (await node.ReadAsync("/api/v1/marks")).AsArray().Sum(mark => (int)mark!["applied_count"]!).ShouldBe(12);
+            (await node.ReadAsync("/api/v1/marks")).AsArray().Sum(offset => (int)offset!["applied_count"]!).ShouldBe(12);
             (await node.ReadAsync("/api/v1/status")).AsArray().Select(line => (string)line!["node"]!).ShouldBe(["node-1", "node-2"]);
             (await node.ReadAsync("/api/v1/nodes")).AsArray().Select(line => (string)line!["state"]!).ShouldBe(["running", "running"]);
             (await node.ReadAsync("/api/v1/cluster"))["nodes"]!.AsArray().Sum(entry => entry!["shards"]!.AsArray().Count).ShouldBe(LiveNode.Shards);
@@ -163,48 +163,48 @@ public sealed class ClusterResponseTests : IDisposable
         (await nodes[0].ReadAsync("/api/v1/stations?scope=node"))["stations"]!.AsArray().Count.ShouldBeLessThan(Stations.Count);
     }
 
-    private static async Task SteerAsync(LiveNode node, IReadOnlyDictionary<string, string> ownerOf)
+    private static async Task AdministerAsync(LiveNode node, IReadOnlyDictionary<string, string> ownerOf)
     {
         // The station and some of the dead letters belong to the other node's shards.
         var station = ownerOf.First(pair => pair.Value == "node-2").Key;
-        var (status, answer) = await PostAsync(node, "/api/v1/station/pause", new JsonObject { ["id"] = station, ["by"] = "anna" });
-        (status, (string)answer["node"]!, (string)answer["by"]!).ShouldBe((HttpStatusCode.OK, "node-2", "anna (ops)"), answer.ToJsonString());
+        var (status, response) = await PostAsync(node, "/api/v1/station/pause", new JsonObject { ["id"] = station, ["by"] = "anna" });
+        (status, (string)response["node"]!, (string)response["by"]!).ShouldBe((HttpStatusCode.OK, "node-2", "anna (ops)"), response.ToJsonString());
         (await node.ReadAsync($"/api/v1/stations/{station}"))["paused"]!.GetValue<bool>().ShouldBeTrue();
-        (status, answer) = await PostAsync(node, "/api/v1/dead-letters/discard", new JsonObject { ["topic"] = "METERS", ["limit"] = 10, ["by"] = "anna" });
-        (status, answer["done"]!.AsArray().Count, answer["refused"]!.AsArray().Count, (bool)answer["more"]!).ShouldBe((HttpStatusCode.OK, 10, 0, true),
-            answer.ToJsonString());
-        (await node.ReadAsync("/api/v1/dead-letters?state=discarded")).AsArray().ShouldAllBe(letter => (string)letter!["changed_by"]! == "anna (ops)");
+        (status, response) = await PostAsync(node, "/api/v1/dead-letters/discard", new JsonObject { ["topic"] = "METERS", ["limit"] = 10, ["by"] = "anna" });
+        (status, response["done"]!.AsArray().Count, response["refused"]!.AsArray().Count, (bool)response["more"]!).ShouldBe((HttpStatusCode.OK, 10, 0, true),
+            response.ToJsonString());
+        (await node.ReadAsync("/api/v1/dead-letters?state=discarded")).AsArray().ShouldAllBe(deadLetter => (string)deadLetter!["changed_by"]! == "anna (ops)");
 
-        foreach (var order in (string[])["leave", "down"])
-            (await PostAsync(node, $"/api/v1/cluster/{order}", new JsonObject { ["node"] = "node-3", ["by"] = "anna" })).Status.ShouldBe(
+        foreach (var command in (string[])["leave", "down"])
+            (await PostAsync(node, $"/api/v1/cluster/{command}", new JsonObject { ["node"] = "node-3", ["by"] = "anna" })).Status.ShouldBe(
                 HttpStatusCode.NotFound);
 
         // Rejected commands are recorded too. Each command is recorded once, whichever node executed it.
         (status, _) = await PostAsync(node, "/api/v1/station/pause", new JsonObject { ["id"] = "nobody", ["by"] = "anna\n{\"by\":1}" });
         status.ShouldBe(HttpStatusCode.BadRequest);
-        await node.WaitUntilAsync("five events", async () => (await SteeredAsync(node)).Count >= 5);
-        var steered = await SteeredAsync(node);
-        steered.Select(happened => ((string)happened["by"]!, (string)happened["node"]!))
+        await node.WaitUntilAsync("five events", async () => (await AdminEventsAsync(node)).Count >= 5);
+        var adminEvents = await AdminEventsAsync(node);
+        adminEvents.Select(adminEvent => ((string)adminEvent["by"]!, (string)adminEvent["node"]!))
             .ShouldBe([.. Enumerable.Repeat(("anna (ops)", "node-1"), 4), ("anna\u00b7{\"by\":1} (ops)", "node-1")]);
-        ((string)steered[0]["detail"]!).ShouldBe($$"""POST /api/v1/station/pause {"id":"{{station}}"}: 200""");
-        ((string)steered[4]["detail"]!).ShouldEndWith(": 400");
+        ((string)adminEvents[0]["detail"]!).ShouldBe($$"""POST /api/v1/station/pause {"id":"{{station}}"}: 200""");
+        ((string)adminEvents[4]["detail"]!).ShouldEndWith(": 400");
         node.Log.Of("Steered")[0].ShouldBe($$"""Steered: anna (ops) requested the administrative command POST /api/v1/station/pause {"id":"{{station}}"}""");
 
         // The forwarded name includes the authenticated name, so it may exceed the length limit for callers.
         var by = new string('a', 200);
-        (status, answer) = await PostAsync(node, "/api/v1/station/pause", new JsonObject { ["id"] = station, ["by"] = by });
-        (status, (string)answer["by"]!).ShouldBe((HttpStatusCode.OK, $"{by} (ops)"), answer.ToJsonString());
+        (status, response) = await PostAsync(node, "/api/v1/station/pause", new JsonObject { ["id"] = station, ["by"] = by });
+        (status, (string)response["by"]!).ShouldBe((HttpStatusCode.OK, $"{by} (ops)"), response.ToJsonString());
     }
 
     private static async Task WithoutTheOtherAsync(LiveNode node, LiveNode other, IReadOnlyDictionary<string, string> ownerOf)
     {
         // The other node's API stops, but the node still owns its shards and sends heartbeats to the store.
         await other.Server.StopAsync();
-        using var answer = await node.Http.GetAsync(new Uri(node.Server.Address!, "/api/v1/stations"));
-        answer.Headers.GetValues(ClusterRoutes.UnreachableHeader).ShouldBe(["node-2"]);
+        using var response = await node.Http.GetAsync(new Uri(node.Server.Address!, "/api/v1/stations"));
+        response.Headers.GetValues(ClusterRoutes.UnreachableHeader).ShouldBe(["node-2"]);
         (await CommandRun.AtAsync(node, "shards", "--token", ReadToken)).Error.Trim()
             .ShouldBe("No response from node-2. The affected data comes from the database or is missing.", "once, though the verb asks twice");
-        var lines = JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["stations"]!.AsArray();
+        var lines = JsonNode.Parse(await response.Content.ReadAsStringAsync())!["stations"]!.AsArray();
         lines.Select(line => ((string)line!["station"]!, (string)line["node"]!, line["stale"] is not null))
             .ShouldBe(ownerOf.Select(pair => (pair.Key, pair.Value, pair.Value == "node-2")));
         lines.Where(line => line!["stale"] is not null).ShouldAllBe(line => (double)line!["age_seconds"]! >= 0 && (double)line["age_seconds"]! < 60);
@@ -233,11 +233,11 @@ public sealed class ClusterResponseTests : IDisposable
         shards.Select(shard => shard.Node).Distinct().Count().ShouldBe(2);
         var health = await node.ReadAsync("/health");
         (string.Join(' ', health["problems"]!.AsArray()), (string)health["status"]!).ShouldSatisfyAllConditions(
-            told => told.Item1.ShouldContain("Node node-2 is not responding"), told => told.Item2.ShouldBe("degraded"));
+            actual => actual.Item1.ShouldContain("Node node-2 is not responding"), actual => actual.Item2.ShouldBe("degraded"));
 
         var (status, refused) = await PostAsync(node, "/api/v1/station/resume", new JsonObject { ["id"] = station, ["by"] = "anna" });
-        (status, (string)refused["error"]!).ShouldSatisfyAllConditions(told => told.status.ShouldBe(HttpStatusCode.ServiceUnavailable),
-            told => told.Item2.ShouldContain("is owned by node-2, which is not responding"));
+        (status, (string)refused["error"]!).ShouldSatisfyAllConditions(actual => actual.status.ShouldBe(HttpStatusCode.ServiceUnavailable),
+            actual => actual.Item2.ShouldContain("is owned by node-2, which is not responding"));
 
         // Commands print a warning in addition to their output.
         using var error = new StringWriter();
@@ -255,14 +255,14 @@ public sealed class ClusterResponseTests : IDisposable
         [.. (await node.ReadAsync($"/api/v1/shards{query}")).AsArray()
             .Select(shard => ((int)shard!["shard"]!, (string?)shard["node"], (string)shard["phase"]!))];
 
-    private static async Task<IReadOnlyList<JsonNode>> SteeredAsync(LiveNode node) =>
-        [.. (await node.ReadAsync("/api/v1/events?limit=1000")).AsArray().Where(happened => (string)happened!["kind"]! == "steered")
-            .Select(happened => happened!)];
+    private static async Task<IReadOnlyList<JsonNode>> AdminEventsAsync(LiveNode node) =>
+        [.. (await node.ReadAsync("/api/v1/events?limit=1000")).AsArray().Where(adminEvent => (string)adminEvent!["kind"]! == "steered")
+            .Select(adminEvent => adminEvent!)];
 
     private static async Task<(HttpStatusCode Status, JsonNode Body)> PostAsync(LiveNode node, string path, JsonObject body)
     {
         using var content = new StringContent(body.ToJsonString(), Encoding.UTF8, "application/json");
-        using var answer = await node.Http.PostAsync(new Uri(node.Server.Address!, path), content);
-        return (answer.StatusCode, JsonNode.Parse(await answer.Content.ReadAsStringAsync())!);
+        using var response = await node.Http.PostAsync(new Uri(node.Server.Address!, path), content);
+        return (response.StatusCode, JsonNode.Parse(await response.Content.ReadAsStringAsync())!);
     }
 }

@@ -26,7 +26,7 @@ public sealed class ConfigurationNodeTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task Topics_and_modules_come_and_go_and_routing_changes_under_load_and_each_record_is_processed_once()
+    public async Task Each_record_is_processed_once_while_topics_modules_and_routing_change_under_load()
     {
         var whole = PipelineFiles.Valid(Text(station: "stationId", window: 5, hasExtra: true));
         using var broker = LiveNode.StartBroker(whole);
@@ -69,9 +69,9 @@ public sealed class ConfigurationNodeTests : IDisposable
         foreach (var (wrong, why) in new[] { (Text("stationId", 5, true, scope: "global"), "-> \"global\""), ("{ \"topics\": {} }", "modules"),
             (Text("stationId", 5, true, pool: "none"), "pool") })
         {
-            var (code, said) = await RunAsync(one, "apply", wrong);
+            var (code, output) = await RunAsync(one, "apply", wrong);
             code.ShouldBe(CommandRoot.BadArguments);
-            said.ShouldContain(why);
+            output.ShouldContain(why);
         }
 
         (await RunAsync(one, "plan", Text("stationId", 5, true))).Text.ShouldContain("No changes. The file is equivalent to version 2.");
@@ -100,11 +100,11 @@ public sealed class ConfigurationNodeTests : IDisposable
             .Select(same => string.Join('\n', same.Select(upload => upload.ToJsonString())))
             .ShouldBeEmpty($"each record is a batch of its own, uploaded once; other rules from {string.Join(',', froms)}");
         uploads.Count.ShouldBe(sent, "each record is a batch of its own, uploaded once");
-        var told = uploads.ToDictionary(upload => upload["batch_id"]!.GetValue<string>(), upload => upload["stations"]!.AsArray().Single()!);
+        var byBatch = uploads.ToDictionary(upload => upload["batch_id"]!.GetValue<string>(), upload => upload["stations"]!.AsArray().Single()!);
         for (var number = 0; number < sent; number++)
         {
             var (partition, offset) = (number % LiveNode.Partitions, number / LiveNode.Partitions);
-            var station = told[$"A:{partition}:{offset}"];
+            var station = byBatch[$"A:{partition}:{offset}"];
             station["station_id"]!.GetValue<string>()
                 .ShouldBe($"{(offset < froms[partition] ? 'S' : 'T')}{number % 20}",
                     $"record {number}, offset {offset} of {partition}, {froms[partition]} the first by the new rules");
@@ -146,7 +146,7 @@ public sealed class ConfigurationNodeTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_version_that_cannot_be_taken_up_now_is_told_and_tried_again()
+    public async Task A_version_that_cannot_be_loaded_yet_is_reported_and_retried()
     {
         using var broker = LiveNode.StartBroker(PipelineFiles.Valid(Text("stationId", 2, false)));
         await using var node = NewNode(broker, "node-1", []);
@@ -165,7 +165,7 @@ public sealed class ConfigurationNodeTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_new_module_whose_topic_is_missing_is_refused_and_one_that_was_applied_all_the_same_holds_up_only_its_own_results()
+    public async Task A_module_with_a_missing_output_topic_is_rejected_and_if_applied_anyway_blocks_only_its_own_results()
     {
         using var broker = LiveNode.StartBroker(PipelineFiles.Valid(Text("stationId", 2, hasExtra: false)));
         ConcurrentBag<long> called = [];
@@ -173,14 +173,14 @@ public sealed class ConfigurationNodeTests : IDisposable
         await node.StartAsync();
         await node.WaitReadyAsync();
         broker.SetTopicError(Extra, BrokerError.UnknownTopicOrPartition);
-        foreach (var verb in new[] { "plan", "apply" })
+        foreach (var command in new[] { "plan", "apply" })
         {
-            var (code, said) = await RunAsync(node, verb, Text("stationId", 2, hasExtra: true));
-            code.ShouldBe(CommandRoot.BadArguments, said);
-            said.ShouldContain(
+            var (code, output) = await RunAsync(node, command, Text("stationId", 2, hasExtra: true));
+            code.ShouldBe(CommandRoot.BadArguments, output);
+            output.ShouldContain(
                 $"Rejected: module extra: output topic {Extra}: Topic {Extra} does not exist. "
                     + $"To create it, enter \"topic {Extra} 4\" in the embedded broker's console.");
-            said.ShouldContain("Nothing was changed. Version 1 remains active.");
+            output.ShouldContain("Nothing was changed. Version 1 remains active.");
         }
 
         // Simulate another client that applied the version while the topic existed.
@@ -306,16 +306,16 @@ public sealed class ConfigurationNodeTests : IDisposable
 
     private async Task<string> ApplyAsync(LiveNode node, string text, LiveNode other)
     {
-        var (code, said) = await RunAsync(node, "apply", text, "--by", "张", "--comment", "a test");
-        code.ShouldBe(CommandRoot.Done, said);
-        said.ShouldContain("every node runs it");
+        var (code, output) = await RunAsync(node, "apply", text, "--by", "张", "--comment", "a test");
+        code.ShouldBe(CommandRoot.Done, output);
+        output.ShouldContain("every node runs it");
         await other.WaitUntilAsync("the other node runs it too", () => Task.FromResult(other.Host.Running!.ConfigurationWatcher.RunningVersion == node.Host.Running!.ConfigurationWatcher.RunningVersion));
-        return said;
+        return output;
     }
 
-    private async Task<(int Code, string Text)> RunAsync(LiveNode node, string verb, string? text = null, params string[] more)
+    private async Task<(int Code, string Text)> RunAsync(LiveNode node, string command, string? text = null, params string[] more)
     {
-        List<string> arguments = ["config", verb];
+        List<string> arguments = ["config", command];
         if (text is not null)
         {
             var file = Path.Combine(folder.FullName, "given.json");

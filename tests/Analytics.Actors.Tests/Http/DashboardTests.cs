@@ -26,7 +26,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     [BrowserTheory]
     [MemberData(nameof(Pages))]
     [Trait("Tier", "Full")]
-    public async Task Each_page_has_its_data_fits_and_asks_nobody_but_its_node(string page, string text)
+    public async Task Each_page_shows_its_data_fits_the_viewport_and_contacts_only_its_node(string page, string text)
     {
         foreach (var (width, scheme) in new[] { (1_400, "light"), (400, "dark") })
         {
@@ -39,7 +39,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 
     [BrowserFact]
     [Trait("Tier", "Full")]
-    public async Task A_station_shows_its_power_as_a_course_that_keys_can_read()
+    public async Task A_station_shows_its_power_as_a_time_series_that_is_readable_by_keyboard()
     {
         await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, $"station/{LiveNodeFixture.Plain}");
         await shown.WaitAsync("document.querySelector('.plot')");
@@ -51,7 +51,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 
     [BrowserFact]
     [Trait("Tier", "Full")]
-    public async Task A_letter_is_shown_with_what_came_and_the_list_leads_to_it()
+    public async Task The_list_links_to_a_dead_letter_that_shows_its_payload()
     {
         await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, "dead-letters");
         await shown.WaitForTextAsync("not-json");
@@ -62,20 +62,20 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 
     /// <summary>Ids and texts come from untrusted records.</summary>
     [BrowserFact]
-    public async Task What_looks_like_markup_stays_text_and_an_order_asks_once_and_is_carried_out()
+    public async Task Markup_in_data_stays_text_and_a_command_runs_after_one_confirmation()
     {
         const string Station = "<img src=x onerror=alert(1)>";
-        const string Said = "<script>alert(2)</script>";
+        const string Markup = "<script>alert(2)</script>";
         await using var own = await OwnNode.StartAsync(new TestModule("m", (input, _) => input.Station == Station
-            ? throw new InvalidOperationException(Said)
-            : ModuleResult.Write(writer => writer.WriteString("text", Said))));
+            ? throw new InvalidOperationException(Markup)
+            : ModuleResult.Write(writer => writer.WriteString("text", Markup))));
         await own.Platform.SendAsync("METERS", JsonSerializer.Serialize(new[] { new { stationId = Station, value = 1 }, new { stationId = "other", value = 2 } }));
         await own.Node.WaitUntilAsync("answers", async () => (await own.Node.ReadAsync("/api/v1/answers")).AsArray().Count == 2);
 
         foreach (var page in new[] { "", "stations", $"station/{Uri.EscapeDataString(Station)}", "module/m" })
         {
             await using var shown = await browser.OpenAsync(own.Node.Server.Address!, page);
-            await shown.WaitForTextAsync(page.Length == 0 ? Said : Station);
+            await shown.WaitForTextAsync(page.Length == 0 ? Markup : Station);
             (await shown.Page.EvaluateExpressionAsync<int>("document.querySelectorAll('main img, main script').length")).ShouldBe(0, page);
             shown.Errors.ShouldBeEmpty(page);
         }
@@ -92,7 +92,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 
     [BrowserFact]
     [Trait("Tier", "Full")]
-    public async Task A_node_without_a_record_says_so_and_what_was_there_stays_while_it_is_away()
+    public async Task An_empty_node_shows_empty_states_and_a_page_keeps_its_data_while_the_node_is_unreachable()
     {
         await using var own = await OwnNode.StartAsync(TestModule.Summary("m"));
         (string Page, string Text)[] pages =

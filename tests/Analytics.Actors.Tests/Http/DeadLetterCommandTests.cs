@@ -18,7 +18,7 @@ public sealed class DeadLetterCommandTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    public async Task Letters_are_seen_everywhere_and_replayed_once_by_the_node_that_owns_them()
+    public async Task Dead_letters_are_visible_on_all_nodes_and_replayed_once_by_their_owner()
     {
         var strict = Pipeline("number");
         using var broker = LiveNode.StartBroker(strict);
@@ -38,8 +38,8 @@ public sealed class DeadLetterCommandTests : IDisposable
         var (code, output, _) = await Run(first, "list", "--reason", "not-json");
         code.ShouldBe(CommandRoot.Done);
         output.ShouldContain("not-json");
-        var letters = (await first.ReadAsync("/api/v1/dead-letters?station=S7&state=all")).AsArray();
-        letters.Select(letter => (int)letter!["index"]!).ShouldBe([1, 0]);
+        var deadLetters = (await first.ReadAsync("/api/v1/dead-letters?station=S7&state=all")).AsArray();
+        deadLetters.Select(deadLetter => (int)deadLetter!["index"]!).ShouldBe([1, 0]);
         var badId = (string)(await first.ReadAsync("/api/v1/dead-letters?reason=not-json"))[0]!["id"]!;
         (code, output, _) = await Run(first, "show", badId);
         code.ShouldBe(CommandRoot.Done);
@@ -57,11 +57,11 @@ public sealed class DeadLetterCommandTests : IDisposable
         error.ShouldContain("3-9999: The dead letter does not exist");
 
         // Fix the pipeline for all nodes, and start a second node that takes some of the shards.
-        var mended = Pipeline("any");
-        using var apply = new StringContent(new JsonObject { ["text"] = mended.Text, ["by"] = "anna" }.ToJsonString(), Encoding.UTF8, "application/json");
+        var corrected = Pipeline("any");
+        using var apply = new StringContent(new JsonObject { ["text"] = corrected.Text, ["by"] = "anna" }.ToJsonString(), Encoding.UTF8, "application/json");
         using var applied = await first.Http.PostAsync(new Uri(first.Server.Address!, "/api/v1/config/apply"), apply);
         ((bool)JsonNode.Parse(await applied.Content.ReadAsStringAsync())!["applied"]!).ShouldBeTrue();
-        await using var second = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName) with { NodeId = "node-2" }, mended, module);
+        await using var second = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName) with { NodeId = "node-2" }, corrected, module);
         await second.StartAsync();
         await second.WaitUntilAsync("shards on both", async () => await Running(second) is > 0 and < LiveNode.Shards && await Running(first) is > 0);
         await second.WaitReadyAsync();
@@ -92,13 +92,14 @@ public sealed class DeadLetterCommandTests : IDisposable
             window.ToJsonString().ShouldBe("""["a","b"]""", station);
         }
 
-        (await second.ReadAsync("/api/v1/dead-letters?state=replayed&limit=1000")).AsArray().ShouldAllBe(letter => (string)letter!["changed_by"]! == "bert");
+        (await second.ReadAsync("/api/v1/dead-letters?state=replayed&limit=1000")).AsArray()
+            .ShouldAllBe(deadLetter => (string)deadLetter!["changed_by"]! == "bert");
         (await second.ReadAsync("/api/v1/dead-letters")).AsArray().ShouldBeEmpty();
     }
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task What_fails_again_is_replayed_once_by_an_order_for_all()
+    public async Task Replay_all_replays_each_dead_letter_once_even_if_it_fails_again()
     {
         var strict = Pipeline("number");
         using var broker = LiveNode.StartBroker(strict);
@@ -106,31 +107,31 @@ public sealed class DeadLetterCommandTests : IDisposable
         await node.StartAsync();
         await node.WaitReadyAsync();
         await using var platform = new Platform(broker, strict);
-        const int Letters = 500;
-        await platform.SendAsync("METERS", $"[{string.Join(',', Enumerable.Repeat("""{"stationId":"S1","value":"a"}""", Letters))}]");
-        Task WaitAllAsync() => node.WaitUntilAsync("all letters", async () => (await node.ReadAsync("/api/v1/dead-letters?limit=1000")).AsArray().Count == Letters);
+        const int DeadLetterCount = 500;
+        await platform.SendAsync("METERS", $"[{string.Join(',', Enumerable.Repeat("""{"stationId":"S1","value":"a"}""", DeadLetterCount))}]");
+        Task WaitAllAsync() => node.WaitUntilAsync("all letters", async () => (await node.ReadAsync("/api/v1/dead-letters?limit=1000")).AsArray().Count == DeadLetterCount);
         await WaitAllAsync();
         var (code, output, error) = await Run(node, "replay", "--all", "--limit", "5000", "--by", "anna");
         code.ShouldBe(CommandRoot.Done, error);
-        output.ShouldStartWith($"{Letters} replayed: ");
+        output.ShouldStartWith($"{DeadLetterCount} replayed: ");
         await WaitAllAsync();
-        (code, output, error) = await Run(node, "replay", "--all", "--limit", $"{Letters}", "--by", "anna");
+        (code, output, error) = await Run(node, "replay", "--all", "--limit", $"{DeadLetterCount}", "--by", "anna");
         code.ShouldBe(CommandRoot.Done, error);
-        output.ShouldStartWith($"{Letters} replayed: ");
+        output.ShouldStartWith($"{DeadLetterCount} replayed: ");
         output.ShouldNotContain("More dead letters match");
     }
 
     [Fact]
-    public async Task Wrong_requests_are_refused_with_what_would_be_right()
+    public async Task Invalid_requests_are_rejected_with_the_valid_values()
     {
         await using var node = new LiveNode(LiveNode.Options("127.0.0.1:9", folder.FullName), Pipeline("any"));
         await node.Server.StartAsync(CancellationToken.None);
         (await node.GetAsync("/api/v1/dead-letters")).Status.ShouldBe(HttpStatusCode.ServiceUnavailable, "the node is starting");
-        async Task Refuses(string says, params string[] arguments)
+        async Task Refuses(string message, params string[] arguments)
         {
             var (code, _, error) = await Run(node, arguments);
             code.ShouldBe(CommandRoot.BadArguments);
-            error.ShouldContain(says);
+            error.ShouldContain(message);
         }
 
         await Refuses("since: value \"yesterday\": must be a time such as", "list", "--since", "yesterday");
@@ -139,9 +140,9 @@ public sealed class DeadLetterCommandTests : IDisposable
         await Refuses("topic: contains invalid characters", "discard", "--topic", "a\u0000");
         // The commands reject these cases locally, so send them directly to the API.
         (await node.GetAsync("/api/v1/dead-letters?state=dead")).Body["error"]!.ToString().ShouldContain("must be open, replayed, discarded or all");
-        (await Order("""{"by":"anna"}""")).ShouldContain("Select dead letters");
-        (await Order("""{"by":"anna","ids":["1-1"],"topic":"METERS"}""")).ShouldContain("ids: cannot be combined with a filter");
-        async Task<string> Order(string body)
+        (await PostReplayAsync("""{"by":"anna"}""")).ShouldContain("Select dead letters");
+        (await PostReplayAsync("""{"by":"anna","ids":["1-1"],"topic":"METERS"}""")).ShouldContain("ids: cannot be combined with a filter");
+        async Task<string> PostReplayAsync(string body)
         {
             using var content = new StringContent(body, Encoding.UTF8, "application/json");
             using var refusal = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/dead-letters/replay"), content);
@@ -150,8 +151,8 @@ public sealed class DeadLetterCommandTests : IDisposable
         }
 
         using var form = new StringContent("""{"all":true,"by":"a page of another site"}""", Encoding.UTF8, "text/plain");
-        using var answer = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/dead-letters/discard"), form);
-        answer.StatusCode.ShouldBe(HttpStatusCode.UnsupportedMediaType);
+        using var response = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/dead-letters/discard"), form);
+        response.StatusCode.ShouldBe(HttpStatusCode.UnsupportedMediaType);
     }
 
     [Theory]
@@ -165,11 +166,11 @@ public sealed class DeadLetterCommandTests : IDisposable
     [InlineData("replay", "3-17", "--topic", "T")]
     [InlineData("discard", "3-x")]
     [InlineData("discard", "3-17", "--address", "ftp://x")]
-    public async Task Bad_arguments_end_with_2(params string[] arguments) =>
+    public async Task Bad_arguments_exit_with_code_2(params string[] arguments) =>
         (await CommandRoot.RunAsync(["dead-letters", .. arguments])).ShouldBe(CommandRoot.BadArguments);
 
     [Fact]
-    public async Task Without_a_node_the_verbs_fail_with_1() =>
+    public async Task Without_a_node_the_commands_exit_with_code_1() =>
         (await CommandRoot.RunAsync(["dead-letters", "list", "--address", "127.0.0.1:9"])).ShouldBe(CommandRoot.Failed);
 
     private static PipelineConfiguration Pipeline(string type) => PipelineFiles.Valid(SmallPipelines.Build(

@@ -23,7 +23,7 @@ public sealed class EngineTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    public async Task One_port_answers_http_1_and_grpc_with_health_and_reflection()
+    public async Task One_port_serves_http_1_and_grpc_with_health_and_reflection()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         using var broker = LiveNode.StartBroker(pipeline);
@@ -31,9 +31,9 @@ public sealed class EngineTests : IDisposable
         await node.StartAsync();
         await node.WaitReadyAsync();
 
-        using var answer = await node.Http.GetAsync(new Uri(node.Server.GrpcAddress!, "/health"));
-        answer.StatusCode.ShouldBe(HttpStatusCode.OK);
-        answer.Version.ShouldBe(HttpVersion.Version11);
+        using var response = await node.Http.GetAsync(new Uri(node.Server.GrpcAddress!, "/health"));
+        response.StatusCode.ShouldBe(HttpStatusCode.OK);
+        response.Version.ShouldBe(HttpVersion.Version11);
         using var channel = GrpcChannel.ForAddress(node.Server.GrpcAddress!);
         var health = await new AnalyticsEngine.AnalyticsEngineClient(channel).HealthCheckAsync(new HealthCheckRequest());
         (health.Status, health.Node).ShouldBe(("healthy", "node-1"));
@@ -48,7 +48,7 @@ public sealed class EngineTests : IDisposable
     }
 
     [Fact]
-    public async Task A_module_is_called_with_given_data_or_with_what_the_windows_of_any_node_hold()
+    public async Task A_module_is_called_with_given_data_or_with_the_windows_of_any_node()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule(topicOptions: "\"start\": \"earliest\""));
         using var broker = LiveNode.StartBroker(pipeline);
@@ -68,12 +68,12 @@ public sealed class EngineTests : IDisposable
         var requests = new BatchAnalyzeRequest { Requests =
             { stations.Append("nobody").Select(station => new AnalyzeRequest { Module = "m", Station = station, AsJson = true }) } };
         using var streamed = engine.BatchAnalyze(requests);
-        var answers = new Dictionary<int, AnalyzeResponse>();
-        while (await streamed.ResponseStream.MoveNext()) answers.Add(streamed.ResponseStream.Current.Index, streamed.ResponseStream.Current);
-        answers.Count.ShouldBe(stations.Count + 1);
+        var responses = new Dictionary<int, AnalyzeResponse>();
+        while (await streamed.ResponseStream.MoveNext()) responses.Add(streamed.ResponseStream.Current.Index, streamed.ResponseStream.Current);
+        responses.Count.ShouldBe(stations.Count + 1);
         for (var index = 0; index < stations.Count; index++)
-            (answers[index].Station, answers[index].ResultJson).ShouldBe((stations[index], $$"""{"value":{{index}}}"""), answers[index].ToString());
-        (answers[stations.Count].Outcome, answers[stations.Count].Reason).ShouldBe((Outcome.Error, "Station \"nobody\" was not found."));
+            (responses[index].Station, responses[index].ResultJson).ShouldBe((stations[index], $$"""{"value":{{index}}}"""), responses[index].ToString());
+        (responses[stations.Count].Outcome, responses[stations.Count].Reason).ShouldBe((Outcome.Error, "Station \"nobody\" was not found."));
 
         var given = await engine.AnalyzeAsync(
             new AnalyzeRequest { Module = "m", Station = "S1", Data = new Struct { Fields = { ["value"] = Value.ForNumber(7.5) } } });
@@ -90,7 +90,7 @@ public sealed class EngineTests : IDisposable
     }
 
     [Fact]
-    public async Task A_message_that_cannot_be_read_is_refused_with_what_would_be_right()
+    public async Task An_unreadable_message_is_rejected_with_an_explanation()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         using var broker = LiveNode.StartBroker(pipeline);
@@ -108,7 +108,7 @@ public sealed class EngineTests : IDisposable
     }
 
     [Fact]
-    public async Task A_deadline_reaches_the_module_and_calls_wait_for_their_turn_until_too_many_do()
+    public async Task A_deadline_reaches_the_module_and_calls_queue_until_the_queue_is_full()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         using var broker = LiveNode.StartBroker(pipeline);
@@ -125,16 +125,16 @@ public sealed class EngineTests : IDisposable
         await node.StartAsync();
         using var channel = GrpcChannel.ForAddress(node.Server.GrpcAddress!);
         var engine = new AnalyticsEngine.AnalyticsEngineClient(channel);
-        using var patience = new CancellationTokenSource();
+        using var callers = new CancellationTokenSource();
         // One call more than can run or wait. No call returns by itself, so the first response is the rejection.
         var held = Enumerable.Range(0, CallsAtOnce * 17 + 1)
-            .Select(_ => engine.AnalyzeAsync(new AnalyzeRequest { Module = "m", DataJson = "{}" }, cancellationToken: patience.Token)).ToList();
+            .Select(_ => engine.AnalyzeAsync(new AnalyzeRequest { Module = "m", DataJson = "{}" }, cancellationToken: callers.Token)).ToList();
         await allRun.Task.WaitAsync(Waiting.Timeout);
         var first = await Task.WhenAny(held.Select(call => call.ResponseAsync)).WaitAsync(Waiting.Timeout);
         var rejection = await Should.ThrowAsync<RpcException>(() => first);
         rejection.StatusCode.ShouldBe(StatusCode.ResourceExhausted);
         rejection.Status.Detail.ShouldContain("grpc.callsAtOnce");
-        await patience.CancelAsync();
+        await callers.CancelAsync();
         await cancelled.Task.WaitAsync(Waiting.Timeout);
         foreach (var call in held)
             (await Should.ThrowAsync<RpcException>(async () => await call)).StatusCode.ShouldBeOneOf(StatusCode.Cancelled, StatusCode.ResourceExhausted);
@@ -148,7 +148,7 @@ public sealed class EngineTests : IDisposable
     }
 
     [Fact]
-    public async Task It_asks_for_the_same_tokens_as_the_api()
+    public async Task The_engine_requires_the_same_tokens_as_the_api()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         using var broker = LiveNode.StartBroker(pipeline);

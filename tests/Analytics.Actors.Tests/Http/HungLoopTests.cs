@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tests.Http;
 public class HungLoopTests
 {
     [Fact]
-    public async Task Its_shards_go_to_the_other_node_and_its_process_is_told_to_end()
+    public async Task A_hung_node_gives_its_shards_to_the_other_node_and_shuts_down()
     {
         var folder = Directory.CreateTempSubdirectory("analytics-hung-");
         var pipeline = LiveNode.Pipeline("{}");
@@ -20,7 +20,7 @@ public class HungLoopTests
         try
         {
             var options = LiveNode.Options(broker.BootstrapServers, folder.FullName);
-            await using var first = new LiveNode(options, pipeline, parts => parts with { WatchdogTime = watchdog });
+            await using var first = new LiveNode(options, pipeline, dependencies => dependencies with { WatchdogTime = watchdog });
             await using var second = new LiveNode(options with { NodeId = "node-2" }, pipeline);
             await first.StartAsync();
             await second.StartAsync();

@@ -27,27 +27,27 @@ public sealed class JwtTests : IDisposable
     }
 
     [Fact]
-    public async Task A_token_gives_the_rights_that_its_claims_name_and_orders_are_recorded_under_its_subject()
+    public async Task A_token_grants_the_rights_in_its_claims_and_commands_are_recorded_under_its_subject()
     {
         await using var node = await StartAsync(new AccessOptions { Jwt = issuer.Options, Tokens = [AccessToken.Of("ops", Right.Admin, OpsToken)] });
-        (HttpStatusCode Read, HttpStatusCode Steer) none = (HttpStatusCode.Forbidden, HttpStatusCode.Forbidden), read =
-            (HttpStatusCode.OK, HttpStatusCode.Forbidden), steer = (HttpStatusCode.OK, HttpStatusCode.BadRequest);
+        (HttpStatusCode Read, HttpStatusCode Admin) none = (HttpStatusCode.Forbidden, HttpStatusCode.Forbidden), read =
+            (HttpStatusCode.OK, HttpStatusCode.Forbidden), admin = (HttpStatusCode.OK, HttpStatusCode.BadRequest);
         (string Token, (HttpStatusCode, HttpStatusCode) Expected)[] callers =
         [
             (issuer.Token("eva", "openid analytics:read"), read),
-            (issuer.Token("eva", "openid analytics:steer email"), steer),
+            (issuer.Token("eva", "openid analytics:steer email"), admin),
             (issuer.Token("eva", "openid"), none),
             (issuer.Token("eva", "analytics:steering"), none),
             (issuer.Token("eva", "", ("scope", null), ("scp", "analytics:read")), read),
-            (issuer.Token("eva", "", ("roles", new JsonArray("analytics:read", "analytics:steer"))), steer),
+            (issuer.Token("eva", "", ("roles", new JsonArray("analytics:read", "analytics:steer"))), admin),
             (issuer.Token("eva", "analytics:read", ("aud", new JsonArray("other", TestIssuer.Audience))), read),
-            (OpsToken, steer),
+            (OpsToken, admin),
         ];
         foreach (var (token, expected) in callers)
         {
-            using var looked = await SendAsync(node, "GET", "/api/v1", token);
-            using var ordered = await SendAsync(node, "POST", "/api/v1/positions", token);
-            (looked.StatusCode, ordered.StatusCode).ShouldBe(expected);
+            using var queried = await SendAsync(node, "GET", "/api/v1", token);
+            using var posted = await SendAsync(node, "POST", "/api/v1/positions", token);
+            (queried.StatusCode, posted.StatusCode).ShouldBe(expected);
         }
 
         node.Log.Of("Steered").ShouldContain(line => line.StartsWith("Steered: eva requested the administrative command POST /api/v1/positions", StringComparison.Ordinal));
@@ -58,7 +58,7 @@ public sealed class JwtTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task Roles_may_stand_where_the_configuration_says()
+    public async Task Roles_are_read_from_the_configured_claim()
     {
         using var nested = new Authorizer(new AccessOptions { Jwt = issuer.Options with { Claims = ["realm_access.roles"], AdminValue = "operator" } },
             new LogLines(), TimeProvider.System);
@@ -71,13 +71,13 @@ public sealed class JwtTests : IDisposable
     }
 
     [Fact]
-    public async Task A_token_that_is_wrong_in_any_way_is_none()
+    public async Task Every_kind_of_invalid_token_is_rejected()
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         using var stranger = new TestIssuer(folder.FullName);
         var good = issuer.Token("eva", "analytics:steer");
         var parts = good.Split('.');
-        (string Name, string Token, string Told)[] wrong =
+        (string Name, string Token, string Message)[] wrong =
         [
             ("expired", issuer.Token("eva", "analytics:steer", ("exp", now - 301)), "The token expired at"),
             ("not valid yet", issuer.Token("eva", "analytics:steer", ("nbf", now + 360)), "The token is not valid before"),
@@ -103,16 +103,16 @@ public sealed class JwtTests : IDisposable
         foreach (var options in (JwtOptions[])[issuer.Options, issuer.WithFile()])
         {
             await using var node = await StartAsync(new AccessOptions { Jwt = options });
-            using (var answer = await SendAsync(node, "GET", "/api/v1", good)) answer.StatusCode.ShouldBe(HttpStatusCode.OK);
-            foreach (var (name, token, told) in wrong)
+            using (var response = await SendAsync(node, "GET", "/api/v1", good)) response.StatusCode.ShouldBe(HttpStatusCode.OK);
+            foreach (var (name, token, message) in wrong)
             {
-                using var answer = await SendAsync(node, "GET", "/api/v1", token);
-                answer.StatusCode.ShouldBe(HttpStatusCode.Unauthorized, name);
-                var challenge = answer.Headers.WwwAuthenticate.ShouldHaveSingleItem();
+                using var response = await SendAsync(node, "GET", "/api/v1", token);
+                response.StatusCode.ShouldBe(HttpStatusCode.Unauthorized, name);
+                var challenge = response.Headers.WwwAuthenticate.ShouldHaveSingleItem();
                 challenge.Scheme.ShouldBe("Bearer");
                 challenge.Parameter!.ShouldStartWith("error=\"invalid_token\"", customMessage: name);
-                challenge.Parameter!.ShouldContain(told, customMessage: name);
-                (await answer.Content.ReadAsStringAsync()).ShouldBe(
+                challenge.Parameter!.ShouldContain(message, customMessage: name);
+                (await response.Content.ReadAsStringAsync()).ShouldBe(
                 """{"error":"Authentication is required. Send the header \"Authorization: Bearer TOKEN\" or a client certificate."}""");
             }
 
@@ -121,7 +121,7 @@ public sealed class JwtTests : IDisposable
     }
 
     [Fact]
-    public async Task A_shared_secret_signs_too_but_only_as_one()
+    public async Task A_shared_secret_validates_only_tokens_that_are_signed_with_it()
     {
         var secret = "0123456789abcdef0123456789abcdef";
         using var authorizer =
@@ -132,7 +132,7 @@ public sealed class JwtTests : IDisposable
     }
 
     [Fact]
-    public async Task While_nobody_has_the_issuers_keys_nobody_is_called_a_stranger()
+    public async Task Tokens_get_503_instead_of_401_while_the_issuer_keys_are_unavailable()
     {
         string? published = null;
         var (server, address) = await TestIssuer.PublishAsync(() => published);
@@ -149,7 +149,7 @@ public sealed class JwtTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_key_that_the_issuer_has_changed_is_taken_up()
+    public async Task A_rotated_issuer_key_is_loaded()
     {
         var published = issuer.Jwks;
         var (server, address) = await TestIssuer.PublishAsync(() => published);
@@ -162,10 +162,10 @@ public sealed class JwtTests : IDisposable
     }
 
     [Fact]
-    public async Task The_verbs_send_a_token_as_long_as_providers_make_them_and_say_what_is_wrong_with_it()
+    public async Task Commands_send_long_tokens_and_report_why_a_token_is_rejected()
     {
         await using var node = await StartAsync(new AccessOptions { Jwt = issuer.Options });
-        async Task<(bool IsAnswered, string Error)> VerbAsync(string token)
+        async Task<(bool HasResponse, string Error)> RunCommandAsync(string token)
         {
             using var error = new StringWriter();
             using var http = NodeClient.Connect(node.Address, token, null, null, null, Waiting.Timeout);
@@ -175,10 +175,10 @@ public sealed class JwtTests : IDisposable
         var groups = new JsonArray([.. Enumerable.Range(0, 100).Select(number => (JsonNode)$"a group with a long name, number {number}")]);
         var long_ = issuer.Token("eva", "analytics:read", ("groups", groups));
         long_.Length.ShouldBeGreaterThan(4_000);
-        (await VerbAsync($"{long_}\n")).ShouldBe((true, ""));
-        var (isAnswered, told) = await VerbAsync(issuer.Token("eva", "analytics:read", ("exp", 1)));
-        isAnswered.ShouldBeFalse();
-        told.ShouldContain("rejected the token (--token or ANALYTICS_TOKEN): error=\"invalid_token\", error_description=\"The token expired at");
+        (await RunCommandAsync($"{long_}\n")).ShouldBe((true, ""));
+        var (hasResponse, message) = await RunCommandAsync(issuer.Token("eva", "analytics:read", ("exp", 1)));
+        hasResponse.ShouldBeFalse();
+        message.ShouldContain("rejected the token (--token or ANALYTICS_TOKEN): error=\"invalid_token\", error_description=\"The token expired at");
     }
 
     private static async Task<AccessDecision> DecideAsync(Authorizer authorizer, string token) =>
@@ -186,8 +186,8 @@ public sealed class JwtTests : IDisposable
 
     private async Task<HttpStatusCode> StatusAsync(LiveNode node)
     {
-        using var answer = await SendAsync(node, "GET", "/api/v1", issuer.Token("eva", "analytics:read"));
-        return answer.StatusCode;
+        using var response = await SendAsync(node, "GET", "/api/v1", issuer.Token("eva", "analytics:read"));
+        return response.StatusCode;
     }
 
     private Task<LiveNode> StartAsync(AccessOptions access) => LiveNode.ListeningAsync(folder.FullName, access);

@@ -21,7 +21,7 @@ public sealed class KeyedNodeTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    public async Task Records_are_applied_once_wherever_their_producer_put_them_and_a_restart_goes_on_behind_them()
+    public async Task Records_are_applied_once_from_any_partition_and_a_restart_resumes_after_them()
     {
         using var broker = LiveNode.StartBroker(pipeline);
         await using (var node = NewNode(broker))
@@ -44,7 +44,7 @@ public sealed class KeyedNodeTests : IDisposable
             sources.ShouldAllBe(line => line["shard"]!.GetValue<int>() == line["partition"]!.GetValue<int>());
             sources.Sum(line => line["position"]!.GetValue<long>()).ShouldBe(25);
             sources.Sum(line => line["misplaced"]!.GetValue<long>()).ShouldBe(4);
-            await ExpectMarksAsync(node, 24);
+            await ExpectDedupOffsetsAsync(node, 24);
             var metrics = await node.ScrapeAsync();
             metrics.Value("data_analysis_misrouted_total", "topic", Meter).ShouldBe(4);
             metrics.Families["data_analysis_lag_records"].Samples.Count(sample => sample.Labels["topic"] == Meter).ShouldBe(LiveNode.Shards);
@@ -63,7 +63,7 @@ public sealed class KeyedNodeTests : IDisposable
         await SendAsync(again, 3, ShardOf(3));
         await second.WaitAppliedAsync(Meter, 1);
         (await second.ReadAsync("/api/v1/counters"))["parts_applied"]![Meter]!.GetValue<long>().ShouldBe(1);
-        await ExpectMarksAsync(second, 25);
+        await ExpectDedupOffsetsAsync(second, 25);
         (await second.ReadAsync("/health"))["status"]!.GetValue<string>().ShouldBe("healthy");
 
         // After a rewind, the partition's records are deliberately applied again, including those for other shards.
@@ -78,7 +78,7 @@ public sealed class KeyedNodeTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_topic_with_another_number_of_partitions_is_not_read_and_all_else_goes_on()
+    public async Task A_topic_with_the_wrong_partition_count_is_not_read_and_other_topics_continue()
     {
         var topics = Topics();
         topics[Meter] = LiveNode.Shards + 1;
@@ -109,7 +109,7 @@ public sealed class KeyedNodeTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_topic_that_appears_while_nodes_run_is_read_from_where_it_says()
+    public async Task A_topic_that_is_created_while_nodes_run_is_read_from_its_configured_start()
     {
         var topics = Topics();
         topics.Remove(Meter);
@@ -130,7 +130,7 @@ public sealed class KeyedNodeTests : IDisposable
     [InlineData("stop")]
     [InlineData("earliest")]
     [Trait("Tier", "Full")]
-    public async Task A_topic_made_anew_is_read_from_its_first_record(string policy)
+    public async Task A_recreated_topic_is_read_from_its_first_record(string policy)
     {
         var chosen = Pipeline(policy);
         // The internal topics are re-created with the broker, and must continue to be read.
@@ -147,10 +147,10 @@ public sealed class KeyedNodeTests : IDisposable
             await node.Host.StopAsync();
         }
 
-        using var anew = LiveNode.StartBroker(chosen);
-        await using var platformAnew = new Platform(anew, chosen);
-        await SendAsync(platformAnew, 1, ShardOf(1));
-        await using var second = New(anew);
+        using var newBroker = LiveNode.StartBroker(chosen);
+        await using var newPlatform = new Platform(newBroker, chosen);
+        await SendAsync(newPlatform, 1, ShardOf(1));
+        await using var second = New(newBroker);
         await second.StartAsync();
         await second.WaitReadyAsync();
         await second.WaitAppliedAsync(Meter, 1);
@@ -160,7 +160,7 @@ public sealed class KeyedNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_version_of_the_configuration_may_add_a_keyed_topic_and_not_change_who_reads_one()
+    public async Task A_new_version_may_add_a_keyed_topic_but_not_change_whether_a_topic_is_keyed()
     {
         using var broker = LiveNode.StartBroker(pipeline);
         var before = PipelineFiles.Valid(Text("stop", """ "keyed": false """).Replace("METER", "LATER", StringComparison.Ordinal));
@@ -228,19 +228,20 @@ public sealed class KeyedNodeTests : IDisposable
     private static async Task<List<JsonNode>> SourcesAsync(LiveNode node) =>
         (await node.ReadAsync("/api/v1/sources")).AsArray().Where(line => line!["topic"]!.GetValue<string>() == Meter).ToList()!;
 
-    private static async Task ExpectMarksAsync(LiveNode node, int parts)
+    private static async Task ExpectDedupOffsetsAsync(LiveNode node, int events)
     {
-        var marks = (await node.ReadAsync("/api/v1/marks")).AsArray().Where(mark => mark!["topic"]!.GetValue<string>() == Meter).ToList();
-        marks.Sum(mark => mark!["applied_count"]!.GetValue<long>()).ShouldBe(parts);
-        marks.Select(mark => (mark!["shard"]!.GetValue<int>(), mark["incarnation"]!.GetValue<int>(), mark["partition"]!.GetValue<int>())).ShouldBeUnique();
+        var offsets = (await node.ReadAsync("/api/v1/marks")).AsArray().Where(offset => offset!["topic"]!.GetValue<string>() == Meter).ToList();
+        offsets.Sum(offset => offset!["applied_count"]!.GetValue<long>()).ShouldBe(events);
+        offsets.Select(offset => (offset!["shard"]!.GetValue<int>(), offset["incarnation"]!.GetValue<int>(), offset["partition"]!.GetValue<int>()))
+            .ShouldBeUnique();
     }
 
     private static async Task<(HttpStatusCode Status, JsonNode Body)> SetAsync(LiveNode node, string to, int? partition)
     {
-        var order = new JsonObject { ["topic"] = Meter, ["to"] = to, ["by"] = "test" };
-        if (partition is { } one) order["partition"] = one;
-        using var content = new StringContent(order.ToJsonString(), Encoding.UTF8, "application/json");
-        using var answer = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/positions"), content);
-        return (answer.StatusCode, JsonNode.Parse(await answer.Content.ReadAsStringAsync())!);
+        var request = new JsonObject { ["topic"] = Meter, ["to"] = to, ["by"] = "test" };
+        if (partition is { } one) request["partition"] = one;
+        using var content = new StringContent(request.ToJsonString(), Encoding.UTF8, "application/json");
+        using var response = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/positions"), content);
+        return (response.StatusCode, JsonNode.Parse(await response.Content.ReadAsStringAsync())!);
     }
 }

@@ -44,7 +44,7 @@ internal sealed class LiveNode : IAsyncDisposable
     }
 
     public LiveNode(NodeOptions options, PipelineConfiguration pipeline, params IModule[] modules)
-        : this(options, pipeline, parts => parts, modules)
+        : this(options, pipeline, dependencies => dependencies, modules)
     {
     }
 
@@ -139,9 +139,9 @@ internal sealed class LiveNode : IAsyncDisposable
 
     public async Task<(HttpStatusCode Status, JsonNode Body)> GetAsync(string path)
     {
-        using var answer = await Http.GetAsync(new Uri(Server.Address!, path));
-        answer.Content.Headers.ContentType!.MediaType.ShouldBe("application/json", path);
-        return (answer.StatusCode, JsonNode.Parse(await answer.Content.ReadAsStringAsync())!);
+        using var response = await Http.GetAsync(new Uri(Server.Address!, path));
+        response.Content.Headers.ContentType!.MediaType.ShouldBe("application/json", path);
+        return (response.StatusCode, JsonNode.Parse(await response.Content.ReadAsStringAsync())!);
     }
 
     /// <summary>Returns the body of a response, and asserts that its status is 200.</summary>
@@ -156,18 +156,18 @@ internal sealed class LiveNode : IAsyncDisposable
         ExpositionFormat.Parse(await Http.GetStringAsync(new Uri(Server.MetricsAddress!, "/metrics")));
 
     /// <summary>Polls until the condition holds. On timeout, fails with the description and the node's health.</summary>
-    public Task WaitUntilAsync(string what, Func<Task<bool>> isSo) => Waiting.UntilAsync(
+    public Task WaitUntilAsync(string what, Func<Task<bool>> condition) => Waiting.UntilAsync(
         async () =>
         {
-            if (await isSo()) return true;
+            if (await condition()) return true;
             if (Host.Failure.IsFaulted) await Host.Failure;
             return false;
         },
         async () => $"{what}. Health: {(await GetAsync("/health")).Body}");
 
     /// <summary>Waits until this many station events of a topic have been applied.</summary>
-    public Task WaitAppliedAsync(string topic, long parts) => WaitUntilAsync(
-        $"{parts} parts of {topic} applied", async () => (await ReadAsync("/api/v1/counters"))["parts_applied"]![topic]?.GetValue<long>() >= parts);
+    public Task WaitAppliedAsync(string topic, long events) => WaitUntilAsync(
+        $"{events} parts of {topic} applied", async () => (await ReadAsync("/api/v1/counters"))["parts_applied"]![topic]?.GetValue<long>() >= events);
 
     public async ValueTask DisposeAsync()
     {

@@ -76,7 +76,7 @@ public sealed class NodeFailureTests : IDisposable
     }
 
     [Fact]
-    public async Task An_orderly_stop_leaves_nothing_unfinished_and_the_next_node_goes_on_from_there()
+    public async Task A_graceful_stop_leaves_nothing_unfinished_and_the_next_node_resumes_from_there()
     {
         var pipeline = LiveNode.Pipeline("""
             {
@@ -133,7 +133,7 @@ public sealed class NodeFailureTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_database_file_that_is_taken_away_shows_in_health_and_work_goes_on_when_it_is_back()
+    public async Task A_missing_database_file_shows_in_health_and_work_resumes_when_it_returns()
     {
         var pipeline = LiveNode.Pipeline("""{ "pv_prediction": { "topics": ["SCHEDULE-DEVICE-PV"] } }""");
         using var broker = LiveNode.StartBroker(pipeline);
@@ -159,7 +159,7 @@ public sealed class NodeFailureTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_whose_store_was_renewed_under_it_ends_with_the_reason()
+    public async Task A_node_whose_store_is_renewed_while_it_runs_stops_with_the_reason()
     {
         var pipeline = LiveNode.Pipeline("""{ "pv_prediction": { "topics": ["SCHEDULE-DEVICE-PV"] } }""");
         using var broker = LiveNode.StartBroker(pipeline);
@@ -198,7 +198,7 @@ public sealed class NodeFailureTests : IDisposable
     [Theory]
     [InlineData("127.0.0.1")]
     [InlineData("localhost")]
-    public async Task Of_all_that_want_one_port_at_once_and_would_take_any_one_gets_it_and_all_listen(string host)
+    public async Task Of_several_endpoints_that_prefer_the_same_port_one_gets_it_and_all_listen(string host)
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"] } }""");
         // Binding keeps the system from assigning the port elsewhere. The socket does not listen, so a server can still bind the port explicitly.
@@ -232,7 +232,7 @@ public sealed class NodeFailureTests : IDisposable
     }
 
     [Fact]
-    public async Task Localhost_and_any_free_port_go_together()
+    public async Task Localhost_can_be_combined_with_any_free_port()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"] } }""");
         await using var node = new LiveNode(LiveNode.Options(NoBroker, folder.FullName) with { Http = new EndpointOptions("localhost", 0) }, pipeline);

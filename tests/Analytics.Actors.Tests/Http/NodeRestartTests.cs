@@ -15,9 +15,9 @@ public sealed class NodeRestartTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    public async Task It_waits_for_brokers_that_are_away_and_is_healthy_when_they_are_back()
+    public async Task A_node_waits_for_unreachable_brokers_and_becomes_healthy_when_they_return()
     {
-        using var broker = await WorkedAsync(1);
+        using var broker = await StartUsedBrokerAsync(1);
         broker.Down(1);
         await using var node = NewNode(broker);
         var starting = node.StartAsync();
@@ -47,9 +47,9 @@ public sealed class NodeRestartTests : IDisposable
     }
 
     [Fact]
-    public async Task One_broker_of_three_that_is_away_is_one_reason_and_not_one_of_each_partition()
+    public async Task One_unreachable_broker_of_three_is_reported_once_and_not_per_partition()
     {
-        using var broker = await WorkedAsync(3);
+        using var broker = await StartUsedBrokerAsync(3);
         broker.Down(2);
         await using var node = NewNode(broker);
         await node.StartAsync();
@@ -61,7 +61,7 @@ public sealed class NodeRestartTests : IDisposable
     }
 
     [Fact]
-    public async Task A_module_without_code_answers_nothing_and_is_named()
+    public async Task A_module_without_code_produces_no_result_and_is_reported()
     {
         using var broker = LiveNode.StartBroker(LiveNode.Meters);
         await using var node = new LiveNode(broker, folder.FullName, LiveNode.Meters);
@@ -70,8 +70,8 @@ public sealed class NodeRestartTests : IDisposable
         await using var platform = new Platform(broker, LiveNode.Meters);
         await platform.SendAsync("METERS", """[{"stationId": "S1", "value": 1}]""");
         await node.WaitUntilAsync("it has answered", async () => (await node.ReadAsync("/api/v1/counters"))["answers"]!.GetValue<long>() == 1);
-        var answer = (await node.ReadAsync("/api/v1/stations/S1"))["answers"]!.AsArray().ShouldHaveSingleItem()!;
-        ((string)answer["outcome"]!, (string)answer["reason"]!, (int)answer["attempt"]!).ShouldBe(("nothing", CallOutcome.NoCode, 1));
+        var outcome = (await node.ReadAsync("/api/v1/stations/S1"))["answers"]!.AsArray().ShouldHaveSingleItem()!;
+        ((string)outcome["outcome"]!, (string)outcome["reason"]!, (int)outcome["attempt"]!).ShouldBe(("nothing", CallOutcome.NoCode, 1));
         (await node.ReadAsync("/api/v1/counters"))["uploads"]!.AsObject().ShouldBeEmpty();
         (await node.ReadAsync("/api/v1/counters"))["dead_letters"]!.AsObject().ShouldBeEmpty();
         var run = await CommandRun.AtAsync(node, "cluster", "status");
@@ -79,7 +79,7 @@ public sealed class NodeRestartTests : IDisposable
     }
 
     [Fact]
-    public async Task What_always_fails_and_what_could_not_be_used_is_told_of_a_healthy_cluster()
+    public async Task A_healthy_cluster_reports_failing_modules_and_dead_letters_as_notes()
     {
         using var broker = LiveNode.StartBroker(LiveNode.Meters);
         await using var node =
@@ -99,7 +99,7 @@ public sealed class NodeRestartTests : IDisposable
 
     private LiveNode NewNode(EmbeddedBroker broker) => new(broker, folder.FullName, LiveNode.Meters, new TestModule("m", (_, _) => ModuleResult.Nothing));
 
-    private async Task<EmbeddedBroker> WorkedAsync(int brokers)
+    private async Task<EmbeddedBroker> StartUsedBrokerAsync(int brokers)
     {
         var topics =
             new Dictionary<string, int> { ["METERS"] = 6, ["MODULE-OUTPUT-M"] = 6, [$"{LiveNode.Group}.dead-letters"] = 6, [$"{LiveNode.Group}.replays"] = 6 };

@@ -11,7 +11,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     private readonly LiveNode node = fixture.Node;
 
     [Fact]
-    public void Before_the_node_has_started_it_is_alive_and_not_ready()
+    public void Before_startup_the_node_is_live_but_not_ready()
     {
         fixture.BeforeStart["/health/live"].Status.ShouldBe(HttpStatusCode.OK);
         fixture.BeforeStart["/health/ready"].Status.ShouldBe(HttpStatusCode.ServiceUnavailable);
@@ -29,7 +29,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     }
 
     [Fact]
-    public async Task Health_has_everything_that_the_contract_names()
+    public async Task The_health_report_has_every_field_of_the_contract()
     {
         var health = await node.ReadAsync("/health");
         health["status"]!.GetValue<string>().ShouldBe("healthy", health.ToJsonString());
@@ -62,7 +62,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     }
 
     [Fact]
-    public async Task Cluster_and_shards()
+    public async Task The_cluster_and_shard_routes_describe_the_node_and_its_shards()
     {
         var cluster = await node.ReadAsync("/api/v1/cluster");
         cluster["group"]!.GetValue<string>().ShouldBe(LiveNode.Group);
@@ -119,7 +119,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     }
 
     [Fact]
-    public async Task A_slash_in_an_id_may_also_stand_as_it_is()
+    public async Task A_slash_in_a_station_id_need_not_be_escaped()
     {
         var (status, body) = await node.GetAsync("/api/v1/stations/no/such%20station");
         status.ShouldBe(HttpStatusCode.NotFound);
@@ -148,7 +148,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     }
 
     [Fact]
-    public async Task Sources_positions_and_marks_say_how_far_everything_is()
+    public async Task Sources_positions_and_deduplication_offsets_show_the_progress()
     {
         var sources = (await node.ReadAsync("/api/v1/sources")).AsArray();
         // The node reads the declared source topics but no output topic. The output of load_prediction reaches station_guidance without being consumed
@@ -174,16 +174,17 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
         source["here"]!.GetValue<bool>().ShouldBeTrue();
         source["gap"].ShouldBeNull();
 
-        var marks = (await node.ReadAsync("/api/v1/marks")).AsArray();
-        marks.Where(mark => mark!["topic"]!.GetValue<string>() == "SCHEDULE-STATION-REALTIME-DATA").Sum(mark => mark!["applied_count"]!.GetValue<long>())
+        var dedupOffsets = (await node.ReadAsync("/api/v1/marks")).AsArray();
+        dedupOffsets.Where(offset => offset!["topic"]!.GetValue<string>() == "SCHEDULE-STATION-REALTIME-DATA")
+            .Sum(offset => offset!["applied_count"]!.GetValue<long>())
             .ShouldBe(2);
-        marks.Where(mark => mark!["topic"]!.GetValue<string>() == "SCHEDULE-ENVIRONMENT-CALENDAR").Count().ShouldBe(LiveNode.Shards);
-        marks.ShouldAllBe(mark => Regex.IsMatch(mark!["applied_hash"]!.GetValue<string>(), "^[0-9a-f]{16}$"));
+        dedupOffsets.Where(offset => offset!["topic"]!.GetValue<string>() == "SCHEDULE-ENVIRONMENT-CALENDAR").Count().ShouldBe(LiveNode.Shards);
+        dedupOffsets.ShouldAllBe(offset => Regex.IsMatch(offset!["applied_hash"]!.GetValue<string>(), "^[0-9a-f]{16}$"));
         (await node.ReadAsync("/api/v1/marks?limit=3")).AsArray().Count.ShouldBe(3);
     }
 
     [Fact]
-    public async Task Counters_and_problems_tell_what_happened()
+    public async Task Counters_and_problems_report_the_processed_records()
     {
         var counters = await node.ReadAsync("/api/v1/counters");
         counters["records_fetched"]!["SCHEDULE-STATION-PARAM"]!.GetValue<long>().ShouldBe(2);
@@ -198,14 +199,14 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
 
         var problems = await node.ReadAsync("/api/v1/problems");
         problems["counts"]!["dead-letter"]!.GetValue<long>().ShouldBe(1);
-        var letter = problems["problems"]!.AsArray().Single(problem => problem!["kind"]!.GetValue<string>() == "dead-letter")!;
-        letter["text"]!.GetValue<string>().ShouldContain("SCHEDULE-STATION-PARAM[1]");
-        letter["text"]!.GetValue<string>().ShouldContain("not-json");
+        var deadLetter = problems["problems"]!.AsArray().Single(problem => problem!["kind"]!.GetValue<string>() == "dead-letter")!;
+        deadLetter["text"]!.GetValue<string>().ShouldContain("SCHEDULE-STATION-PARAM[1]");
+        deadLetter["text"]!.GetValue<string>().ShouldContain("not-json");
         (await node.ReadAsync("/api/v1/batches")).AsArray().ShouldBeEmpty();
     }
 
     [Fact]
-    public async Task Metrics_are_well_formed_and_count_right()
+    public async Task Metrics_are_well_formed_and_have_the_correct_values()
     {
         var metrics = await node.ScrapeAsync();
         metrics.Value("data_analysis_fetched_records_total", "topic", "SCHEDULE-STATION-PARAM").ShouldBe(2);
@@ -254,7 +255,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     }
 
     [Fact]
-    public async Task Neither_port_offers_what_is_the_other_s()
+    public async Task The_API_port_and_the_metrics_port_serve_only_their_own_routes()
     {
         node.Server.Address!.Port.ShouldNotBe(node.Server.MetricsAddress!.Port);
         node.Server.Address.IsLoopback.ShouldBeTrue();
@@ -273,19 +274,19 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     [InlineData("/api/v1/batches?limit=many", HttpStatusCode.BadRequest, "\"many\"")]
     [InlineData("/api/v1/marks?limit=-1", HttpStatusCode.BadRequest, "\"-1\"")]
     [InlineData("/api/v1/problems?limit=501", HttpStatusCode.BadRequest, "500")]
-    public async Task What_cannot_be_answered_is_refused_as_JSON(string path, HttpStatusCode status, string says) =>
-        (await ShouldBeJsonErrorAsync(new Uri(node.Server.Address!, path), status)).ShouldContain(says);
+    public async Task An_invalid_request_gets_a_JSON_error(string path, HttpStatusCode status, string expected) =>
+        (await ShouldBeJsonErrorAsync(new Uri(node.Server.Address!, path), status)).ShouldContain(expected);
 
     [Fact]
     public async Task Other_methods_are_refused_as_JSON()
     {
-        using var answer = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/shards"), new StringContent("{}"));
-        answer.StatusCode.ShouldBe(HttpStatusCode.MethodNotAllowed);
-        JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["error"]!.GetValue<string>().ShouldContain("/api/v1 lists all routes");
+        using var response = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/shards"), new StringContent("{}"));
+        response.StatusCode.ShouldBe(HttpStatusCode.MethodNotAllowed);
+        JsonNode.Parse(await response.Content.ReadAsStringAsync())!["error"]!.GetValue<string>().ShouldContain("/api/v1 lists all routes");
     }
 
     [Fact]
-    public async Task The_dashboard_is_whole_and_comes_from_here_alone()
+    public async Task The_dashboard_is_complete_and_loads_nothing_from_other_sites()
     {
         using var page = await node.Http.GetAsync(node.Server.Address);
         page.StatusCode.ShouldBe(HttpStatusCode.OK);
@@ -309,7 +310,7 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
     }
 
     [Fact]
-    public async Task The_readme_names_no_path_that_the_list_of_contents_does_not_have()
+    public async Task The_API_reference_names_only_routes_that_exist()
     {
         var listed = (await node.ReadAsync("/api/v1")).AsArray().Select(entry => entry!["path"]!.GetValue<string>()).ToList();
         listed.ShouldContain("/api/v1/dead-letters/ID");
@@ -322,10 +323,10 @@ public sealed partial class NodeServerTests(LiveNodeFixture fixture) : IClassFix
 
     private async Task<string> ShouldBeJsonErrorAsync(Uri address, HttpStatusCode status)
     {
-        using var answer = await node.Http.GetAsync(address);
-        answer.StatusCode.ShouldBe(status, address.ToString());
-        answer.Content.Headers.ContentType!.MediaType.ShouldBe("application/json");
-        return JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["error"]!.GetValue<string>();
+        using var response = await node.Http.GetAsync(address);
+        response.StatusCode.ShouldBe(status, address.ToString());
+        response.Content.Headers.ContentType!.MediaType.ShouldBe("application/json");
+        return JsonNode.Parse(await response.Content.ReadAsStringAsync())!["error"]!.GetValue<string>();
     }
 
     [GeneratedRegex("(?:href|src|action)=\"([^\"]+)\"")]

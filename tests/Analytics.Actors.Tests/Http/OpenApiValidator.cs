@@ -44,10 +44,10 @@ internal sealed class OpenApiValidator
     }
 
     /// <summary>Returns each violation of the document, with its location in the response.</summary>
-    public IReadOnlyList<string> Validate(string method, string path, int status, JsonNode answer)
+    public IReadOnlyList<string> Validate(string method, string path, int status, JsonNode response)
     {
         var responses = document["paths"]![path]![method.ToLowerInvariant()]!["responses"]!;
-        return Validate(Followed(responses[$"{status}"] ?? responses["default"]!)["content"]![Json]!["schema"]!, answer);
+        return Validate(Followed(responses[$"{status}"] ?? responses["default"]!)["content"]![Json]!["schema"]!, response);
     }
 
     public IReadOnlyList<string> Validate(JsonNode schema, JsonNode instance)
@@ -73,10 +73,10 @@ internal sealed class OpenApiValidator
         {
             foreach (var item in list) Close(item);
         }
-        else if (node is JsonObject members)
+        else if (node is JsonObject fields)
         {
-            foreach (var (_, value) in members) Close(value);
-            if (members["properties"] is JsonObject) members["additionalProperties"] = false;
+            foreach (var (_, value) in fields) Close(value);
+            if (fields["properties"] is JsonObject) fields["additionalProperties"] = false;
         }
     }
 }

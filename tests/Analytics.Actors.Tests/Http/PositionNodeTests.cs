@@ -22,7 +22,7 @@ public sealed class PositionNodeTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    public async Task After_all_topics_were_made_anew_the_new_records_are_read_and_the_gap_is_shown()
+    public async Task After_all_topics_are_recreated_the_new_records_are_read_and_the_gap_is_shown()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
         using (var broker = LiveNode.StartBroker(pipeline))
@@ -36,9 +36,9 @@ public sealed class PositionNodeTests : IDisposable
             await node.Host.StopAsync();
         }
 
-        using var anew = LiveNode.StartBroker(pipeline);
-        await using var second = NewNode(anew, pipeline);
-        await using (var platform = new Platform(anew, pipeline))
+        using var newBroker = LiveNode.StartBroker(pipeline);
+        await using var second = NewNode(newBroker, pipeline);
+        await using (var platform = new Platform(newBroker, pipeline))
         {
             for (var station = 0; station < 3; station++) await platform.SendAsync(Meter, $$"""{"stationId": "S{{station}}", "meterPower": 2}""");
         }
@@ -60,7 +60,7 @@ public sealed class PositionNodeTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task With_policies_that_say_where_a_node_goes_on_by_itself_and_shows_the_gaps()
+    public async Task With_out_of_range_policies_a_node_resumes_automatically_and_shows_the_gaps()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter], "earliest");
         using (var broker = LiveNode.StartBroker(pipeline))
@@ -74,14 +74,14 @@ public sealed class PositionNodeTests : IDisposable
             await node.Host.StopAsync();
         }
 
-        using var anew = LiveNode.StartBroker(pipeline);
-        await using (var platform = new Platform(anew, pipeline))
+        using var newBroker = LiveNode.StartBroker(pipeline);
+        await using (var platform = new Platform(newBroker, pipeline))
         {
             // The new log is longer than the old one, so only the record before the position reveals that the topic was re-created.
             for (var station = 0; station < 25; station++) await platform.SendAsync(Meter, $$"""{"stationId": "S{{station}}", "meterPower": 2}""");
         }
 
-        var options = LiveNode.Options(anew.BootstrapServers, folder.FullName) with { InternalOutOfRange = new(StartKind.Earliest) };
+        var options = LiveNode.Options(newBroker.BootstrapServers, folder.FullName) with { InternalOutOfRange = new(StartKind.Earliest) };
         await using var second = new LiveNode(options, pipeline, new TestModule("load_prediction", (_, _) => ModuleResult.Nothing));
         await second.StartAsync();
         await second.WaitReadyAsync();
@@ -94,7 +94,7 @@ public sealed class PositionNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_position_set_back_while_the_node_runs_has_records_processed_again_and_one_set_forward_skips()
+    public async Task Setting_a_position_back_while_the_node_runs_reprocesses_the_records()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
         using var broker = LiveNode.StartBroker(pipeline);
@@ -116,14 +116,14 @@ public sealed class PositionNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task What_cannot_be_set_is_refused_with_what_would_be_right()
+    public async Task An_invalid_position_request_is_rejected_with_the_expected_form()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
         using var broker = LiveNode.StartBroker(pipeline);
         await using var node = NewNode(broker, pipeline);
         await node.StartAsync();
         await node.WaitReadyAsync();
-        foreach (var (body, status, says) in new[]
+        foreach (var (body, status, expected) in new[]
         {
             ("""{"topic": "NOPE", "to": "latest"}""", HttpStatusCode.BadRequest, Meter),
             ("""{"topic": "SCHEDULE-DEVICE-METER", "to": "yesterday"}""", HttpStatusCode.BadRequest, "earliest, latest, or a timestamp"),
@@ -134,9 +134,9 @@ public sealed class PositionNodeTests : IDisposable
         })
         {
             using var content = new StringContent(body, Encoding.UTF8, "application/json");
-            using var answer = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/positions"), content);
-            answer.StatusCode.ShouldBe(status, body);
-            JsonNode.Parse(await answer.Content.ReadAsStringAsync())!["error"]!.GetValue<string>().ShouldContain(says);
+            using var response = await node.Http.PostAsync(new Uri(node.Server.Address!, "/api/v1/positions"), content);
+            response.StatusCode.ShouldBe(status, body);
+            JsonNode.Parse(await response.Content.ReadAsStringAsync())!["error"]!.GetValue<string>().ShouldContain(expected);
         }
 
         using var form = new StringContent("topic=SCHEDULE-DEVICE-METER&to=latest", Encoding.UTF8, "application/x-www-form-urlencoded");

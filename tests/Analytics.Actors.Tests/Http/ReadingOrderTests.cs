@@ -34,7 +34,7 @@ public sealed class ReadingOrderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_loop_that_is_still_at_work_when_the_time_for_a_stop_is_over_has_not_failed()
+    public async Task A_loop_that_is_still_busy_at_the_stop_deadline_does_not_count_as_failed()
     {
         await using var node = await StartedAsync(TimeSpan.FromSeconds(1));
         await using var platform = new Platform(broker, pipeline);
@@ -63,10 +63,10 @@ public sealed class ReadingOrderTests : IDisposable
         node.Host.FailureReason.ShouldBeNull();
     }
 
-    private delegate Task<int> Asking<T>(Func<T, int> question);
+    private delegate Task<int> Query<T>(Func<T, int> query);
 
     // Blocks a loop while items are posted to its mailbox.
-    private static async Task HoldingAsync<T>(Func<Asking<T>> loop, Action put)
+    private static async Task HoldingAsync<T>(Func<Query<T>> loop, Action put)
     {
         using var held = new ManualResetEventSlim(false);
         var isHeld = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -45,16 +45,16 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Dead_letters_alone_are_said_in_a_sentence()
+    public async Task A_station_with_only_dead_letters_gets_a_one_sentence_summary()
     {
         await platform.SendAsync("SCHEDULE-DEVICE-METER", """{"stationId": "dead one", "meterPower": "much"}""");
-        var why = await UntilAsync("dead one", answer => (int)answer["dead_letters"]! == 1 && (int?)answer["lag"] == 0);
+        var why = await UntilAsync("dead one", response => (int)response["dead_letters"]! == 1 && (int?)response["lag"] == 0);
         ((bool)why["known"]!).ShouldBeFalse();
         why["summary"]!.ToString().ShouldStartWith("All records from SCHEDULE-DEVICE-METER became dead letters: wrong-type: ");
         why["summary"]!.ToString().ShouldContain("meterPower");
         ((bool)why["ok"]!).ShouldBeFalse();
-        var letter = (await node.ReadAsync("/api/v1/dead-letters?station=dead%20one"))[0]!["id"]!.ToString();
-        Next(why, 0).ShouldBe($"analytics dead-letters show {letter}");
+        var deadLetterId = (await node.ReadAsync("/api/v1/dead-letters?station=dead%20one"))[0]!["id"]!.ToString();
+        Next(why, 0).ShouldBe($"analytics dead-letters show {deadLetterId}");
         Next(why, 1).ShouldBe("analytics records SCHEDULE-STATION-REALTIME-DATA --station 'dead one'");
         State(why, "topics", "SCHEDULE-DEVICE-METER").ShouldBe("dead-letter");
         State(why, "modules", "advice").ShouldBe("misses");
@@ -68,16 +68,16 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         var (status, body) = await node.GetAsync("/api/v1/stations/dead%20one");
         status.ShouldBe(HttpStatusCode.NotFound);
         body["error"]!.ToString().ShouldStartWith(
-            $"Station \"dead one\" was not found. It has only 1 open dead letter. The latest is {letter}, from topic SCHEDULE-DEVICE-METER: wrong-type: ");
+            $"Station \"dead one\" was not found. It has only 1 open dead letter. The latest is {deadLetterId}, from topic SCHEDULE-DEVICE-METER: wrong-type: ");
     }
 
     [Fact]
-    public async Task Records_of_last_year_are_told_with_where_the_window_begins()
+    public async Task Records_older_than_the_window_are_reported_with_the_start_of_the_window()
     {
         var lastYear = DateTimeOffset.UtcNow.AddYears(-1).ToString("yyyy-MM-ddTHH:00:00Z", null);
         await platform.SendAsync("SCHEDULE-STATION-REALTIME-DATA",
             $$$"""{"realTimeData": [{"stationId": "S1", "sendTime": "{{{lastYear}}}", "gunPower": {"gunNo": ["1"], "outputPowerPerGunAvg": [5]}}]}""");
-        var why = await UntilAsync("S1", answer => State(answer, "topics", "SCHEDULE-STATION-REALTIME-DATA") == "passed-over");
+        var why = await UntilAsync("S1", response => State(response, "topics", "SCHEDULE-STATION-REALTIME-DATA") == "passed-over");
         why["summary"]!.ToString().ShouldMatch(
             $"^All records from SCHEDULE-STATION-REALTIME-DATA were skipped: the latest record has the timestamp {lastYear[..10]} .*; "
             + "the window starts at .*35d ago");
@@ -86,11 +86,12 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
             + "Latest: 1 record older than the ttl of 35d was skipped. Run: analytics station S1 why");
         // A current record resolves the issue.
         await platform.SendRealtimeAsync("S1");
-        await UntilAsync("S1", answer => State(answer, "topics", "SCHEDULE-STATION-REALTIME-DATA") == "held" && State(answer, "modules", "peak") == "answers");
+        await UntilAsync("S1", response =>
+            State(response, "topics", "SCHEDULE-STATION-REALTIME-DATA") == "held" && State(response, "modules", "peak") == "answers");
     }
 
     [Fact]
-    public async Task A_series_that_never_comes_is_named_once_for_the_topic_and_for_each_station()
+    public async Task A_missing_series_is_reported_once_for_the_topic_and_for_each_station()
     {
         foreach (var station in new[] { "S1", "S2" })
             await platform.SendAsync("SCHEDULE-STATION-REALTIME-DATA", $$$"""
@@ -99,11 +100,11 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
                 """);
         await platform.SendAsync("SCHEDULE-STATION-REALTIME-DATA",
             $$$"""{"realTimeData": [{"stationId": "bare", "sendTime": "{{{DateTimeOffset.UtcNow:O}}}"}]}""");
-        (await UntilAsync("bare", answer => State(answer, "modules", "peak") == "answers"))["summary"]!.ToString()
+        (await UntilAsync("bare", response => State(response, "modules", "peak") == "answers"))["summary"]!.ToString()
             .ShouldEndWith("the latest row has no gunPower.gunNo and no values");
         const string Lacking = "gunPower.outputPowerPerGunMax (filled with 0)";
         foreach (var station in new[] { "S1", "S2" })
-            await UntilAsync(station, answer => answer["summary"]!.ToString()
+            await UntilAsync(station, response => response["summary"]!.ToString()
                 .EndsWith($"Topic SCHEDULE-STATION-REALTIME-DATA has a warning: the latest row has no {Lacking}", StringComparison.Ordinal));
         (await node.ReadAsync("/health"))["notes"]!.AsArray().Select(note => note!.ToString()).Where(note => note.Contains(Lacking, StringComparison.Ordinal))
             .ShouldHaveSingleItem().ShouldStartWith($"Topic SCHEDULE-STATION-REALTIME-DATA: 1 record had no {Lacking} (S");
@@ -113,18 +114,18 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
     public async Task A_module_that_fails_for_one_station_is_named_by_cluster_status_and_explained()
     {
         await platform.SendRealtimeAsync("well", "ill");
-        var why = await UntilAsync("ill", answer => State(answer, "modules", "peak") == "fails");
+        var why = await UntilAsync("ill", response => State(response, "modules", "peak") == "fails");
         why["summary"]!.ToString().ShouldMatch("^No module has a result. Module peak failed: .*no model of it");
         Next(why, 0).ShouldBe("analytics modules try peak --station ill");
-        var well = await UntilAsync("well", answer => State(answer, "modules", "peak") == "answers");
+        var well = await UntilAsync("well", response => State(response, "modules", "peak") == "answers");
         State(well, "modules", "advice").ShouldBe("misses");
         well["summary"]!.ToString().ShouldBe("OK. 1 of 2 modules has results.");
         (await CommandRun.AtAsync(node, "station", "well", "why")).Output.ShouldContain("- The station has no data from SCHEDULE-DEVICE-METER.");
         var status = await CommandRun.AtAsync(node, "cluster", "status");
         status.Lines.ShouldContain(line => line.StartsWith("- node-1: Module peak failed in its last call for station ill. Latest: ")
             && line.Contains("no model of it (") && line.EndsWith("). Run: analytics station ill why"));
-        var trouble = (await node.ReadAsync("/api/v1/troubles")).AsArray().ShouldHaveSingleItem()!;
-        (trouble["station"]!.ToString(), trouble["of"]!.ToString(), trouble["kind"]!.ToString()).ShouldBe(("ill", "peak", "call-error"));
+        var issue = (await node.ReadAsync("/api/v1/troubles")).AsArray().ShouldHaveSingleItem()!;
+        (issue["station"]!.ToString(), issue["of"]!.ToString(), issue["kind"]!.ToString()).ShouldBe(("ill", "peak", "call-error"));
         var results = await CommandRun.AtAsync(node, "results", "peak");
         results.Lines[0].ShouldMatch("Z  ill  failed: .*no model of it \\(StationDiagnosisTests.cs:[0-9]+\\)$");
         results.Lines.ShouldContain("  well  kw 1");
@@ -135,19 +136,19 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
     public async Task The_reason_that_a_module_gives_for_no_result_is_shown()
     {
         await platform.SendRealtimeAsync("young");
-        await UntilAsync("young", answer => State(answer, "modules", "peak") == "nothing");
+        await UntilAsync("young", response => State(response, "modules", "peak") == "nothing");
         (await CommandRun.AtAsync(node, "station", "young", "why")).Output.ShouldContain("Module peak has no output: too little history");
         (await CommandRun.AtAsync(node, "station", "young")).Output.ShouldContain("too little history");
     }
 
     [Fact]
-    public async Task A_new_station_that_looks_like_another_one_is_told_once_with_it()
+    public async Task A_new_station_with_a_lookalike_id_is_reported_once_with_the_other_id()
     {
         await platform.SendRealtimeAsync("CP-1001", "CP-1002");
-        await UntilAsync("CP-1002", answer => (bool)answer["known"]!);
+        await UntilAsync("CP-1002", response => (bool)response["known"]!);
         (await NotesAsync()).ShouldNotContain(note => note.Contains("CP-", StringComparison.Ordinal));
         await platform.SendRealtimeAsync("cp-l0O1");
-        await UntilAsync("cp-l0O1", answer => (bool)answer["known"]!);
+        await UntilAsync("cp-l0O1", response => (bool)response["known"]!);
         (await NotesAsync()).Where(note => note.Contains("almost the same", StringComparison.Ordinal)).ShouldHaveSingleItem()
             .ShouldBe("Station cp-l0O1 is new, and its id is almost the same as CP-1001. One of the ids may be misspelled. Run: analytics station cp-l0O1 why");
         (await node.ReadAsync("/api/v1/stations/cp-l0O1/why"))["findings"]![0]!["what"]!.ToString()
@@ -159,10 +160,10 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_an_unknown_id_the_nearest_known_one_is_told()
+    public async Task An_unknown_id_gets_the_most_similar_known_id_as_a_suggestion()
     {
         await platform.SendRealtimeAsync("4403001");
-        await UntilAsync("4403001", answer => (bool)answer["known"]!);
+        await UntilAsync("4403001", response => (bool)response["known"]!);
         var why = await node.ReadAsync("/api/v1/stations/440301/why");
         why["summary"]!.ToString().ShouldBe("Station \"440301\" was not found. Did you mean \"4403001\"?");
         Next(why, 0).ShouldBe("analytics station 4403001 why");
@@ -171,11 +172,11 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_id_that_is_new_among_known_ones_is_told_with_the_one_near_it()
+    public async Task A_new_id_among_known_ids_is_reported_with_the_similar_id()
     {
         static bool IsOfNew(JsonNode? note) => note!.ToString().Contains("new station", StringComparison.Ordinal);
         await platform.SendRealtimeAsync("BER-01", "HAM-02", "MUC-03");
-        await UntilAsync("BER-01", answer => State(answer, "modules", "peak") == "answers");
+        await UntilAsync("BER-01", response => State(response, "modules", "peak") == "answers");
         (await node.ReadAsync("/health"))["notes"]!.AsArray().Where(IsOfNew).ShouldBeEmpty("all are new in a cluster's first hour");
         // After a restart, the stations in the database are not new.
         await node.DisposeAsync();
@@ -184,7 +185,7 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
         await node.StartAsync();
         await node.WaitReadyAsync();
         await platform.SendRealtimeAsync("BER-01", "BER-O1");
-        var why = await UntilAsync("BER-O1", answer => (bool)answer["known"]!);
+        var why = await UntilAsync("BER-O1", response => (bool)response["known"]!);
         why["findings"]![0]!["what"]!.ToString()
             .ShouldBe("The station is new, and its id is almost identical to \"BER-01\". One of the ids may be misspelled.");
         Next(why, 0).ShouldBe("analytics station BER-01 why");
@@ -195,10 +196,10 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_paused_station_says_how_it_goes_on()
+    public async Task The_diagnosis_of_a_paused_station_shows_how_to_resume_it()
     {
         await platform.SendRealtimeAsync("S2");
-        await UntilAsync("S2", answer => State(answer, "modules", "peak") == "answers");
+        await UntilAsync("S2", response => State(response, "modules", "peak") == "answers");
         (await CommandRun.AtAsync(node, "station", "S2", "pause")).Code.ShouldBe(0);
         var why = await node.ReadAsync("/api/v1/stations/S2/why");
         why["summary"]!.ToString().ShouldBe("The station is paused.");
@@ -210,11 +211,11 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
     private static string? State(JsonNode why, string list, string name) =>
         why[list]!.AsArray().FirstOrDefault(line => line![list[..^1]]!.ToString() == name)?["state"]!.ToString();
 
-    private async Task<JsonNode> UntilAsync(string station, Func<JsonNode, bool> isSo)
+    private async Task<JsonNode> UntilAsync(string station, Func<JsonNode, bool> condition)
     {
-        JsonNode answer = new JsonObject();
-        await node.WaitUntilAsync($"why of {station}, last {answer}",
-            async () => isSo(answer = await node.ReadAsync($"/api/v1/stations/{Uri.EscapeDataString(station)}/why")));
-        return answer;
+        JsonNode response = new JsonObject();
+        await node.WaitUntilAsync($"why of {station}, last {response}",
+            async () => condition(response = await node.ReadAsync($"/api/v1/stations/{Uri.EscapeDataString(station)}/why")));
+        return response;
     }
 }

@@ -53,11 +53,11 @@ internal sealed class TestIssuer : IDisposable
     }
 
     /// <summary>Creates a token that is valid for an hour. The given claims override the defaults, and a null value removes a claim.</summary>
-    public string Token(string subject, string scope, params (string Name, JsonNode? Value)[] members)
+    public string Token(string subject, string scope, params (string Name, JsonNode? Value)[] overrides)
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
         var claims = new JsonObject { ["iss"] = Name, ["aud"] = Audience, ["sub"] = subject, ["scope"] = scope, ["iat"] = now, ["exp"] = now + 3_600 };
-        foreach (var (name, value) in members)
+        foreach (var (name, value) in overrides)
         {
             if (value is null) claims.Remove(name);
             else claims[name] = value;

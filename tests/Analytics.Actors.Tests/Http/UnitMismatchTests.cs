@@ -12,7 +12,7 @@ public sealed class UnitMismatchTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    public async Task Power_far_beyond_what_a_stations_grid_carries_is_told()
+    public async Task Power_far_above_the_grid_capacity_of_a_station_is_reported()
     {
         var pipeline = LiveNode.Pipeline("""{ "m": { "topics": ["SCHEDULE-STATION-PARAM", "SCHEDULE-STATION-REALTIME-DATA"] } }""",
             ["SCHEDULE-STATION-PARAM", "SCHEDULE-STATION-REALTIME-DATA"]);

@@ -28,31 +28,31 @@ public sealed class WebAccessTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Pages_of_the_named_origins_may_ask_and_order_and_no_others(bool credentials)
+    public async Task Only_the_configured_origins_may_read_and_run_commands(bool credentials)
     {
         await using var node = await StartAsync(Known with { Cors = new OriginOptions([Console], credentials) });
         // The browser first sends a preflight request without a token.
-        using (var asked = await SendAsync(node, "OPTIONS", "/api/v1/positions", null, Console, ("Access-Control-Request-Method", "POST"),
+        using (var preflight = await SendAsync(node, "OPTIONS", "/api/v1/positions", null, Console, ("Access-Control-Request-Method", "POST"),
             ("Access-Control-Request-Headers", "authorization,content-type")))
         {
-            asked.StatusCode.ShouldBe(HttpStatusCode.NoContent);
-            Header(asked, "Access-Control-Allow-Origin").ShouldBe(Console);
-            Header(asked, "Access-Control-Allow-Methods").ShouldContain("POST");
-            Header(asked, "Access-Control-Allow-Headers").ShouldBe("authorization,content-type");
-            Header(asked, "Access-Control-Allow-Credentials").ShouldBe(credentials ? "true" : "");
+            preflight.StatusCode.ShouldBe(HttpStatusCode.NoContent);
+            Header(preflight, "Access-Control-Allow-Origin").ShouldBe(Console);
+            Header(preflight, "Access-Control-Allow-Methods").ShouldContain("POST");
+            Header(preflight, "Access-Control-Allow-Headers").ShouldBe("authorization,content-type");
+            Header(preflight, "Access-Control-Allow-Credentials").ShouldBe(credentials ? "true" : "");
         }
 
         using (var refused = await SendAsync(node, "OPTIONS", "/api/v1/positions", null, Stranger, ("Access-Control-Request-Method", "POST")))
             Header(refused, "Access-Control-Allow-Origin").ShouldBe("");
 
-        foreach (var (origin, ordered) in new[] { (Console, HttpStatusCode.BadRequest), (Stranger, HttpStatusCode.Forbidden),
+        foreach (var (origin, expected) in new[] { (Console, HttpStatusCode.BadRequest), (Stranger, HttpStatusCode.Forbidden),
             ("null", HttpStatusCode.Forbidden), ($"{Console}.evil.example", HttpStatusCode.Forbidden) })
         {
             var allowed = origin == Console ? Console : "";
-            using var looked = await SendAsync(node, "GET", "/api/v1", OpsToken, origin);
-            (looked.StatusCode, Header(looked, "Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.OK, allowed), origin);
-            using var steered = await SendAsync(node, "POST", "/api/v1/positions", OpsToken, origin);
-            (steered.StatusCode, Header(steered, "Access-Control-Allow-Origin")).ShouldBe((ordered, allowed), origin);
+            using var read = await SendAsync(node, "GET", "/api/v1", OpsToken, origin);
+            (read.StatusCode, Header(read, "Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.OK, allowed), origin);
+            using var posted = await SendAsync(node, "POST", "/api/v1/positions", OpsToken, origin);
+            (posted.StatusCode, Header(posted, "Access-Control-Allow-Origin")).ShouldBe((expected, allowed), origin);
             // The header lets a page detect that it needs a token.
             using var unknown = await SendAsync(node, "GET", "/api/v1", null, origin);
             (unknown.StatusCode, Header(unknown, "Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.Unauthorized, allowed), origin);
@@ -60,33 +60,33 @@ public sealed class WebAccessTests : IDisposable
     }
 
     [Fact]
-    public async Task Without_a_word_about_origins_no_page_is_told_anything()
+    public async Task Without_configured_origins_no_CORS_headers_are_sent()
     {
         await using var node = await StartAsync(Known);
-        using var looked = await SendAsync(node, "GET", "/api/v1", OpsToken, Console);
-        (looked.StatusCode, Header(looked, "Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.OK, ""));
-        using var asked = await SendAsync(node, "OPTIONS", "/api/v1/positions", null, Console, ("Access-Control-Request-Method", "POST"));
-        (asked.StatusCode, Header(asked, "Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.Unauthorized, ""));
+        using var read = await SendAsync(node, "GET", "/api/v1", OpsToken, Console);
+        (read.StatusCode, Header(read, "Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.OK, ""));
+        using var preflight = await SendAsync(node, "OPTIONS", "/api/v1/positions", null, Console, ("Access-Control-Request-Method", "POST"));
+        (preflight.StatusCode, Header(preflight, "Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.Unauthorized, ""));
     }
 
     [Fact]
-    public async Task One_caller_may_ask_so_often_and_keeps_no_other_from_asking()
+    public async Task The_rate_limit_of_one_caller_does_not_affect_other_callers()
     {
         // The bucket gains one token in 1,000 seconds, so it does not refill during the test.
         await using var node = await StartAsync(Known with { RateLimit = new RateLimitOptions(0.001, 3) });
         async Task<IReadOnlyList<int>> AskAsync(string? token, int times, string path = "/api/v1")
         {
-            List<int> answers = [];
+            List<int> statuses = [];
             for (var time = 0; time < times; time++)
             {
-                using var answer = await SendAsync(node, "GET", path, token);
-                answers.Add((int)answer.StatusCode);
-                if (answer.StatusCode != HttpStatusCode.TooManyRequests) continue;
-                answer.Headers.RetryAfter!.Delta!.Value.TotalSeconds.ShouldBeInRange(1, 1_000);
-                (await answer.Content.ReadAsStringAsync()).ShouldBe("""{"error":"Too many requests. The limit is 0.001 per second."}""");
+                using var response = await SendAsync(node, "GET", path, token);
+                statuses.Add((int)response.StatusCode);
+                if (response.StatusCode != HttpStatusCode.TooManyRequests) continue;
+                response.Headers.RetryAfter!.Delta!.Value.TotalSeconds.ShouldBeInRange(1, 1_000);
+                (await response.Content.ReadAsStringAsync()).ShouldBe("""{"error":"Too many requests. The limit is 0.001 per second."}""");
             }
 
-            return answers;
+            return statuses;
         }
 
         (await AskAsync(OpsToken, 5)).ShouldBe([200, 200, 200, 429, 429]);
@@ -106,13 +106,13 @@ public sealed class WebAccessTests : IDisposable
     }
 
     [Fact]
-    public async Task Who_waits_may_ask_again_and_nodes_without_a_token_are_never_kept_waiting()
+    public async Task A_limited_caller_may_retry_later_and_nodes_without_a_token_are_never_limited()
     {
         await using var node = await StartAsync(new AccessOptions { RateLimit = new RateLimitOptions(1, 1) });
         async Task<HttpStatusCode> AskAsync(string path)
         {
-            using var answer = await SendAsync(node, "GET", path, null);
-            return answer.StatusCode;
+            using var response = await SendAsync(node, "GET", path, null);
+            return response.StatusCode;
         }
 
         await node.WaitUntilAsync("too many requests", async () => await AskAsync("/api/v1") == HttpStatusCode.TooManyRequests);
@@ -125,19 +125,19 @@ public sealed class WebAccessTests : IDisposable
     [InlineData("/api/v1/positions", false)]
     [InlineData("/api/v1/config/plan", true)]
     [InlineData("/api/v1/config/plan", false)]
-    public async Task A_body_that_is_too_long_is_refused_before_its_end_is_there(string path, bool saysItsLength)
+    public async Task An_oversized_body_is_rejected_before_it_is_fully_received(string path, bool hasContentLength)
     {
         const int Most = 4 * 1024 * 1024;
         await using var node = await StartAsync(Known);
         using var connection = new TcpClient();
         await connection.ConnectAsync(IPAddress.Loopback, node.Server.Address!.Port);
         await using var stream = connection.GetStream();
-        var length = saysItsLength ? $"Content-Length: {Most + 1}" : "Transfer-Encoding: chunked";
+        var length = hasContentLength ? $"Content-Length: {Most + 1}" : "Transfer-Encoding: chunked";
         await stream.WriteAsync(
             Encoding.ASCII.GetBytes(
                 $"POST {path} HTTP/1.1\r\nHost: {node.Address}\r\nAuthorization: Bearer {OpsToken}\r\nContent-Type: application/json\r\n{length}\r\n\r\n"));
         // The client stops after the first byte above the limit and never sends the rest of the body.
-        if (!saysItsLength) await stream.WriteAsync(Encoding.ASCII.GetBytes($"{Most + 100:x}\r\n{new string(' ', Most + 1)}"));
+        if (!hasContentLength) await stream.WriteAsync(Encoding.ASCII.GetBytes($"{Most + 100:x}\r\n{new string(' ', Most + 1)}"));
         using var reader = new StreamReader(stream, Encoding.ASCII);
         (await reader.ReadLineAsync().WaitAsync(Waiting.Timeout)).ShouldBe("HTTP/1.1 413 Payload Too Large");
         (await reader.ReadToEndAsync().WaitAsync(Waiting.Timeout)).ShouldContain("{\"error\":\"Request body too large");
@@ -145,7 +145,8 @@ public sealed class WebAccessTests : IDisposable
 
     private Task<LiveNode> StartAsync(AccessOptions access) => LiveNode.ListeningAsync(folder.FullName, access);
 
-    private static string Header(HttpResponseMessage answer, string name) => answer.Headers.TryGetValues(name, out var values) ? string.Join(',', values) : "";
+    private static string Header(HttpResponseMessage response, string name) =>
+        response.Headers.TryGetValues(name, out var values) ? string.Join(',', values) : "";
 
     private static async Task<HttpResponseMessage> SendAsync(
         LiveNode node, string method, string path, string? token, string? origin = null, params (string Name, string Value)[] headers)

@@ -28,7 +28,7 @@ public sealed class ConfigImportTests : IDisposable
     public void Dispose() => folder.Delete(true);
 
     [Fact]
-    public void Every_key_is_taken_over_or_its_reason_is_told_and_secrets_are_not()
+    public void Every_key_is_imported_or_reported_with_a_reason_and_secrets_are_omitted()
     {
         var text = Import("config.py", Nested, json: true);
         text.ShouldNotContain("geheim");
@@ -63,7 +63,7 @@ public sealed class ConfigImportTests : IDisposable
     }
 
     [Fact]
-    public void Yaml_says_the_same()
+    public void A_YAML_file_is_imported_in_the_same_way()
     {
         Import("config.yaml", """
             kafka: {bootstrap_servers: ['a:9092'], consumer: {group_id: old, session_timeout_ms: 10000}}
@@ -82,16 +82,16 @@ public sealed class ConfigImportTests : IDisposable
     [InlineData("config.yaml", "kafka:\n  bootstrap_servers: ${KAFKA_BROKERS:kafka1:9092,kafka2:9092}")]
     [InlineData("config.yml", "base: &base\n  bootstrap_servers: '${KAFKA_BROKERS:-kafka1:9092,kafka2:9092}'\nkafka: {<<: *base, consumer: {group_id: a}}")]
     [InlineData("config.json", "{\"kafka\": {\"bootstrap_servers\": [\"${KAFKA_BROKERS:kafka1:9092,kafka2:9092}\"]}}")]
-    public void What_comes_from_the_environment_is_its_default_and_is_told_once_with_its_line(string name, string source)
+    public void A_value_from_the_environment_uses_its_default_and_is_reported_once_with_its_line(string name, string source)
     {
-        var line = source[..source.IndexOf("KAFKA_BROKERS", StringComparison.Ordinal)].Count(letter => letter == '\n')
+        var line = source[..source.IndexOf("KAFKA_BROKERS", StringComparison.Ordinal)].Count(character => character == '\n')
             + (name.EndsWith("py", StringComparison.Ordinal) ? 2 : 1);
-        var told = Import(name, name.EndsWith("py", StringComparison.Ordinal) ? $"import os\n{source}" : source, json: false);
-        told.Split('\n')
+        var output = Import(name, name.EndsWith("py", StringComparison.Ordinal) ? $"import os\n{source}" : source, json: false);
+        output.Split('\n')
             .Count(text =>
                 text == $"  line {line}: KAFKA_BROKERS is read from the environment. Its default, 'kafka1:9092,kafka2:9092', was imported. "
-                + "Set KAFKA_BOOTSTRAP_SERVERS to override it.").ShouldBe(1, told);
-        told.ShouldNotContain("cannot start without Kafka brokers");
+                + "Set KAFKA_BOOTSTRAP_SERVERS to override it.").ShouldBe(1, output);
+        output.ShouldNotContain("cannot start without Kafka brokers");
         Node().Kafka.BootstrapServers.ShouldBe("kafka1:9092,kafka2:9092");
     }
 
@@ -107,12 +107,12 @@ public sealed class ConfigImportTests : IDisposable
     [InlineData("config.yaml", "kafka: {bootstrap_servers: '${B}', group_id: a}",
         "  line 1: B is read from the environment and has no default. Set KAFKA_BOOTSTRAP_SERVERS")]
     [InlineData("config.yaml", "kafka: {bootstrap_servers: '{{ brokers }}', group_id: a}", "contains a template placeholder. Set KAFKA_BOOTSTRAP_SERVERS")]
-    public void What_is_not_known_is_not_written_and_what_to_do_is_told(string name, string source, string todo)
+    public void An_unknown_value_is_not_written_and_the_remedy_is_reported(string name, string source, string todo)
     {
-        var told = Import(name, source.Contains("os.", StringComparison.Ordinal) ? $"import os; {source}" : source, json: false);
-        told.ShouldContain("  line 1: ");
-        told.ShouldContain(todo);
-        told.ShouldContain("A node cannot start without Kafka brokers. Set KAFKA_BOOTSTRAP_SERVERS");
+        var output = Import(name, source.Contains("os.", StringComparison.Ordinal) ? $"import os; {source}" : source, json: false);
+        output.ShouldContain("  line 1: ");
+        output.ShouldContain(todo);
+        output.ShouldContain("A node cannot start without Kafka brokers. Set KAFKA_BOOTSTRAP_SERVERS");
         File.ReadAllText(NodeFile).ShouldNotContain("bootstrapServers");
         NodeConfiguration.Read(NodeFile, new Dictionary<string, string> { ["KAFKA_BOOTSTRAP_SERVERS"] = "a:9092" }, []).Problems.ShouldBeEmpty();
         ConfigurationFile.ReadPipeline(PipelineFile).Configuration!.Topics.Values.ShouldAllBe(topic => topic.Start.ToString()!.Contains('a'));
@@ -123,10 +123,10 @@ public sealed class ConfigImportTests : IDisposable
     [InlineData("KAFKA_CONFIG = {'bootstrap_servers': 'a:1', 'client_id': os.getenv('API_TOKEN', 'geheim')[:2]}")]
     [InlineData("KAFKA_CONFIG = {'bootstrap_servers': 'a:1', 'client_id': os.getenv('URL', 'https://me:geheim@host')[:2]}")]
     [InlineData("KAFKA_CONFIG = {'bootstrap_servers': 'a:1'}\nif x:\n  KAFKA_CONFIG['sasl_plain_password'] = 'geheim'\nlogin('geheim', KAFKA_CONFIG)")]
-    public void No_secret_is_told(string source) => Import("config.py", $"import os\n{source}", json: true).ShouldNotContain("geheim");
+    public void The_report_contains_no_secret(string source) => Import("config.py", $"import os\n{source}", json: true).ShouldNotContain("geheim");
 
     [Fact]
-    public void A_file_in_a_code_page_is_refused_or_read_as_its_user_says()
+    public void A_file_in_a_code_page_is_rejected_unless_the_user_names_its_encoding()
     {
         var bytes = System.Text.CodePagesEncodingProvider.Instance.GetEncoding("gbk")!.GetBytes(
             "# 充电站配置\nKAFKA_CONFIG = {'bootstrap_servers': 'a:9092', 'client_id': '站点'}\n");
@@ -139,7 +139,7 @@ public sealed class ConfigImportTests : IDisposable
     }
 
     [Fact]
-    public void A_Python_file_may_say_its_encoding_itself()
+    public void A_Python_file_may_declare_its_own_encoding()
     {
         var file = Path.Combine(folder.FullName, "config.py");
         File.WriteAllBytes(file,
@@ -152,16 +152,16 @@ public sealed class ConfigImportTests : IDisposable
     [Theory]
     [InlineData("KAFKA_CONFIG = {'bootstrap_servers': 'a:1'}\nPASSWORD = geheim'\n", "config.py: line 2: ")]
     [InlineData("KAFKA_CONFIG = {'bootstrap_servers': 'a:1',\n  'geheim' 'x': 1 2}\n", "config.py: line 2: ")]
-    public void What_is_no_Python_is_told_with_its_line_alone(string source, string told)
+    public void A_Python_syntax_error_is_reported_with_only_its_line_number(string source, string expected)
     {
         var message = Should.Throw<BadArgumentsException>(() => Import("config.py", source, json: false)).Message;
-        message.ShouldContain(told);
+        message.ShouldContain(expected);
         message.ShouldNotContain("geheim");
         message.ShouldNotContain('\n');
     }
 
     [Fact]
-    public void Without_Python_a_Python_file_says_what_to_install_and_others_are_imported()
+    public void Without_Python_a_Python_file_fails_with_install_advice_and_other_formats_are_imported()
     {
         var none = new Dictionary<string, string> { ["ANALYTICS__Code__Pythons"] = "python-of-nobody" };
         var file = Path.Combine(folder.FullName, "config.py");
@@ -173,7 +173,7 @@ public sealed class ConfigImportTests : IDisposable
     }
 
     [Fact]
-    public void Files_that_exist_stay_unless_they_are_to_be_overwritten()
+    public void Existing_files_are_overwritten_only_with_force()
     {
         File.WriteAllText(NodeFile, "mine");
         Should.Throw<BadArgumentsException>(() => Import("config.py", Nested, json: false)).Message.ShouldContain("--force");
@@ -187,7 +187,7 @@ public sealed class ConfigImportTests : IDisposable
     [InlineData("config.py", "TOPIC_DETAIL = {'MY-TOPIC': {'window_size': 0, 'modules': ['mine']}}")]
     [InlineData("config.py", "print('hello')")]
     [InlineData("config.yaml", "a: [")]
-    public void What_would_not_start_is_refused_and_nothing_is_written(string name, string source)
+    public void A_configuration_that_would_not_start_is_rejected_and_nothing_is_written(string name, string source)
     {
         Should.Throw<BadArgumentsException>(() => Import(name, source, json: false));
         folder.GetFiles().Select(file => file.Name).ShouldBe([name]);

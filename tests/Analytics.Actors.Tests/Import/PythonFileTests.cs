@@ -36,7 +36,7 @@ public class PythonFileTests
     ]);
 
     [Fact]
-    public Task Texts_are_put_together() => AreKnownAsync("H = 'k1'\nP = 9092\n",
+    public Task String_expressions_are_evaluated() => AreKnownAsync("H = 'k1'\nP = 9092\n",
     [
         ("A = f'{H}:{P}'", "\"k1:9092\""),
         ("A = f\"{H + 'x'}{{}}{P!s}\"", "\"k1x{}9092\""),
@@ -63,7 +63,7 @@ public class PythonFileTests
     ]);
 
     [Fact]
-    public Task Dicts_are_put_together() => AreKnownAsync("BASE = {'g': {'id': 'old'}}\n",
+    public Task Dict_expressions_are_evaluated() => AreKnownAsync("BASE = {'g': {'id': 'old'}}\n",
     [
         ("A = dict(a=1, b=dict())", """{"a":1,"b":{}}"""),
         ("A = {**BASE, 'x': 1}", """{"g":{"id":"old"},"x":1}"""),
@@ -80,7 +80,7 @@ public class PythonFileTests
     ]);
 
     [Fact]
-    public Task What_is_not_known_is_no_value() => AreKnownAsync("import os, socket\n",
+    public Task A_setting_that_cannot_be_determined_has_no_value() => AreKnownAsync("import os, socket\n",
     [
         ("A = os.getenv('X')", null),
         ("A = os.environ['X']", null),
@@ -114,7 +114,7 @@ public class PythonFileTests
     ]);
 
     [Fact]
-    public async Task What_may_change_a_value_is_told_and_changes_nothing()
+    public async Task Code_that_may_change_a_value_is_reported_and_not_applied()
     {
         (string Source, string By)[] cases =
         [
@@ -137,7 +137,7 @@ public class PythonFileTests
     }
 
     [Fact]
-    public async Task What_sets_nothing_is_no_matter()
+    public async Task Code_that_sets_nothing_is_ignored()
     {
         foreach (var read in await ReadAsync([
             "# -*- coding: utf-8 -*-\n\"\"\"What\nit is.\"\"\"\n\nA = 1\n",
@@ -152,7 +152,7 @@ public class PythonFileTests
     }
 
     [Fact]
-    public async Task Settings_may_stand_in_a_class()
+    public async Task Settings_may_be_defined_in_a_class()
     {
         (string Source, string? Group)[] cases =
         [
@@ -167,9 +167,9 @@ public class PythonFileTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task What_asks_for_too_much_is_not_worked_out()
+    public async Task Expressions_that_exceed_the_evaluation_limit_are_not_evaluated()
     {
-        var told = await PythonReader.ReadAsync(
+        var reports = await PythonReader.ReadAsync(
         [
             .. "([{-".Select(sign => $"A = {new string(sign, 200_000)}"),
             "A = " + string.Concat(Enumerable.Repeat("1 + ", 100_000)) + "1",
@@ -177,7 +177,7 @@ public class PythonFileTests
             "A = 1\nB = [1, 2",
         ], isRun: false);
         // Some Python versions reject the whole file, and others reject only the line.
-        foreach (var one in told) (one![0]!["problem"] ?? one[0]!["notes"]![0]![1])!.GetValue<string>().ShouldNotBeEmpty();
+        foreach (var one in reports) (one![0]!["problem"] ?? one[0]!["notes"]![0]![1])!.GetValue<string>().ShouldNotBeEmpty();
 
         var read = await ReadAsync(
         [
@@ -204,5 +204,5 @@ public class PythonFileTests
     }
 
     private static async Task<List<ImportSource>> ReadAsync(IEnumerable<string> sources) =>
-        [.. (await PythonReader.ReadAsync([.. sources], isRun: false)).Select(told => PythonFile.Source(told![0]!)!)];
+        [.. (await PythonReader.ReadAsync([.. sources], isRun: false)).Select(report => PythonFile.Source(report![0]!)!)];
 }

@@ -19,18 +19,18 @@ public class PythonPropertyTests
     private static readonly int FirstSeed = TestSeed.Value;
 
     [Fact]
-    public async Task What_is_known_is_what_Python_comes_to()
+    public async Task Every_known_value_equals_the_value_that_Python_computes()
     {
         var (compared, known) = (0, 0);
         for (var begun = 0; begun < Count; begun += EachTime)
         {
             var seeds = Enumerable.Range(FirstSeed + begun, Math.Min(EachTime, Count - begun)).ToList();
             var sources = seeds.ConvertAll(seed => new PythonWriter(seed).Write());
-            var told = await PythonReader.ReadAsync(sources, isRun: true);
+            var reports = await PythonReader.ReadAsync(sources, isRun: true);
             for (var index = 0; index < sources.Count; index++)
             {
-                if (told[index]![1] is not JsonObject names) continue;
-                var read = PythonFile.Source(told[index]![0]!)!;
+                if (reports[index]![1] is not JsonObject names) continue;
+                var read = PythonFile.Source(reports[index]![0]!)!;
                 compared++;
                 foreach (var (name, value) in read.Values) known += Compare(read, name, value, names[name], $"seed {seeds[index]}, {name}:\n{sources[index]}");
             }
@@ -44,7 +44,7 @@ public class PythonPropertyTests
     [Fact]
     public async Task No_text_breaks_a_reader()
     {
-        const string letters = "{}[]()'\"\\\n\t #:=,.%*-+0aAfrl$<>|&!“”‘，：\uFEFF\u2028\ud800é站";
+        const string characters = "{}[]()'\"\\\n\t #:=,.%*-+0aAfrl$<>|&!“”‘，：\uFEFF\u2028\ud800é站";
         List<string> sources = [];
         for (var seed = FirstSeed; seed < FirstSeed + Count; seed++)
         {
@@ -54,7 +54,7 @@ public class PythonPropertyTests
             {
                 var at = random.Next(text.Length);
                 if (random.Next(3) == 0) text.Remove(at, Math.Min(random.Next(1, 20), text.Length - at));
-                else text.Insert(at, letters[random.Next(letters.Length)]);
+                else text.Insert(at, characters[random.Next(characters.Length)]);
                 if (text.Length == 0) text.Append(' ');
             }
 
@@ -74,7 +74,7 @@ public class PythonPropertyTests
             }
         }
 
-        foreach (var told in await PythonReader.ReadAsync(sources, isRun: false)) Try(() => PythonFile.Source(told![0]!)?.Values.ToJsonString());
+        foreach (var report in await PythonReader.ReadAsync(sources, isRun: false)) Try(() => PythonFile.Source(report![0]!)?.Values.ToJsonString());
     }
 
     private static void Try(Action read)
@@ -93,12 +93,12 @@ public class PythonPropertyTests
     private static int Compare(ImportSource read, string path, JsonNode? value, JsonNode? real, string where)
     {
         if (IsDoubtful(path)) return 0;
-        if (value is JsonObject members && real is JsonObject others)
+        if (value is JsonObject fields && real is JsonObject others)
         {
             // Python cannot write this value as JSON, because it contains itself.
             if (others.ContainsKey("__other__")) return 0;
-            Certain(members).ShouldBe(Certain(others), where);
-            return members.Sum(member => Compare(read, $"{path}.{member.Key}", member.Value, others[member.Key], where));
+            Certain(fields).ShouldBe(Certain(others), where);
+            return fields.Sum(field => Compare(read, $"{path}.{field.Key}", field.Value, others[field.Key], where));
         }
 
         if (real is JsonObject none && none.ContainsKey("__other__")) return 0;
@@ -107,7 +107,7 @@ public class PythonPropertyTests
 
         // The reader flags fields whose presence is uncertain.
         IEnumerable<string> Certain(JsonObject node) =>
-            node.Select(member => member.Key).Where(key => !IsDoubtful($"{path}.{key}")).Order(StringComparer.Ordinal);
+            node.Select(field => field.Key).Where(key => !IsDoubtful($"{path}.{key}")).Order(StringComparer.Ordinal);
 
         bool IsDoubtful(string at) => read.IsUnknown(at) || read.Remarks.GetValueOrDefault(at)?.Any(remark => remark.Kind != RemarkKind.Environment) == true;
     }
@@ -118,7 +118,7 @@ public class PythonPropertyTests
         (JsonValueKind.Array, JsonValueKind.Array) => value!.AsArray().Count == real!.AsArray().Count
             && value.AsArray().Zip(real.AsArray()).All(pair => AreSame(pair.First, pair.Second)),
         (JsonValueKind.Object, JsonValueKind.Object) => value!.AsObject().Count == real!.AsObject().Count
-            && value.AsObject().All(member => AreSame(member.Value, real[member.Key])),
+            && value.AsObject().All(field => AreSame(field.Value, real[field.Key])),
         _ => JsonNode.DeepEquals(value, real),
     };
 

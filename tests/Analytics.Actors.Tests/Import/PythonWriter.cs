@@ -105,9 +105,9 @@ internal sealed class PythonWriter(int seed)
         $"{Number(0)} {One("<", ">=", "==", "!=")} {Number(0)}", $"{Text(0)} == {Text(0)}", $"'{Key()}' in {Any(dicts)}", $"not {Any(lists)}",
         "os.getenv('X') is None", "os.getenv('DEBUG')", $"{Any(numbers)} and {Any(texts)}");
 
-    private string New(List<string> kind, string letter)
+    private string New(List<string> kind, string prefix)
     {
-        var name = $"{letter}{random.Next(4)}";
+        var name = $"{prefix}{random.Next(4)}";
         if (!kind.Contains(name)) kind.Add(name);
         return name;
     }

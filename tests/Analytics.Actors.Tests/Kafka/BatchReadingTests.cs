@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tests.Kafka;
 public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task Records_of_several_topics_and_partitions_arrive_whole_and_in_order_whatever_they_have()
+    public async Task Records_of_several_topics_and_partitions_arrive_complete_and_in_order()
     {
         var partitions = new[] { fixture.NewTopic(3),
             fixture.NewTopic(2) }.SelectMany((topic, index) => Enumerable.Range(0, 3 - index).Select(number => new TopicPartition(topic, number))).ToArray();
@@ -49,7 +49,7 @@ public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<Bro
     }
 
     [Fact]
-    public async Task A_run_ends_where_its_chunk_is_full_and_a_record_larger_than_any_chunk_is_one_of_its_own()
+    public async Task A_run_ends_when_its_chunk_is_full_and_an_oversized_record_forms_its_own_run()
     {
         var partition = new TopicPartition(fixture.NewTopic(1), 0);
         using var producer = new PartitionProducer(fixture.Options);
@@ -71,7 +71,7 @@ public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<Bro
 
     /// <summary>Checks that a partition that is repeatedly repositioned at full speed is read from exactly the requested offset, without gaps.</summary>
     [Fact]
-    public async Task What_was_fetched_before_a_partition_was_moved_is_not_taken_for_what_comes_after()
+    public async Task Records_fetched_before_a_seek_are_not_delivered_after_it()
     {
         const int Count = 20_000;
         var topic = fixture.NewTopic(2);
@@ -106,7 +106,7 @@ public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<Bro
     }
 
     [Fact]
-    public Task Fetching_resumes_when_a_full_queue_has_room() => ReadThroughFullQueueAsync(fixture);
+    public Task Fetching_resumes_when_a_full_queue_has_capacity_again() => ReadThroughFullQueueAsync(fixture);
 
     internal static async Task ReadThroughFullQueueAsync(BrokerFixture fixture)
     {

@@ -15,26 +15,26 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
     public async Task One_of_several_brokers_is_enough() => await BrokerCheck.RequireOpenAsync($"127.0.0.1:1, {fixture.Broker.BootstrapServers}");
 
     [Fact]
-    public async Task Where_nobody_listens_the_connection_is_refused() =>
+    public async Task A_closed_port_is_reported_as_a_refused_connection() =>
         (await RefusalAsync("127.0.0.1:1")).ShouldBe("Cannot reach a broker at 127.0.0.1:1: the connection was refused.");
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task Who_says_nothing_is_given_up()
+    public async Task The_check_of_a_silent_server_times_out()
     {
         await using var listener = new Listener((stream, stop) => stream.CopyToAsync(Stream.Null, stop));
         (await RefusalAsync(listener.Address)).ShouldContain($"Cannot reach a broker at {listener.Address}: the server accepts the connection");
     }
 
     [Fact]
-    public async Task Who_says_something_else_is_no_broker()
+    public async Task A_server_with_another_protocol_is_not_a_broker()
     {
         await using var listener = new Listener(async (stream, stop) => await stream.WriteAsync("220 mail.example.org ESMTP\r\n"u8.ToArray(), stop));
         (await RefusalAsync(listener.Address)).ShouldContain("is not a Kafka broker");
     }
 
     [Fact]
-    public async Task A_broker_that_wants_TLS_is_told_from_one_that_wants_a_login()
+    public async Task A_broker_that_requires_TLS_is_distinguished_from_one_that_requires_SASL()
     {
         using var key = RSA.Create(2048);
         using var certificate = new CertificateRequest("CN=localhost", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
@@ -49,9 +49,9 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
         await using var login = new Listener(async (stream, stop) =>
         {
             // Responds to the API versions request and disconnects at the next request, as a SASL listener does.
-            await ReadQuestionAsync(stream, stop);
+            await ReadRequestAsync(stream, stop);
             await stream.WriteAsync(new byte[] { 0, 0, 0, 4, 0, 0, 0, 1 }, stop);
-            await ReadQuestionAsync(stream, stop);
+            await ReadRequestAsync(stream, stop);
         });
         (await RefusalAsync($"127.0.0.1:1,{login.Address}")).ShouldContain($"The broker at {login.Address} requires SASL authentication");
     }
@@ -70,7 +70,7 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
     private static async Task<string> RefusalAsync(string servers) =>
         (await Should.ThrowAsync<BrokerUnavailableException>(() => BrokerCheck.RequireOpenAsync(servers))).Message;
 
-    private static async Task ReadQuestionAsync(Stream stream, CancellationToken stop)
+    private static async Task ReadRequestAsync(Stream stream, CancellationToken stop)
     {
         var length = new byte[4];
         await stream.ReadExactlyAsync(length, stop);
@@ -84,10 +84,10 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
         private readonly CancellationTokenSource stop = new();
         private readonly Task accepting;
 
-        public Listener(Func<NetworkStream, CancellationToken, Task> meet)
+        public Listener(Func<NetworkStream, CancellationToken, Task> handle)
         {
             listener.Start();
-            accepting = AcceptAsync(meet);
+            accepting = AcceptAsync(handle);
         }
 
         public string Address => $"127.0.0.1:{((IPEndPoint)listener.LocalEndpoint).Port}";
@@ -100,26 +100,26 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
             stop.Dispose();
         }
 
-        private async Task AcceptAsync(Func<NetworkStream, CancellationToken, Task> meet)
+        private async Task AcceptAsync(Func<NetworkStream, CancellationToken, Task> handle)
         {
-            List<Task> met = [];
+            List<Task> connections = [];
             try
             {
-                while (true) met.Add(MeetAsync(await listener.AcceptTcpClientAsync(stop.Token), meet));
+                while (true) connections.Add(ServeAsync(await listener.AcceptTcpClientAsync(stop.Token), handle));
             }
             catch (OperationCanceledException)
             {
-                await Task.WhenAll(met);
+                await Task.WhenAll(connections);
             }
         }
 
-        private async Task MeetAsync(TcpClient client, Func<NetworkStream, CancellationToken, Task> meet)
+        private async Task ServeAsync(TcpClient client, Func<NetworkStream, CancellationToken, Task> handle)
         {
             using (client)
             {
                 try
                 {
-                    await meet(client.GetStream(), stop.Token);
+                    await handle(client.GetStream(), stop.Token);
                 }
                 catch (Exception ended) when (ended is IOException or OperationCanceledException or System.Security.Authentication.AuthenticationException)
                 {

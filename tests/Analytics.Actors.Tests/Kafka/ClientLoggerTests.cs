@@ -16,7 +16,7 @@ public sealed class ClientLoggerTests
         $"{broker}: Connect to ipv4#127.0.0.1:9092 failed: Connection refused (after {ms}ms in state CONNECT{more})";
 
     [Fact]
-    public void It_is_told_of_once_in_a_while_however_long_each_attempt_took()
+    public void A_repeated_failure_is_logged_periodically_regardless_of_the_duration_of_each_attempt()
     {
         for (var second = 0; second < 60; second++)
         {
@@ -30,7 +30,7 @@ public sealed class ClientLoggerTests
     }
 
     [Fact]
-    public void Another_broker_another_failure_and_what_is_no_failure_are_told_at_once()
+    public void Other_brokers_other_failures_and_informational_messages_are_logged_immediately()
     {
         string[] messages =
             [Refused(1), Refused(1, "127.0.0.1:9094/2"), "127.0.0.1:9092/1: Disconnected (after 9ms in state UP)", "FAIL: [thrd:", " (after ", ""];

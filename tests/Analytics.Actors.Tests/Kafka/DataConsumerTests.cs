@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tests.Kafka;
 public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]
-    public async Task Reading_begins_at_the_offset_given_and_partitions_come_and_go_without_stopping_others()
+    public async Task Reading_starts_at_the_given_offset_and_assignments_do_not_stop_other_partitions()
     {
         var topic = fixture.NewTopic(2);
         var (first, second) = (new TopicPartition(topic, 0), new TopicPartition(topic, 1));
@@ -41,7 +41,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
-    public async Task Orders_that_have_gathered_are_carried_out_as_if_they_had_come_one_by_one()
+    public async Task Queued_commands_have_the_same_effect_as_commands_sent_one_at_a_time()
     {
         var topic = fixture.NewTopic(4);
         var partitions = Enumerable.Range(0, 4).Select(partition => new TopicPartition(topic, partition)).ToArray();
@@ -51,14 +51,14 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
         var (sink, gathered) = (new RecordingSink(), new TaskCompletionSource());
         await using var consumer = new DataConsumer(fixture.Options, "reader", sink);
 
-        Task[] orders =
+        Task[] commands =
         [
             consumer.HoldCommands(gathered.Task, Waiting.Timeout), .. partitions.Select(partition => consumer.Assign(partition, 0)),
             consumer.Assign(moved, 2), consumer.Unassign(gone), consumer.Pause(paused), consumer.Pause(resumed), consumer.Resume(resumed),
         ];
-        orders.ShouldAllBe(order => !order.IsCompleted);
+        commands.ShouldAllBe(command => !command.IsCompleted);
         gathered.SetResult();
-        await Task.WhenAll(orders);
+        await Task.WhenAll(commands);
         await sink.WaitForOffset(moved, 2);
         await sink.WaitForOffset(resumed, 2);
         partitions.Select(partition => sink.Offsets(partition).Length).ShouldBe([1, 0, 0, 3]);
@@ -83,7 +83,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
-    public async Task A_paused_partition_rests_and_goes_on_where_it_was()
+    public async Task A_paused_partition_delivers_nothing_and_resumes_at_its_position()
     {
         var topic = fixture.NewTopic(2);
         var (first, second) = (new TopicPartition(topic, 0), new TopicPartition(topic, 1));
@@ -151,7 +151,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     public async Task A_position_above_or_below_the_log_is_reported_and_only_that_partition_stops()
     {
         var topic = fixture.NewTopic(3);
-        var (above, below, well) = (new TopicPartition(topic, 0), new TopicPartition(topic, 1), new TopicPartition(topic, 2));
+        var (above, below, healthy) = (new TopicPartition(topic, 0), new TopicPartition(topic, 1), new TopicPartition(topic, 2));
         using var producer = new PartitionProducer(fixture.Options);
         await producer.SendNumbersAsync(above, 0, 3);
         // The embedded broker retains 5 MB per partition, so it trims the first of these records.
@@ -161,13 +161,13 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
 
         _ = consumer.Assign(above, 100);
         _ = consumer.Assign(below, 0);
-        _ = consumer.Assign(well, 0);
+        _ = consumer.Assign(healthy, 0);
 
         await sink.OutOfRange.WaitFor(report => report == (above, 100));
         await sink.OutOfRange.WaitFor(report => report == (below, 0));
         await producer.SendNumbersAsync(above, 3, 1);
-        await producer.SendNumbersAsync(well, 0, 2);
-        await sink.WaitForOffset(well, 1);
+        await producer.SendNumbersAsync(healthy, 0, 2);
+        await sink.WaitForOffset(healthy, 1);
         sink.Offsets(above).ShouldBeEmpty();
         sink.Offsets(below).ShouldBeEmpty();
         sink.OutOfRange.All.Count.ShouldBe(2);
@@ -184,7 +184,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
-    public async Task A_record_without_a_value_is_told_from_an_empty_one()
+    public async Task A_record_without_a_value_is_distinguished_from_an_empty_value()
     {
         var partition = new TopicPartition(fixture.NewTopic(1), 0);
         using var producer = new PartitionProducer(fixture.Options);
@@ -201,7 +201,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
-    public async Task Reading_survives_a_broker_that_goes_away_and_errors_that_it_answers()
+    public async Task Reading_survives_a_broker_outage_and_error_responses()
     {
         using var broker = EmbeddedBroker.Start(topics: new Dictionary<string, int> { ["t"] = 1 });
         var options = KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers);
@@ -227,7 +227,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
-    public async Task Orders_after_the_end_fail_and_say_so()
+    public async Task Commands_after_disposal_throw()
     {
         var consumer = new DataConsumer(fixture.Options, "reader", new RecordingSink());
         await consumer.DisposeAsync();
@@ -238,7 +238,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
-    public async Task A_sink_that_throws_ends_the_consumer_loudly()
+    public async Task A_sink_that_throws_faults_the_consumer()
     {
         var partition = new TopicPartition(fixture.NewTopic(1), 0);
         using var producer = new PartitionProducer(fixture.Options);

@@ -19,14 +19,14 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
     [InlineData("errors Produce Whatever", "unknown CODE \"Whatever\". Use a numeric Kafka error code or one of: None, OffsetOutOfRange")]
     [InlineData("topic a", "expected: topic NAME PARTITIONS")]
     [InlineData("explode", "unknown command \"explode\". Available commands: down N, up N")]
-    public void A_wrong_command_is_answered_with_what_is_right(string line, string answer)
+    public void An_invalid_command_returns_an_error_with_the_expected_form(string line, string expected)
     {
-        var answers = new StringWriter();
+        var output = new StringWriter();
 
-        EmbeddedBrokerCommands.Execute(fixture.Broker, line, answers).ShouldBeFalse();
+        EmbeddedBrokerCommands.Execute(fixture.Broker, line, output).ShouldBeFalse();
 
-        answers.ToString().ShouldStartWith("error: " + answer);
-        answers.ToString().Count(letter => letter == '\n').ShouldBe(1);
+        output.ToString().ShouldStartWith("error: " + expected);
+        output.ToString().Count(character => character == '\n').ShouldBe(1);
     }
 
     [Fact]
@@ -56,26 +56,26 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
         using var admin = new TopicAdmin(KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers), timeout: Waiting.Timeout);
         broker.BootstrapServers.Split(',').Length.ShouldBe(2);
 
-        Answer(broker, "topic orders 3").ShouldBe("topic orders has 3 partitions");
+        Execute(broker, "topic orders 3").ShouldBe("topic orders has 3 partitions");
         (await admin.GetPartitionCountAsync("orders")).ShouldBe(3);
-        Answer(broker, "topic orders 4").ShouldContain("exists with 3 partitions");
+        Execute(broker, "topic orders 4").ShouldContain("exists with 3 partitions");
 
         // One of the two brokers leads each partition. Nothing is acknowledged while both are down, and everything is when both are up.
-        Answer(broker, "down 1").ShouldBe("broker 1 is down");
-        Answer(broker, "DOWN 2").ShouldBe("broker 2 is down");
+        Execute(broker, "down 1").ShouldBe("broker 1 is down");
+        Execute(broker, "DOWN 2").ShouldBe("broker 2 is down");
         using var producer = new PartitionProducer(KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers));
         var sent = producer.SendAsync(new TopicPartition("orders", 0), [1]);
         producer.Flush(TimeSpan.FromMilliseconds(200)).ShouldBeFalse();
         sent.IsCompleted.ShouldBeFalse();
-        Answer(broker, "up 1").ShouldBe("broker 1 is up");
-        Answer(broker, "up 2").ShouldBe("broker 2 is up");
+        Execute(broker, "up 1").ShouldBe("broker 1 is up");
+        Execute(broker, "up 2").ShouldBe("broker 2 is up");
         (await sent).Result.ShouldBe(SendResult.Sent);
 
-        Answer(broker, "errors produce MESSAGE_TOO_LARGE").ShouldBe("the next 1 Produce requests fail with MessageTooLarge");
+        Execute(broker, "errors produce MESSAGE_TOO_LARGE").ShouldBe("the next 1 Produce requests fail with MessageTooLarge");
         (await producer.SendAsync(new TopicPartition("orders", 0), [2])).Result.ShouldBe(SendResult.Impossible);
 
-        Answer(broker, "rtt 1 600000").ShouldBe("broker 1 responds after 600000 ms");
-        Answer(broker, "rtt 2 600000");
+        Execute(broker, "rtt 1 600000").ShouldBe("broker 1 responds after 600000 ms");
+        Execute(broker, "rtt 2 600000");
         producer.Send(new TopicPartition("orders", 0), null, new byte[] { 3 }, [], 1, _ => { });
         producer.Flush(TimeSpan.FromMilliseconds(200)).ShouldBeFalse();
     }
@@ -85,7 +85,7 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
     /// broker cannot bind its port again.
     /// </summary>
     [Fact]
-    public void The_port_of_a_broker_that_is_down_stays_its_own()
+    public void The_port_of_a_stopped_broker_stays_reserved()
     {
         using var broker = EmbeddedBroker.Start();
         var address = IPEndPoint.Parse(broker.BootstrapServers);
@@ -101,7 +101,7 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
     }
 
     [Fact]
-    public void Two_clusters_live_side_by_side_and_end_twice()
+    public void Two_clusters_run_side_by_side_and_can_be_disposed_twice()
     {
         using var other = EmbeddedBroker.Start(topics: new Dictionary<string, int> { ["a"] = 2 });
 
@@ -112,10 +112,10 @@ public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFi
         Should.Throw<ObjectDisposedException>(() => other.Down(1));
     }
 
-    private static string Answer(EmbeddedBroker broker, string line)
+    private static string Execute(EmbeddedBroker broker, string line)
     {
-        var answers = new StringWriter();
-        EmbeddedBrokerCommands.Execute(broker, line, answers);
-        return answers.ToString().TrimEnd();
+        var output = new StringWriter();
+        EmbeddedBrokerCommands.Execute(broker, line, output);
+        return output.ToString().TrimEnd();
     }
 }

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tests.Kafka;
 internal sealed class FakeSchemaRegistry : IAsyncDisposable
 {
     private readonly WebApplication server;
-    private int asked;
+    private int requestCount;
 
     private FakeSchemaRegistry()
     {
@@ -19,7 +19,7 @@ internal sealed class FakeSchemaRegistry : IAsyncDisposable
         server = builder.Build();
         server.Run(async request =>
         {
-            Interlocked.Increment(ref asked);
+            Interlocked.Increment(ref requestCount);
             if (Response(request.Request.Path + request.Request.QueryString) is var (status, body))
             {
                 request.Response.StatusCode = status;
@@ -47,7 +47,7 @@ internal sealed class FakeSchemaRegistry : IAsyncDisposable
     /// <summary>A response of the test's own for a path with its query; null: the usual response.</summary>
     public Func<string, (int Status, object Body)?> Response { get; set; } = _ => null;
 
-    public int RequestCount => Volatile.Read(ref asked);
+    public int RequestCount => Volatile.Read(ref requestCount);
 
     /// <summary>The client options for this registry. The client retries once before it reports the registry as unavailable.</summary>
     public Dictionary<string, string> Options => new() { ["url"] = server.Urls.Single(), ["max.retries"] = "1" };

@@ -32,11 +32,11 @@ public class KafkaClientOptionsTests
     [InlineData("consumer", "auto.offset.reset", "error")]
     [InlineData("consumer", "session.timeout.ms", "4000")]
     [InlineData("common", "security.protocol", "SASL_SSL")]
-    public void What_agrees_or_does_not_matter_is_accepted(string section, string key, string value) =>
+    public void A_compatible_or_unrelated_option_is_accepted(string section, string key, string value) =>
         With(section, key, value).Problems().ShouldBeEmpty();
 
     [Fact]
-    public void Options_pass_through_over_our_defaults_and_under_what_the_invariants_need()
+    public void User_options_override_the_defaults_but_not_the_options_that_invariants_require()
     {
         var options = Plain with
         {

@@ -68,7 +68,7 @@ public class PartitionProducerTests(BrokerFixture fixture) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task What_passes_by_itself_is_retried_and_what_never_can_is_said_so()
+    public async Task Transient_errors_are_retried_and_permanent_errors_are_reported()
     {
         using var broker = EmbeddedBroker.Start(topics: new Dictionary<string, int> { ["t"] = 1 });
         var partition = new TopicPartition("t", 0);
@@ -98,7 +98,7 @@ public class PartitionProducerTests(BrokerFixture fixture) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task Ten_megabytes_travel_in_one_record()
+    public async Task A_record_of_ten_megabytes_is_delivered()
     {
         var partition = new TopicPartition(fixture.NewTopic(1), 0);
         using var producer = new PartitionProducer(fixture.Options);
@@ -115,7 +115,7 @@ public class PartitionProducerTests(BrokerFixture fixture) : IClassFixture<Broke
     }
 
     [Fact]
-    public async Task Messages_under_way_at_the_end_have_their_outcome_too()
+    public async Task Messages_in_flight_at_disposal_also_get_an_outcome()
     {
         using var broker = EmbeddedBroker.Start(topics: new Dictionary<string, int> { ["t"] = 1 });
         var outcomes = new EventLog<SendOutcome>();

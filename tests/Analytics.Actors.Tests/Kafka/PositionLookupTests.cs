@@ -32,10 +32,10 @@ public class PositionLookupTests
 
         for (var partition = 0; partition < Logs; partition++)
         {
-            foreach (var answer in new[] { await first[partition], await beyond[partition] })
+            foreach (var result in new[] { await first[partition], await beyond[partition] })
             {
-                answer.Keys.ShouldBe([new TopicPartition("log", partition)]);
-                answer.Values.Single().Log.High.ShouldBe(1 + partition % 3);
+                result.Keys.ShouldBe([new TopicPartition("log", partition)]);
+                result.Values.Single().Log.High.ShouldBe(1 + partition % 3);
             }
 
             (await first[partition]).Values.Single().Found!.Value.TimestampMs.ShouldBe(1_000 + partition);
@@ -50,7 +50,7 @@ public class PositionLookupTests
     /// Without this shortcut, a node with 64 shards and four keyed topics sends two sequential requests per partition, which takes seven seconds.
     /// </summary>
     [Fact]
-    public async Task An_end_of_a_log_whose_range_is_known_is_no_question()
+    public async Task Finding_an_end_of_a_log_with_a_known_range_sends_no_request()
     {
         // No broker listens at this address.
         using var lookup = new PositionLookup(KafkaClientOptions.ForEmbeddedBroker("127.0.0.1:1"), "group", _ => { });

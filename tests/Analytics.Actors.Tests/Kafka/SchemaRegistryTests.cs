@@ -63,12 +63,12 @@ public sealed class SchemaRegistryTests : IAsyncLifetime
     [InlineData("""{"type": "array", "items": "null"}""", "80 89 7A 00", "a million of nothing")]
     [InlineData("\"bytes\"", "FE FF FF FF 0F", "a length of 2 GB")]
     [InlineData("""{"type": "fixed", "name": "F", "size": 2147483647}""", "00", "a size of 2 GB")]
-    public void What_does_not_fit_its_schema_is_refused(string schema, string bytes, string why) =>
+    public void Data_that_does_not_match_its_schema_is_rejected(string schema, string bytes, string why) =>
         Should.Throw<Exception>(() => AvroJson.Of(AvroSchemas.Parse(schema), Convert.FromHexString(bytes.Replace(" ", "", StringComparison.Ordinal)), 100_000), why)
         .ShouldBeAssignableTo<Exception>().ShouldSatisfyAllConditions(failure => (failure is AvroException or IOException).ShouldBeTrue(why));
 
     [Fact]
-    public async Task A_partition_waits_for_a_registry_that_is_away_and_loses_nothing()
+    public async Task A_partition_waits_for_an_unavailable_registry_and_loses_nothing()
     {
         registry.Schemas[7] = new
         {
@@ -142,7 +142,7 @@ public sealed class SchemaRegistryTests : IAsyncLifetime
     [InlineData(403, """{"error_code":403,"message":"no"}""", 200, true)]
     [InlineData(403, """{"error_code":403,"message":"no"}""", 403, false)]
     [InlineData(200, """{"schema":"{\"type\":\"nothing\"}"}""", 200, false)]
-    public async Task Only_the_registry_itself_can_say_that_a_schema_is_unknown(int status, string body, int statusOfSubjects, bool isUnknown)
+    public async Task Only_a_response_of_the_registry_itself_marks_a_schema_as_unknown(int status, string body, int statusOfSubjects, bool isUnknown)
     {
         registry.Response = path => path == "/subjects" ? (statusOfSubjects, statusOfSubjects == 200 ? "[]" : body) : (status, body);
         using var client = new SchemaRegistry(registry.Options);

@@ -23,7 +23,7 @@ public class TopicAdminTests(BrokerFixture fixture) : IClassFixture<BrokerFixtur
     }
 
     [Fact]
-    public async Task A_topic_is_taken_as_it_is_refused_where_it_does_not_fit_and_missed_with_a_remedy()
+    public async Task A_matching_topic_is_accepted_and_a_mismatched_or_missing_topic_is_reported_with_a_remedy()
     {
         var existing = fixture.NewTopic(3);
         (await admin.EnsureTopicAsync(existing, 3)).ShouldBe(new TopicState(existing, 3, Created: false));
@@ -42,7 +42,7 @@ public class TopicAdminTests(BrokerFixture fixture) : IClassFixture<BrokerFixtur
     }
 
     [Fact]
-    public async Task Offsets_are_found_by_ends_and_by_time()
+    public async Task Offsets_are_found_by_log_range_and_by_time()
     {
         var partition = new TopicPartition(fixture.NewTopic(2), 1);
         (await admin.QueryOffsetsAsync(partition)).ShouldBe(new LogRange(0, 0));
@@ -90,7 +90,7 @@ public class TopicAdminTests(BrokerFixture fixture) : IClassFixture<BrokerFixtur
     }
 
     [Fact]
-    public async Task A_broker_that_is_not_there_is_reported_in_time()
+    public async Task An_unreachable_broker_is_reported_within_the_timeout()
     {
         using var lonely = new TopicAdmin(new KafkaClientOptions { BootstrapServers = "127.0.0.1:1" }, timeout: TimeSpan.FromMilliseconds(500));
 

@@ -109,7 +109,7 @@ public class LookupEntryTests
         rig.Node.DeadLetters.Count.ShouldBe(1);
         rig.Node.Advance(60_000);
         rig.Node.DeadLetterReasons.ShouldBe(["unknown-device", "unknown-device", "unknown-device"]);
-        rig.Node.DeadLetters.Select(letter => $"{letter["topic"]} {letter["offset"]}").ShouldBe(["TICKETS 0", "TICKETS 1", "TICKETS 2"]);
+        rig.Node.DeadLetters.Select(deadLetter => $"{deadLetter["topic"]} {deadLetter["offset"]}").ShouldBe(["TICKETS 0", "TICKETS 1", "TICKETS 2"]);
 
         rig.Assign(20, "D", "A", "D");
         rig.Tickets.ShouldBeEmpty();

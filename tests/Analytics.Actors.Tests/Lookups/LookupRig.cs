@@ -95,7 +95,7 @@ internal sealed class LookupRig(string? pipeline = null, CoreNodeOptions? option
         {
             var rows = Node.Store.ReadDeadLettersAsync(shard.Id, new DeadLetterFilter(State: DeadLetterState.Open), 0, 1_000, default)
                 .AsTask().GetAwaiter().GetResult();
-            Node.Send(new DeadLettersRequested(shard.Id, shard.Epoch, [.. rows.Select(row => row.Letter)], DeadLetterState.Replayed, "anna"));
+            Node.Send(new DeadLettersRequested(shard.Id, shard.Epoch, [.. rows.Select(row => row.DeadLetter)], DeadLetterState.Replayed, "anna"));
         }
     }
 }

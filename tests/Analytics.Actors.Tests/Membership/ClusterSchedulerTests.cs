@@ -15,7 +15,7 @@ public sealed class ClusterSchedulerTests : IDisposable
     private IActionScheduler Scheduler => ((IScheduler)timer).Advanced;
 
     [Fact]
-    public async Task What_is_due_first_does_not_wait_for_what_was_scheduled_before_it()
+    public async Task An_action_that_is_due_first_does_not_wait_for_actions_scheduled_earlier()
     {
         Scheduler.ScheduleOnce(TimeSpan.FromHours(1), () => ran.Add("late"));
         Scheduler.ScheduleOnce(TimeSpan.FromMilliseconds(1), () => ran.Add("early"));
@@ -23,7 +23,7 @@ public sealed class ClusterSchedulerTests : IDisposable
     }
 
     [Fact]
-    public async Task What_is_repeated_comes_until_it_is_cancelled_also_where_another_one_fails()
+    public async Task A_repeated_action_runs_until_it_is_cancelled_even_if_another_action_fails()
     {
         using var cancelable = new Cancelable(Scheduler);
         Scheduler.ScheduleRepeatedly(TimeSpan.Zero, TimeSpan.FromMilliseconds(5), () => throw new InvalidOperationException("it fails each time"));
@@ -35,7 +35,7 @@ public sealed class ClusterSchedulerTests : IDisposable
     }
 
     [Fact]
-    public async Task Whoever_is_alone_no_more_need_not_wait_for_what_has_rested()
+    public async Task Repeated_actions_resume_their_normal_interval_when_the_node_is_no_longer_alone()
     {
         timer.IsAlone = true;
         Scheduler.ScheduleRepeatedly(TimeSpan.Zero, TimeSpan.FromMilliseconds(1), () => ran.Add("tick"));
@@ -45,7 +45,7 @@ public sealed class ClusterSchedulerTests : IDisposable
     }
 
     [Fact]
-    public void What_still_waits_at_the_end_runs_then_and_nothing_is_taken_after_it()
+    public void Disposal_runs_the_pending_actions_and_rejects_new_ones()
     {
         Scheduler.ScheduleOnce(TimeSpan.FromHours(1), () => ran.Add("waited"));
         timer.Dispose();
@@ -58,11 +58,11 @@ public sealed class ClusterSchedulerTests : IDisposable
     [InlineData(1_090, 200, 1_091, 1_200)]
     [InlineData(1_110, 200, 1_111, 1_400)]
     [InlineData(1_000, 200, 9_150, 9_200)]
-    public void What_is_repeated_comes_at_multiples_of_its_interval(long due, long interval, long now, long expected) =>
+    public void A_repeated_action_runs_at_multiples_of_its_interval(long due, long interval, long now, long expected) =>
         ClusterScheduler.NextMs(due, interval, now).ShouldBe(expected);
 
     [Fact]
-    public void The_nodes_own_looks_come_at_the_same_multiples_unless_their_time_is_another()
+    public void The_polls_of_the_node_align_to_the_same_multiples_unless_they_use_another_clock()
     {
         var interval = TimeSpan.FromSeconds(2);
         var (before, until, after) = (Environment.TickCount64, (long)TimerAlignment.Until(interval, TimeProvider.System).TotalMilliseconds, Environment.TickCount64);

@@ -8,7 +8,7 @@ public class LossTests
     private static readonly TimeSpan StoreOutage = TimeSpan.FromSeconds(14);
 
     [Fact]
-    public async Task A_node_that_is_gone_without_a_word_is_replaced_and_comes_back_by_itself()
+    public async Task A_node_that_disappears_without_leaving_is_replaced_and_rejoins_automatically()
     {
         await using var members = new Members();
         await members.StartAsync("one");
@@ -21,7 +21,7 @@ public class LossTests
     }
 
     [Fact]
-    public async Task A_node_is_a_member_soon_although_all_that_could_let_it_in_are_gone()
+    public async Task A_node_joins_even_if_all_members_that_could_admit_it_are_gone()
     {
         await using var members = new Members();
         var one = await members.StartAsync("one");
@@ -47,7 +47,7 @@ public class LossTests
     }
 
     [Fact]
-    public async Task Of_a_cut_cluster_one_part_goes_on_and_the_other_joins_it_again()
+    public async Task After_a_network_partition_one_side_continues_and_the_other_rejoins()
     {
         await using var members = new Members();
         var one = await members.StartAsync("one");
@@ -56,13 +56,13 @@ public class LossTests
         var before = (await members.AwaitShared("one", "two", "three")).Count;
         await Task.WhenAll(one.Cut(two), one.Cut(three), two.Cut(one), three.Cut(one));
         // Usually node one is removed. If it loses the others one at a time, they may be removed instead.
-        await members.Events.WaitUntil(seen => seen.Skip(before).Any(told => told.What == "lost"));
+        await members.Events.WaitUntil(seen => seen.Skip(before).Any(notification => notification.What == "lost"));
         // The next incarnation has a different address, which is not blocked.
         await members.RecoverAsync(members.AwaitShared(before + 1, "one", "two", "three"));
     }
 
     [Fact]
-    public async Task The_last_survivor_of_any_number_goes_on()
+    public async Task The_last_surviving_node_continues()
     {
         await using var members = new Members();
         await members.StartAsync("one");
@@ -75,14 +75,14 @@ public class LossTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_node_that_loses_the_store_but_not_the_others_gives_its_shards_up(bool hearsOfIt)
+    public async Task A_node_that_loses_the_store_but_not_the_others_gives_its_shards_up(bool failsFast)
     {
         await using var members = new Members();
         var one = await members.StartAsync("one");
         var two = await members.StartAsync("two");
         await members.AwaitShared("one", "two");
         var silence = new TaskCompletionSource();
-        if (hearsOfIt) two.Store.IsUnavailable = true;
+        if (failsFast) two.Store.IsUnavailable = true;
         else two.Store.Stall = silence.Task;
         await members.AdvanceAsync(StoreOutage);
         await members.AwaitShared("one");
@@ -107,7 +107,7 @@ public class LossTests
     }
 
     [Fact]
-    public async Task A_store_that_is_silent_when_a_node_is_gone_delays_its_replacement_and_does_not_prevent_it()
+    public async Task An_unresponsive_store_delays_the_replacement_of_a_lost_node_but_does_not_prevent_it()
     {
         await using var members = new Members();
         var one = await members.StartAsync("one", settings: "analytics.lease.lease-operation-timeout = 1 s");
@@ -124,7 +124,7 @@ public class LossTests
     }
 
     [Fact]
-    public async Task A_shard_whose_entity_has_ended_is_run_again_although_the_coordinator_looks_for_none()
+    public async Task A_shard_whose_entity_has_stopped_restarts_without_a_rebalance()
     {
         await using var members = new Members();
         var one = await members.StartAsync("one", settings: "akka.cluster.sharding.rebalance-interval = 1 h");
@@ -135,7 +135,7 @@ public class LossTests
     }
 
     [Fact]
-    public async Task Shards_are_placed_again_after_whoever_placed_them_has_stopped_to()
+    public async Task Shards_are_allocated_again_after_the_coordinator_has_stopped()
     {
         await using var members = new Members();
         var one = await members.StartAsync("one");

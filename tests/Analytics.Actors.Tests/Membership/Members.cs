@@ -17,7 +17,7 @@ using AkkaEvent = Akka.Cluster.ClusterEvent;
 namespace Analytics.Actors.Tests.Membership;
 
 /// <summary>A notification that a member received about one of its shards, or the member's release of that shard.</summary>
-internal sealed record Told(string Node, string What, int Shard);
+internal sealed record ShardNotification(string Node, string What, int Shard);
 
 /// <summary>
 /// Members of one cluster in this process, each with its own actor system. The members and their store share a paused clock,
@@ -38,16 +38,16 @@ internal sealed class Members : IAsyncDisposable
 
     public MemoryCheckpointStore Database { get; }
 
-    public EventLog<Told> Events { get; } = new();
+    public EventLog<ShardNotification> Events { get; } = new();
 
     /// <summary>Returns the owner of each shard according to the members' notifications.</summary>
-    public static string[] Owners(IReadOnlyList<Told> seen)
+    public static string[] Owners(IReadOnlyList<ShardNotification> seen)
     {
         var owners = Enumerable.Repeat("", Shards).ToArray();
-        foreach (var told in seen)
+        foreach (var notification in seen)
         {
-            if (told.What == "assigned") owners[told.Shard] = told.Node;
-            else if (told.What != "revoked" && owners[told.Shard] == told.Node) owners[told.Shard] = "";
+            if (notification.What == "assigned") owners[notification.Shard] = notification.Node;
+            else if (notification.What != "revoked" && owners[notification.Shard] == notification.Node) owners[notification.Shard] = "";
         }
 
         return owners;
@@ -55,17 +55,17 @@ internal sealed class Members : IAsyncDisposable
 
     public Member this[string node] => members.Single(member => member.Name == node);
 
-    /// <param name="asksItself">Whether the node's own address is one of its seeds, as when all nodes share one seed list.</param>
+    /// <param name="isOwnSeed">Whether the node's own address is one of its seeds, as when all nodes share one seed list.</param>
     /// <param name="settings">Additional Akka settings.</param>
     /// <param name="certificate">A user-provided certificate.</param>
     /// <param name="host">The address at which the other members reach the node.</param>
     /// <param name="prepare">Called before the node joins.</param>
     /// <param name="roles">The Akka roles. The default is the shard role alone, as on a node of an earlier release.</param>
     public async Task<Member> StartAsync(
-        string node, bool asksItself = false, string settings = "", X509Certificate2? certificate = null, string host = "127.0.0.1",
+        string node, bool isOwnSeed = false, string settings = "", X509Certificate2? certificate = null, string host = "127.0.0.1",
         Action<Member>? prepare = null, IReadOnlyList<string>? roles = null)
     {
-        var member = new Member(node, Database, clock, Events, asksItself, settings, certificate ?? NodeCertificate.Create(node), host, roles ?? ["shard"]);
+        var member = new Member(node, Database, clock, Events, isOwnSeed, settings, certificate ?? NodeCertificate.Create(node), host, roles ?? ["shard"]);
         members.Add(member);
         prepare?.Invoke(member);
         member.Membership.Start();
@@ -74,10 +74,10 @@ internal sealed class Members : IAsyncDisposable
     }
 
     /// <summary>Waits until exactly these nodes own the shards in even shares.</summary>
-    public Task<IReadOnlyList<Told>> AwaitShared(params IReadOnlyList<string> nodes) => AwaitShared(0, nodes);
+    public Task<IReadOnlyList<ShardNotification>> AwaitShared(params IReadOnlyList<string> nodes) => AwaitShared(0, nodes);
 
     /// <summary>Waits for even shares after more than the given number of events.</summary>
-    public async Task<IReadOnlyList<Told>> AwaitShared(int after, params IReadOnlyList<string> nodes)
+    public async Task<IReadOnlyList<ShardNotification>> AwaitShared(int after, params IReadOnlyList<string> nodes)
     {
         try
         {
@@ -149,14 +149,14 @@ internal sealed class Members : IAsyncDisposable
 internal sealed class Member : IShardOwner, IAsyncDisposable
 {
     private readonly string node;
-    private readonly EventLog<Told> events;
+    private readonly EventLog<ShardNotification> events;
     private readonly ILoggerFactory logging;
     private readonly EventLog<TimeSpan> brokerChecks = new();
     private volatile ActorSystem? system;
     private bool isDisposed;
 
     public Member(
-        string node, MemoryCheckpointStore database, TimeProvider time, EventLog<Told> events, bool asksItself, string more, X509Certificate2 certificate, string host,
+        string node, MemoryCheckpointStore database, TimeProvider time, EventLog<ShardNotification> events, bool isOwnSeed, string more, X509Certificate2 certificate, string host,
         IReadOnlyList<string> roles)
     {
         List<DnsEndPoint> seeds = [];
@@ -176,7 +176,7 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
             builder => builder.WithTestTimeouts().AddHocon($"akka.remote.nodes.applied-adapters = [trttl]\n{more}", HoconAddMode.Prepend).AddStartup((started, _) =>
             {
                 system = started;
-                if (asksItself) seeds.Add(new DnsEndPoint(Address.Host, Address.Port!.Value));
+                if (isOwnSeed) seeds.Add(new DnsEndPoint(Address.Host, Address.Port!.Value));
             }),
             time);
         Membership = new ClusterMembership(settings, Registrar, seeds, CheckBrokers, logger);
@@ -204,18 +204,18 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
     /// <summary>A callback that delays the release of a shard.</summary>
     public Func<Task> Releasing { get; set; } = () => Task.CompletedTask;
 
-    void IShardOwner.Assigned(ShardId shard) => events.Add(new Told(node, "assigned", shard.Value));
+    void IShardOwner.Assigned(ShardId shard) => events.Add(new ShardNotification(node, "assigned", shard.Value));
 
     async Task IShardOwner.ReleaseAsync(ShardId shard)
     {
-        events.Add(new Told(node, "revoked", shard.Value));
+        events.Add(new ShardNotification(node, "revoked", shard.Value));
         await Releasing();
-        events.Add(new Told(node, "released", shard.Value));
+        events.Add(new ShardNotification(node, "released", shard.Value));
     }
 
-    void IShardOwner.Deliver(Core.Protocol.ShardMessage message) => events.Add(new Told(node, $"heard {message.Told.Sum(told => told.Value.Length)}", message.To));
+    void IShardOwner.Deliver(Core.Protocol.ShardMessage message) => events.Add(new ShardNotification(node, $"heard {message.Entries.Sum(item => item.Value.Length)}", message.To));
 
-    void IShardOwner.Lost(ShardId shard) => events.Add(new Told(node, "lost", shard.Value));
+    void IShardOwner.Lost(ShardId shard) => events.Add(new ShardNotification(node, "lost", shard.Value));
 
     /// <summary>Returns the member's view of the cluster and its log, for the message of a failed test.</summary>
     public string Describe() =>

@@ -14,7 +14,7 @@ public class MembershipTests
         await members.AwaitShared("one", "two", "three");
         // A node records its cluster id shortly after it has joined.
         foreach (var node in new[] { "one", "two", "three" })
-            await members[node].Store.Registrations.WaitUntil(told => told.Any(entry => entry.Member.Cluster.Length > 0));
+            await members[node].Store.Registrations.WaitUntil(entries => entries.Any(entry => entry.Member.Cluster.Length > 0));
         (await members.Database.ReadNodesAsync(default)).Select(row => row.Entry.Member.Cluster).Distinct().Count().ShouldBe(1);
     }
 
@@ -38,7 +38,7 @@ public class MembershipTests
         var released = new TaskCompletionSource();
         one.Releasing = () => released.Task;
         var starting = members.StartAsync("two");
-        await members.Events.WaitUntil(seen => seen.Any(told => told.What == "revoked"));
+        await members.Events.WaitUntil(seen => seen.Any(notification => notification.What == "revoked"));
         released.SetResult();
         var two = await starting;
         await members.AwaitShared("one", "two");
@@ -47,53 +47,56 @@ public class MembershipTests
 
         // A shard never has two owners. It is assigned only after its release.
         var owners = new Dictionary<int, string>();
-        foreach (var told in seen)
+        foreach (var notification in seen)
         {
-            if (told.What == "assigned")
-                owners.TryAdd(told.Shard, told.Node).ShouldBeTrue($"{told.Node} was given shard {told.Shard} before {owners[told.Shard]} had released it");
-            else if (told.What == "released") owners.Remove(told.Shard);
+            if (notification.What == "assigned")
+                owners.TryAdd(notification.Shard, notification.Node)
+                    .ShouldBeTrue($"{notification.Node} was given shard {notification.Shard} before {owners[notification.Shard]} had released it");
+            else if (notification.What == "released") owners.Remove(notification.Shard);
         }
 
-        seen.ShouldAllBe(told => told.What != "lost");
-        seen.Count(told => told is { Node: "one", What: "released" }).ShouldBe(Members.Shards / 2, "what stays is not taken from anybody");
+        seen.ShouldAllBe(notification => notification.What != "lost");
+        seen.Count(notification => notification is { Node: "one", What: "released" }).ShouldBe(Members.Shards / 2, "what stays is not taken from anybody");
     }
 
     [Fact]
-    public async Task What_is_told_to_a_shard_reaches_the_node_that_runs_it()
+    public async Task A_message_to_a_shard_reaches_the_node_that_runs_the_shard()
     {
         await using var members = new Members();
         var one = await members.StartAsync("one");
         await members.StartAsync("two");
-        var owners = (await members.AwaitShared("one", "two")).Where(told => told.What == "assigned").GroupBy(told => told.Shard)
+        var owners = (await members.AwaitShared("one", "two")).Where(notification => notification.What == "assigned")
+            .GroupBy(notification => notification.Shard)
             .ToDictionary(shard => shard.Key, shard => shard.Last().Node);
         // This is the maximum record size.
         const int Most = 16 << 20;
         for (var shard = 0; shard < Members.Shards; shard++)
         {
             var message = new Core.Protocol.ShardMessage { From = 0, To = shard,
-                Told = { new Core.Protocol.Told { Value = ByteString.CopyFrom(new byte[shard == Members.Shards - 1 ? Most : shard]) } } };
+                Entries = { new Core.Protocol.MessageEntry { Value = ByteString.CopyFrom(new byte[shard == Members.Shards - 1 ? Most : shard]) } } };
             one.Membership.Send(message);
         }
 
-        var seen = await members.Events.WaitUntil(seen => seen.Count(told => told.What.StartsWith("heard", StringComparison.Ordinal)) == Members.Shards);
-        seen.Where(told => told.What.StartsWith("heard", StringComparison.Ordinal)).OrderBy(told => told.Shard)
-            .Select(told => (told.Shard, told.What, told.Node))
+        var seen = await members.Events.WaitUntil(seen =>
+            seen.Count(notification => notification.What.StartsWith("heard", StringComparison.Ordinal)) == Members.Shards);
+        seen.Where(notification => notification.What.StartsWith("heard", StringComparison.Ordinal)).OrderBy(notification => notification.Shard)
+            .Select(notification => (notification.Shard, notification.What, notification.Node))
             .ShouldBe(Enumerable.Range(0, Members.Shards).Select(shard => (shard, $"heard {(shard == Members.Shards - 1 ? Most : shard)}", owners[shard])));
     }
 
     [Fact]
-    public async Task A_node_among_whose_seeds_it_is_itself_founds_no_second_cluster()
+    public async Task A_node_that_is_its_own_seed_does_not_form_a_second_cluster()
     {
         await using var members = new Members();
         var founder = new NodeEntry("founder", "session", "", "1.2.3", ["shard"], NodeState.Starting, 0, 0, default,
             0) { Member = MemberEntry.None with { Address = "akka.tcp://analytics@127.0.0.1:1#1" } };
         await members.Database.RegisterAsync(founder, default);
         await members.Database.FoundAsync(founder.Session, founder.Member.Address, default);
-        var starting = members.StartAsync("one", asksItself: true);
+        var starting = members.StartAsync("one", isOwnSeed: true);
         var one = members["one"];
         await one.Log.WaitFor("Joining the cluster of a node that is starting");
         one.Store.Registrations.Clear();
-        await one.Store.Registrations.WaitUntil(told => told.Count > 20);
+        await one.Store.Registrations.WaitUntil(entries => entries.Count > 20);
         one.Membership.Members.ShouldBeEmpty();
         await members.Database.RegisterAsync(founder with { State = NodeState.Left }, default);
         await starting;
@@ -101,7 +104,7 @@ public class MembershipTests
     }
 
     [Fact]
-    public async Task A_node_of_another_protocol_is_waited_for()
+    public async Task A_node_waits_while_a_node_with_another_protocol_is_running()
     {
         await using var members = new Members();
         var other = new NodeEntry("other", "session", "", "9.0.0", ["shard"], NodeState.Running, 0, 0, default,

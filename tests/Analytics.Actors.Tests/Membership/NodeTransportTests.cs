@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tests.Membership;
 public class NodeTransportTests
 {
     [Fact]
-    public async Task Whose_certificate_stands_in_no_row_is_refused_and_told_of_once()
+    public async Task A_peer_with_an_unregistered_certificate_is_rejected_and_logged_once()
     {
         await using var members = new Members();
         var one = await members.StartAsync("one");
@@ -59,7 +59,7 @@ public class NodeTransportTests
 
     /// <summary>A firewall may drop such a request, which would then exceed the handshake timeout.</summary>
     [Fact]
-    public async Task Nobody_asks_the_network_for_the_issuer_of_a_certificate()
+    public async Task The_issuer_of_a_certificate_is_never_fetched_from_the_network()
     {
         var folder = Directory.CreateTempSubdirectory("analytics-issuer-");
         using var silent = new TcpListener(IPAddress.Loopback, 0);
@@ -92,14 +92,14 @@ public class NodeTransportTests
     [InlineData("\u0016\u0003\u0001\u00ff\u00ff")]
     [InlineData("")]
     [Trait("Tier", "Full")]
-    public async Task Who_speaks_something_else_is_cut_off_and_disturbs_nobody(string said)
+    public async Task A_peer_with_another_protocol_is_disconnected_and_does_not_affect_the_cluster(string payload)
     {
         await using var members = new Members();
         // An incomplete handshake ends only by this timeout. If the timeout hits the second member, Akka connects again.
         var one = await members.StartAsync("one", settings: "akka.remote.nodes.tls-handshake-timeout = 3 s");
         using var connection = new TcpClient();
         await connection.ConnectAsync(one.Address.Host, one.Address.Port!.Value);
-        await connection.GetStream().WriteAsync(System.Text.Encoding.Latin1.GetBytes(said));
+        await connection.GetStream().WriteAsync(System.Text.Encoding.Latin1.GetBytes(payload));
         await EndOf(connection.GetStream());
         await members.StartAsync("two");
         await members.AwaitShared("one", "two");

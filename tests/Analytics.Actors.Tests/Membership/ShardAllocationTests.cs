@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tests.Membership;
 public sealed class ShardAllocationTests() : TestKit("akka.test.single-expect-default = 60s")
 {
     [Fact]
-    public async Task Where_one_is_nowhere_for_the_moment_none_moves()
+    public async Task No_shard_is_rebalanced_while_a_shard_is_unallocated()
     {
         var other = Sys.ActorOf(Props.Create(() => new Forwarder(TestActor)));
         var placed = ImmutableDictionary<IActorRef, IImmutableList<string>>.Empty.Add(TestActor, Numbers(0, 5)).Add(other, Numbers(5, 1));

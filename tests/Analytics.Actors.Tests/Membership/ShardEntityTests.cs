@@ -12,7 +12,7 @@ public class ShardEntityTests() : TestKit("akka.test.single-expect-default = 60s
     private static readonly ShardId Shard = new(3);
 
     [Fact]
-    public void It_takes_the_shard_over_when_it_starts_and_ends_only_when_the_shard_is_released()
+    public void The_entity_takes_over_its_shard_at_start_and_stops_only_after_the_release()
     {
         var owner = new Owner(TestActor);
         var entity = Watch(Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, owner))));
@@ -31,7 +31,7 @@ public class ShardEntityTests() : TestKit("akka.test.single-expect-default = 60s
     }
 
     [Fact]
-    public void A_release_that_fails_holds_nobody_up()
+    public void A_failed_release_does_not_block_the_handoff()
     {
         var owner = new Owner(TestActor);
         var entity = Watch(Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, owner))));
@@ -44,7 +44,7 @@ public class ShardEntityTests() : TestKit("akka.test.single-expect-default = 60s
     }
 
     [Fact]
-    public void One_that_ends_without_a_handoff_has_lost_its_shard()
+    public void An_entity_that_stops_without_a_handoff_reports_its_shard_as_lost()
     {
         var entity = Sys.ActorOf(Props.Create(() => new ShardEntity(Shard, new Owner(TestActor))));
         ExpectMsg("assigned 3");

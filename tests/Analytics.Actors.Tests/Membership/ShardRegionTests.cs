@@ -26,7 +26,7 @@ public class ShardRegionTests() : TestKit(Configuration)
         .WithFallback(Akka.DistributedData.DistributedData.DefaultConfig());
 
     [Fact]
-    public async Task A_region_starts_every_shard_that_is_asked_for_and_releases_each_when_it_ends()
+    public async Task A_region_starts_every_requested_shard_and_releases_each_at_shutdown()
     {
         var cluster = Cluster.Get(Sys);
         await cluster.JoinAsync(cluster.SelfAddress);

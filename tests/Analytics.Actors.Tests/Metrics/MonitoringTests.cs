@@ -28,16 +28,16 @@ public sealed partial class MonitoringTests
     }
 
     [Fact]
-    public async Task Every_alert_names_a_verb_that_there_is()
+    public async Task Every_alert_names_an_existing_command()
     {
         var commands = ValuesOf("alerts.yaml", "command").ToList();
         commands.Count.ShouldBe(ValuesOf("alerts.yaml", "alert").Count(), "an alert without \"command\" does not say where to begin");
         foreach (var command in commands.Distinct())
         {
-            var verb = command.Split(" --")[0].Split(' ');
-            verb[0].ShouldBe("analytics");
-            var help = await CommandRun.RunAsync([.. verb[1..], "--help"]);
-            help.Output.ShouldContain($" {string.Join(' ', verb[1..])} [", customMessage: $"{command}: no such verb");
+            var words = command.Split(" --")[0].Split(' ');
+            words[0].ShouldBe("analytics");
+            var help = await CommandRun.RunAsync([.. words[1..], "--help"]);
+            help.Output.ShouldContain($" {string.Join(' ', words[1..])} [", customMessage: $"{command}: no such verb");
         }
     }
 
@@ -45,7 +45,7 @@ public sealed partial class MonitoringTests
     [InlineData("sum by (job, topic) (rate(lag{job=\"a\", topic!~\".+[.]x\"}[5m])) > 10000 unless on (job) other == 1", "lag,other")]
     [InlineData("histogram_quantile(0.95, sum by (le) (rate(seconds_bucket[$__rate_interval])))", "seconds_bucket")]
     [InlineData("deriv(sum(a)[10m:1m]) > 24 * 3600 or vector(0)", "a")]
-    public void Names_of_metrics_are_told_from_everything_else(string expression, string metrics) =>
+    public void Metric_names_are_extracted_from_an_expression(string expression, string metrics) =>
         string.Join(',', MetricsOf(expression)).ShouldBe(metrics);
 
     private static IEnumerable<string> MetricsOf(string expression) =>
@@ -63,8 +63,8 @@ public sealed partial class MonitoringTests
         var yaml = new YamlStream();
         yaml.Load(text);
         return [.. yaml.Documents.SelectMany(document => document.AllNodes).OfType<YamlMappingNode>().SelectMany(node => node.Children)
-            .Where(member => member.Key is YamlScalarNode { Value: { } key } && keys.Contains(key))
-            .Select(member => ((YamlScalarNode)member.Value).Value ?? "")];
+            .Where(field => field.Key is YamlScalarNode { Value: { } key } && keys.Contains(key))
+            .Select(field => ((YamlScalarNode)field.Value).Value ?? "")];
     }
 
     // Matches strings, selectors, ranges and label lists.

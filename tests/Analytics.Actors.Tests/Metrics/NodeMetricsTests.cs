@@ -28,7 +28,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     [InlineData("batch_station_count", "histogram")]
     [InlineData("data_quality_availability_ratio", "histogram")]
     [InlineData("data_quality_missing_topics", "gauge")]
-    public void The_contract_s_metrics_are_there_from_the_beginning(string name, string type) =>
+    public void The_metrics_of_the_contract_exist_from_the_start(string name, string type) =>
         Scrape().Families[name].Type.ShouldBe(type);
 
     [Fact]
@@ -121,7 +121,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     }
 
     [Fact]
-    public void Everything_else_arrives_under_its_name()
+    public void The_remaining_metrics_are_exported_under_their_names()
     {
         metrics.Produced("MODULE-OUTPUT-PV_PREDICTION", 0.004);
         metrics.CheckpointCommitted(0.02, 70_000, 16);
@@ -185,7 +185,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     }
 
     [Fact]
-    public void What_was_given_out_stays_as_it_was_while_the_loops_count_on()
+    public void Returned_snapshots_do_not_change_when_counting_continues()
     {
         var before = (metrics.FetchedByTopic, metrics.UploadsByTopic, metrics.BatchesByModule, metrics.MisplacedByPartition);
 
@@ -199,7 +199,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     }
 
     [Fact]
-    public void What_a_lost_shard_or_partition_told_leaves_the_text()
+    public void The_series_of_a_lost_shard_or_partition_are_removed()
     {
         ShardId kept = new(1), lost = new(2);
         foreach (var shard in new[] { kept, lost })
@@ -238,7 +238,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     }
 
     [Fact]
-    public void Numbers_are_written_whole_in_any_size_and_culture()
+    public void Numbers_of_any_size_are_written_without_loss()
     {
         using var meter = new Meter("odd numbers");
         using var text = new PrometheusText(meter);
@@ -253,7 +253,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     }
 
     [Fact]
-    public void A_name_that_prometheus_does_not_take_is_refused()
+    public void A_name_that_is_invalid_in_Prometheus_is_rejected()
     {
         using var meter = new Meter("odd names");
         using var text = new PrometheusText(meter);
@@ -262,7 +262,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     }
 
     [Fact]
-    public void Two_nodes_in_one_process_do_not_count_for_each_other()
+    public void Two_nodes_in_one_process_have_separate_metrics()
     {
         using var other = new NodeMetrics();
         other.BatchEnded("pv_prediction", timedOut: true, 1);
@@ -270,7 +270,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
     }
 
     [Fact]
-    public async Task Nothing_is_lost_when_many_threads_count_and_somebody_scrapes()
+    public async Task No_count_is_lost_when_many_threads_count_during_scrapes()
     {
         const int Threads = 4, Times = 20_000;
         var counting = Enumerable.Range(0, Threads).Select(thread => Task.Run(() =>
@@ -331,7 +331,7 @@ public sealed partial class NodeMetricsTests(ITestOutputHelper output) : IDispos
 
     /// <summary>Validates the output with Prometheus' own linter. It may object only to one name, which the contract prescribes.</summary>
     [PromtoolFact]
-    public void Promtool_reads_the_text_and_dislikes_only_the_name_that_is_given()
+    public void Promtool_accepts_the_text_and_objects_only_to_the_prescribed_name()
     {
         metrics.RecordsApplied("odd \" \\ \n topic", 1);
         metrics.CallFinished("pv_prediction", 0.2, CallOutcomeKind.Result);
@@ -401,9 +401,9 @@ public sealed class ExpositionFormatTests
     [InlineData(Histogram + "h_bucket{le=\"1\"} 1\nh_bucket{le=\"+Inf\"} 2\nh_sum 1\nh_count 3\n")]
     [InlineData(Histogram + "h_bucket{le=\"1\"} 1\nh_sum 1\nh_count 1\n")]
     [InlineData(Histogram + "h_bucket{le=\"2\"} 1\nh_bucket{le=\"1\"} 1\nh_bucket{le=\"+Inf\"} 1\nh_sum 1\nh_count 1\n")]
-    public void What_is_wrong_is_refused(string text) => Should.Throw<FormatException>(() => ExpositionFormat.Parse(text));
+    public void Invalid_text_is_rejected(string text) => Should.Throw<FormatException>(() => ExpositionFormat.Parse(text));
 
     [Fact]
-    public void What_is_right_is_read() =>
+    public void Valid_text_is_parsed() =>
         ExpositionFormat.Parse(Head + "a_total{x=\"a\\\"b\",y=\"\"} 1.5e+3\n").Value("a_total", "x", "a\"b", "y", "").ShouldBe(1500);
 }

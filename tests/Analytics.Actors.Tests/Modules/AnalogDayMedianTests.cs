@@ -35,7 +35,7 @@ public class AnalogDayMedianTests
     }
 
     [Fact]
-    public void Few_samples_give_the_value_at_half_of_the_weight_computed_by_hand()
+    public void Few_samples_give_the_weighted_median_computed_by_hand()
     {
         // The history has two hours, 10 and then 20, so the first forecast hour has no previous day. The sorted samples are 10 with weight 3 x 0.8 = 2.4,
         // 15 (the mean) with 0.7, and 20 with 3. The total weight is 6.1, and half is 3.05. The midpoints of 10, 15 and 20 are 1.2, 2.75 and 4.6. The
@@ -52,7 +52,7 @@ public class AnalogDayMedianTests
     }
 
     [Fact]
-    public void A_day_that_began_like_now_weighs_more_than_one_that_did_not()
+    public void A_day_with_a_similar_start_weighs_more_than_other_days()
     {
         // Days alternate between idle and busy, and a last hour of 50 precedes a busy day. The two histories differ only in the newest hour.
         static double Load(int day, int hour) => hour == 23 ? (day % 2 == 0 ? 50 : 0) : day % 2 == 0 ? 0 : 100;
@@ -90,7 +90,7 @@ public class AnalogDayMedianTests
     }
 
     [Fact]
-    public void A_run_of_zeros_that_still_goes_on_counts_as_out_of_service()
+    public void An_ongoing_run_of_zeros_counts_as_out_of_service()
     {
         var (forecast, hours) = Forecast(Week((day, _) => day < 5 ? 30 : 0));
         hours.ShouldBe(168);

@@ -107,7 +107,7 @@ public class EvaluationModelTests
     }
 
     [Fact]
-    public void Equipment_at_work_is_counted_by_state_and_else_by_power()
+    public void Active_equipment_is_counted_by_state_and_otherwise_by_power()
     {
         // The modules of H1 are working, idle, and faulted with power (the state decides). Those of H2 have an unknown state with power, no state and no
         // power, and neither value. The third entry is not an object. Two of five known modules and one of two hosts are working.
@@ -130,7 +130,7 @@ public class EvaluationModelTests
     [InlineData("{}")]
     [InlineData("""{"sendTime": [], "outputPowerPerStationAvg": [], "car_price": {"feeNo": ["01"]}}""")]
     [InlineData("""{"device_host_dcdc": [], "device_host_acdc": null}""")]
-    public void Without_a_grid_or_equipment_there_is_nothing(string json) => Call(json).ShouldBeNull();
+    public void Without_a_grid_or_equipment_there_is_no_result(string json) => Call(json).ShouldBeNull();
 
     [Theory]
     [InlineData("""{"outputPowerPerStationAvg": [1, null], "car_price": {"feeNo": {}}}""")]

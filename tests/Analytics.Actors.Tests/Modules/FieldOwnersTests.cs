@@ -14,7 +14,7 @@ public class FieldOwnersTests
 
     /// <summary>Compares the cached field owners with a direct implementation of the rule, for a sequence of inputs.</summary>
     [Fact]
-    public void Owners_of_an_earlier_input_are_those_of_the_input()
+    public void Cached_field_owners_equal_the_owners_computed_for_each_input()
     {
         var fragment = from list in Gen.Choose(0, Lists.Length) from values in Gen.Choose(0, 2).ListOf(3) select (list, values);
         var input = from count in Gen.Choose(0, 4) from fragments in fragment.ListOf(count) select fragments;

@@ -33,7 +33,7 @@ public class ForecastEvaluationTests(ITestOutputHelper output)
     }
 
     [SharedDataFact]
-    public void The_report_says_the_same_as_text_and_as_JSON()
+    public void The_text_report_and_the_JSON_report_agree()
     {
         var report = ForecastEvaluation.Run(Request with { Melbourne = ["0", "34"] });
         var json = new JsonObject();

@@ -21,19 +21,19 @@ internal static class JsonInput
 
     private sealed class JsonFragment(string json) : InputFragment
     {
-        private readonly Dictionary<string, JsonElement> members =
-            JsonDocument.Parse(json).RootElement.EnumerateObject().ToDictionary(member => member.Name, member => member.Value);
+        private readonly Dictionary<string, JsonElement> fields =
+            JsonDocument.Parse(json).RootElement.EnumerateObject().ToDictionary(field => field.Name, field => field.Value);
 
-        public override IReadOnlyList<string> Names => [.. members.Keys];
+        public override IReadOnlyList<string> Names => [.. fields.Keys];
 
-        public override ReadOnlyMemory<byte> GetJson(string name) => Encoding.UTF8.GetBytes(members[name].GetRawText());
+        public override ReadOnlyMemory<byte> GetJson(string name) => Encoding.UTF8.GetBytes(fields[name].GetRawText());
 
         public override bool TryGetSeries(string name, out NumericSeries series)
         {
             series = default;
-            var member = members[name];
-            if (member.ValueKind != JsonValueKind.Array) return false;
-            var rows = member.EnumerateArray().ToList();
+            var field = fields[name];
+            if (field.ValueKind != JsonValueKind.Array) return false;
+            var rows = field.EnumerateArray().ToList();
             var lists = rows.Count > 0 && rows.TrueForAll(row => row.ValueKind == JsonValueKind.Array);
             var columns = lists ? rows[0].GetArrayLength() : 1;
             if (lists && rows.Exists(row => row.GetArrayLength() != columns)) return false;

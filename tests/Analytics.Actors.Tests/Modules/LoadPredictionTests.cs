@@ -14,7 +14,7 @@ public class LoadPredictionTests
     private static string Numbers(int count, double value) => JsonSerializer.Serialize(Enumerable.Repeat(value, count));
 
     [Fact]
-    public void The_result_has_every_documented_member()
+    public void The_result_has_every_documented_field()
     {
         var result = Call($$"""
             {"gridCapacity": 630, "sendTime": {{Times("2023-04-01 00:00:00", 168)}}, "outputPowerPerStationAvg": {{Numbers(168, 12.5)}}}
@@ -43,7 +43,7 @@ public class LoadPredictionTests
     }
 
     [Fact]
-    public void A_station_series_of_nulls_leaves_the_word_to_the_guns()
+    public void A_station_series_of_nulls_falls_back_to_the_gun_series()
     {
         var result = Call("""{"outputPowerPerStationAvg": [null, null], "outputPowerPerGunAvg": [[4, 5], [3, 6]]}""")!.Value;
         result.GetProperty("loadForecast")[0].GetDouble().ShouldBe(9);
@@ -70,7 +70,7 @@ public class LoadPredictionTests
     }
 
     [Fact]
-    public void Times_that_cannot_be_read_leave_a_forecast_without_times()
+    public void Unreadable_times_give_a_forecast_without_times()
     {
         var result = Call("""{"sendTime": ["x", null], "outputPowerPerStationAvg": [2, 2]}""")!.Value;
         result.GetProperty("forecastTime").ValueKind.ShouldBe(JsonValueKind.Null);

@@ -45,14 +45,14 @@ public class ModuleCatalogTests
     }
 
     [Fact]
-    public void An_own_module_takes_the_place_of_a_built_in_one()
+    public void A_user_module_replaces_a_built_in_module()
     {
         var own = new Named("load_prediction");
         ModuleCatalog.WithBuiltIns().Add(own).Find("load_prediction").ShouldBeSameAs(own);
     }
 
     [Fact]
-    public void Two_own_modules_of_one_name_are_refused()
+    public void Two_user_modules_with_the_same_name_are_rejected()
     {
         var catalog = ModuleCatalog.WithBuiltIns().Add(new Named("load_prediction"));
         Should.Throw<ArgumentException>(() => catalog.Add(new Named("load_prediction"))).Message.ShouldContain("load_prediction");
@@ -60,7 +60,7 @@ public class ModuleCatalogTests
     }
 
     [Fact]
-    public async Task Modules_of_an_assembly_are_made_and_run()
+    public async Task Modules_of_an_assembly_are_created_and_run()
     {
         // The load context has its own copy of the type. Only IModule is shared with this process.
         var modules = ModuleCatalog.LoadFrom(typeof(UserModule).Assembly.Location);
@@ -72,7 +72,7 @@ public class ModuleCatalogTests
     }
 
     [Fact]
-    public void What_holds_no_modules_is_refused_with_its_path()
+    public void A_file_without_modules_is_rejected_with_its_path()
     {
         Should.Throw<ModuleLoadException>(() => ModuleCatalog.LoadFrom("/nowhere/modules.dll")).Message.ShouldContain("/nowhere/modules.dll");
         Should.Throw<ModuleLoadException>(() => ModuleCatalog.LoadFrom(typeof(Shouldly.Should).Assembly.Location)).Message.ShouldContain("parameterless");

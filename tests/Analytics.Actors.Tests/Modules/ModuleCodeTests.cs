@@ -42,7 +42,7 @@ public sealed class ModuleCodeTests : IDisposable
     [InlineData("python:analyses.load:Model.predict")]
     [InlineData("csharp:My.Analyses.dll#My.Analyses.PeakPower")]
     [InlineData("csharp:peak/bin/Peak.dll#Peak")]
-    public void Code_is_named_by_language_place_and_name(string text) => ModuleCode.TryParse(text)!.ToString().ShouldBe(text);
+    public void Code_is_named_by_language_location_and_name(string text) => ModuleCode.TryParse(text)!.ToString().ShouldBe(text);
 
     [Theory]
     [InlineData("")]
@@ -60,7 +60,7 @@ public sealed class ModuleCodeTests : IDisposable
     [InlineData("csharp:My.exe#T")]
     [InlineData("csharp:My.dll#")]
     [InlineData("ruby:load:predict")]
-    public void Anything_else_is_refused_with_what_would_be_right(string text)
+    public void An_invalid_code_reference_is_rejected_with_the_expected_form(string text)
     {
         ModuleCode.TryParse(text).ShouldBeNull();
         var problem = Read($$"""{ "topics": ["T"], "code": {{System.Text.Json.JsonSerializer.Serialize(text)}} }""").Problems.ShouldHaveSingleItem();
@@ -72,7 +72,7 @@ public sealed class ModuleCodeTests : IDisposable
     [InlineData("""{ "topics": ["T"], "settings": { "a": 1 } }""", "settings", "only to a module with \"code\"")]
     [InlineData("""{ "topics": ["T"], "code": "csharp:M.dll#M", "python": "torch" }""", "python", "is Python")]
     [InlineData("""{ "topics": ["T"], "code": "python:m:f", "settings": [1] }""", "settings", "must be an object")]
-    public void What_belongs_to_code_alone_is_refused_without_it(string module, string key, string rule)
+    public void Invalid_or_misplaced_code_options_are_rejected(string module, string key, string rule)
     {
         var problem = Read(module).Problems.ShouldHaveSingleItem();
         problem.Path.ShouldBe($"modules.m.{key}");
@@ -80,7 +80,7 @@ public sealed class ModuleCodeTests : IDisposable
     }
 
     [Fact]
-    public void A_file_is_found_below_the_allowed_folders_alone()
+    public void A_file_is_found_only_in_the_allowed_folders()
     {
         Write("a/load.py");
         Write("b/load.py");
@@ -95,7 +95,7 @@ public sealed class ModuleCodeTests : IDisposable
     }
 
     [Fact]
-    public void An_interpreter_is_one_that_the_node_allows()
+    public void Only_interpreters_that_the_node_allows_are_used()
     {
         Write("venvs/torch/bin/python3");
         Write("modules/.venv/bin/python");
@@ -144,7 +144,7 @@ public sealed class ModuleCodeTests : IDisposable
     }
 
     [Fact]
-    public void An_assembly_goes_when_no_module_of_it_is_used_any_more()
+    public void An_assembly_is_unloaded_when_none_of_its_modules_is_in_use()
     {
         var module = Unused();
         for (var round = 0; round < 10 && module.IsAlive; round++)
@@ -167,7 +167,7 @@ public sealed class ModuleCodeTests : IDisposable
         Should.Throw<ModuleLoadException>(() => Make(typeof(ConfigurableModule), settings)).Message.ShouldContain(expected);
 
     [Fact]
-    public void What_is_no_module_of_the_assembly_is_refused_with_the_nearest_one()
+    public void A_type_that_is_not_a_module_is_rejected_and_a_similar_name_is_suggested()
     {
         Should.Throw<ModuleLoadException>(() => Make(typeof(UserModule), """{"a": 1}""")).Message.ShouldContain("accepts no settings");
         Should.Throw<ModuleLoadException>(() => Make(typeof(ModuleCodeTests), null)).Message.ShouldContain("does not implement");
@@ -177,7 +177,7 @@ public sealed class ModuleCodeTests : IDisposable
     }
 
     [Fact]
-    public void A_node_reads_what_it_allows_relative_to_its_file()
+    public void The_code_allowlist_of_a_node_is_relative_to_its_configuration_file()
     {
         using var node = new Configuration.ConfigurationFolder($$"""
             { {{Configuration.ConfigurationFolder.Minimal}},

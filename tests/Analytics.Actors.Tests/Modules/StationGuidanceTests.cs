@@ -28,7 +28,7 @@ public class StationGuidanceTests
     }
 
     [Fact]
-    public void What_is_not_known_gives_half_of_its_points()
+    public void An_unknown_factor_gives_half_of_its_points()
     {
         var result = Call("""{"gunUtilisation": 1}""");
         Reasons(result).ShouldBe([("spare-power-unknown", 20), ("free-guns", 0), ("idle-equipment-unknown", 7.5), ("guns-just-freed-unknown", 7.5)]);
@@ -37,7 +37,7 @@ public class StationGuidanceTests
     }
 
     [Fact]
-    public void Without_a_grid_capacity_the_peak_of_the_window_stands_for_it()
+    public void Without_a_grid_capacity_the_peak_of_the_window_is_used()
     {
         var reasons = Reasons(Call("""{"loadForecast": [15, 15, 15], "gridCapacityKw": null, "peakPowerKw": 60}"""));
         reasons[0].ShouldBe(("spare-power", 30));
@@ -57,13 +57,13 @@ public class StationGuidanceTests
     [InlineData("{}")]
     [InlineData("""{"car_order": [{"gunNo": "1", "endChargeTime": "t"}]}""")]
     [InlineData("""{"loadForecast": [1, 2], "gunUtilisation": null, "energyKwh": "x"}""")]
-    public void Without_either_result_there_is_nothing(string json) => Call(json).ShouldBeNull();
+    public void Without_either_dependency_result_there_is_no_result(string json) => Call(json).ShouldBeNull();
 
     [Theory]
     [InlineData("""{"energyKwh": 1, "loadForecast": [1, null, 3], "car_order": {"a": 1}}""")]
     [InlineData("""{"energyKwh": 1, "loadForecast": [1e308, 1e308, 1e308], "gridCapacityKw": 1e-300, "car_order": [null, 5, "x", {"gunNo": "\ud800"}]}""")]
     [InlineData("""{"energyKwh": 1, "loadForecast": "x", "peakPowerKw": [1], "gunUtilisation": {"a": 1}, "equipmentAtWorkShare": true}""")]
-    public void Odd_input_gives_a_score_all_the_same(string json)
+    public void Odd_input_still_gives_a_score(string json)
     {
         var score = Call(json)!.Value.GetProperty("score").GetDouble();
         score.ShouldBeInRange(0, 100);

@@ -22,7 +22,7 @@ public class StudyTests
     }
 
     [SharedDataFact]
-    public async Task The_fees_earn_more_than_a_flat_one_and_lower_the_peaks_however_drivers_answer()
+    public async Task The_fees_earn_more_than_a_flat_fee_and_lower_the_peaks_for_every_driver_response()
     {
         var report = await PriceEvaluation.RunAsync(Request, CancellationToken.None);
         for (var column = 0; column < report.Columns.Count; column += 2)
@@ -33,7 +33,7 @@ public class StudyTests
     }
 
     [SharedDataFact]
-    public async Task The_fans_take_a_third_less_than_a_thermostats_and_no_host_passes_its_limit()
+    public async Task The_fans_use_a_third_less_energy_than_with_a_thermostat_and_no_host_exceeds_its_limit()
     {
         var report = await ThermalEvaluation.RunAsync(Request with { Melbourne = ["7", "13"] }, CancellationToken.None);
         report.Stations.Count.ShouldBe(2);
@@ -42,7 +42,7 @@ public class StudyTests
     }
 
     [SharedDataFact]
-    public async Task What_the_modules_make_of_one_record_stands_on_one_page()
+    public async Task The_module_results_for_one_record_are_shown_on_one_page()
     {
         var page = await MeasuredDay.PageAsync(Request.Data, Request.Pipeline);
         page.ShouldContain("SCHEDULE-STATION-REALTIME-DATA:0:6");

@@ -135,7 +135,7 @@ public sealed class OcppEnergyTests
     [Theory]
     [InlineData(-1)]
     [InlineData(4711)]
-    public void A_start_that_was_answered_with_an_error_finds_its_stop(int stopId)
+    public void A_start_that_received_an_error_response_is_matched_with_its_stop(int stopId)
     {
         var charger = new OcppNode().At(0, Start(0, 2, 5500, "other"), Result(7, "other"), Start(0, 1, 5000), "[4,'s','InternalError','',{}]")
             .At(20, Stop(20, stopId, 6000)).At(21);

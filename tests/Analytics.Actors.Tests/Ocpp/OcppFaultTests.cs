@@ -91,7 +91,7 @@ public sealed class OcppFaultTests
     [Theory]
     [InlineData("")]
     [InlineData("Many")]
-    public void A_full_table_makes_room_for_a_new_fault(string code)
+    public void A_full_table_evicts_an_entry_for_a_new_fault(string code)
     {
         List<FaultState> entries = [];
         foreach (var number in Enumerable.Range(0, 300))

@@ -50,7 +50,7 @@ public sealed partial class OcppLogTests
     [InlineData(7, false)]
     [InlineData(8, false)]
     [InlineData(7, true)]
-    public void A_start_that_was_answered_twice_may_stop_with_either_id(int id, bool restarts)
+    public void A_start_that_received_two_results_may_stop_with_either_id(int id, bool restarts)
     {
         var charger = new OcppNode { Restarts = restarts }.At(0, Start(0, 1, 1000), Start(0, 1, 1000, "s2"), Result(7), Result(8, "s2"))
             .At(10, Meter(10, 1, id, Wh(2000))).At(20, Stop(20, id, 4000)).Finish();

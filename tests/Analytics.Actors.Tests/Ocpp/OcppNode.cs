@@ -29,7 +29,7 @@ internal sealed class OcppNode(string sessionOptions = "", int window = 48, doub
     public IEnumerable<double?> SessionKwh => Sessions.Select(session => (double?)session["chargedEnergy"]);
 
     public IEnumerable<string> Warnings =>
-        Node.Events.OfType<WarningsRaised>().SelectMany(raised => raised.Notices.Describe(raised.Station)).Select(w => w.Kind);
+        Node.Events.OfType<WarningsRaised>().SelectMany(raised => raised.Warnings.Describe(raised.Station)).Select(w => w.Kind);
 
     public IEnumerable<JsonObject> Inputs(string module) => Node.Calls.Where(call => call.Module == module).Select(call => call.Input);
 
@@ -49,7 +49,7 @@ internal sealed class OcppNode(string sessionOptions = "", int window = 48, doub
     public OcppNode Finish()
     {
         Node.Advance(3 * 3_600_000);
-        Node.DeadLetters.Select(letter => letter.ToJsonString()).ShouldBeEmpty();
+        Node.DeadLetters.Select(deadLetter => deadLetter.ToJsonString()).ShouldBeEmpty();
         return this;
     }
 

@@ -78,9 +78,9 @@ public sealed class OcppReaderTests
         charger.At(2_000);
 
         charger.Node.DeadLetterReasons.ShouldContain("bad-ocpp");
-        charger.Node.DeadLetters.Where(letter => letter["reason"]!.ToString() is not
+        charger.Node.DeadLetters.Where(deadLetter => deadLetter["reason"]!.ToString() is not
                 ("bad-ocpp" or "not-json" or "no-id" or "late-sample" or "unknown-transaction"))
-            .Select(letter => letter.ToJsonString()).ShouldBeEmpty();
+            .Select(deadLetter => deadLetter.ToJsonString()).ShouldBeEmpty();
     }
 
     private static readonly string[] Frames =

@@ -116,8 +116,8 @@ public sealed class OcppStatusTests
     public void The_dead_letter_of_a_frame_can_be_replayed_whichever_view_is_first(string view)
     {
         var pipeline = PipelineFiles.Valid($$"""{ "topics": { "V": { "source": "frames", "ocpp": "{{view}}" } }, "modules": {} }""");
-        var letter = DeadLetter.Of(new SourcePartition("V", 0, 0), 0, 0, "CP1", new Rejection("bad-ocpp", ""), "[2]"u8.ToArray(), OriginMs);
-        DeadLetterReplay.FindObstacle(letter with { Form = RejectedForm.Item }, pipeline).ShouldBeNull();
+        var deadLetter = DeadLetter.Of(new SourcePartition("V", 0, 0), 0, 0, "CP1", new Rejection("bad-ocpp", ""), "[2]"u8.ToArray(), OriginMs);
+        DeadLetterReplay.FindObstacle(deadLetter with { Form = RejectedForm.Item }, pipeline).ShouldBeNull();
     }
 
     private static string Notify(int minute, string component, string variable, string value) => Call(

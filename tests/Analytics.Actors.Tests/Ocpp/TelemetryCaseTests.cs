@@ -193,7 +193,7 @@ public sealed class TelemetryCaseTests
             }
 
             Node.Advance(65 * 60_000);
-            Node.DeadLetters.Select(letter => letter.ToJsonString()).ShouldBeEmpty();
+            Node.DeadLetters.Select(deadLetter => deadLetter.ToJsonString()).ShouldBeEmpty();
         }
 
         public CoreNode Node { get; }

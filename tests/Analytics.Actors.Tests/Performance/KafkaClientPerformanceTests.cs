@@ -41,7 +41,7 @@ public sealed class KafkaClientPerformanceTests(BrokerFixture fixture) : IClassF
     }
 
     [Fact]
-    public async Task Fetching_resumes_immediately_when_a_full_queue_has_room()
+    public async Task Fetching_resumes_immediately_when_a_full_queue_has_capacity_again()
     {
         var watch = Stopwatch.StartNew();
         await BatchReadingTests.ReadThroughFullQueueAsync(fixture);

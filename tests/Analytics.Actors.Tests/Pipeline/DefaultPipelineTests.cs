@@ -15,7 +15,7 @@ public class DefaultPipelineTests
     private readonly PipelineConfiguration pipeline = PipelineFiles.DefaultConfiguration();
 
     [Fact]
-    public void Config_check_accepts_it()
+    public void Config_check_accepts_the_default_pipeline()
     {
         var run = PipelineFiles.CheckFile(PipelineFiles.Default);
         run.ExitCode.ShouldBe(0);
@@ -59,8 +59,8 @@ public class DefaultPipelineTests
     [InlineData(Price, "Member fee", UpdateMode.Merge, 1, null, ShapeKind.Tariff, "car_price", AbsentFields.Omit, null)]
     [InlineData("MODULE-OUTPUT-PV_PREDICTION", "Member stations, Member results, Output", UpdateMode.Append, 1, null, ShapeKind.Flat, null, AbsentFields.Omit,
         null)]
-    internal void A_topic_is_as_the_table_says(
-        string name, string envelope, UpdateMode mode, int window, string? time, ShapeKind shape, string? shapeMember, AbsentFields absent, long? ttlMs)
+    internal void A_topic_matches_the_specification(
+        string name, string envelope, UpdateMode mode, int window, string? time, ShapeKind shape, string? shapeField, AbsentFields absent, long? ttlMs)
     {
         var topic = pipeline.Topics[name];
         string.Join(", ", topic.Envelope.Select(form => $"{form.Kind} {form.Member}".Trim())).ShouldBe(envelope);
@@ -68,7 +68,7 @@ public class DefaultPipelineTests
         topic.Window.ShouldBe(window);
         topic.TimeField.ShouldBe(time);
         topic.Shape.ShouldBe(shape);
-        topic.ShapeField.ShouldBe(shapeMember);
+        topic.ShapeField.ShouldBe(shapeField);
         topic.Absent.ShouldBe(absent);
         topic.TtlMs.ShouldBe(ttlMs);
     }
@@ -87,11 +87,11 @@ public class DefaultPipelineTests
     [InlineData(Price,
         "stationId startTime endTime ebbElectricFee ebbServerFee flatElectricFee flatServerFee peakElectricFee peakServerFee sharpElectricFee "
             + "sharpServerFee otherElectricFee otherServerFee")]
-    public void A_topics_fields_are_as_the_table_says(string name, string fields) =>
+    public void The_fields_of_a_topic_match_the_specification(string name, string fields) =>
         string.Join(' ', pipeline.Topics[name].Fields.Select(field => field.Name)).ShouldBe(fields);
 
     [Fact]
-    public void Renamed_computed_and_defaulted_fields()
+    public void Renamed_computed_and_defaulted_fields_match_the_specification()
     {
         var dcdc = pipeline.Topics[Dcdc];
         dcdc.DeviceField.ShouldBe("hostCode");
@@ -110,7 +110,7 @@ public class DefaultPipelineTests
     }
 
     [Fact]
-    public void The_grid_the_aligned_lists_and_the_tariff()
+    public void The_grid_the_aligned_lists_and_the_tariff_match_the_specification()
     {
         var realtime = pipeline.Topics[Realtime];
         realtime.PeriodMs.ShouldBe(Hour);
@@ -145,7 +145,7 @@ public class DefaultPipelineTests
     [InlineData("thermal_management", true, new[] { Realtime, Price, Dcdc, Acdc, Storage }, new[] { "load_prediction", "operation_optimization" },
         new[] { Realtime, Dcdc, "MODULE-OUTPUT-LOAD_PREDICTION" }, true)]
     [InlineData("customer_mining", true, new[] { Order, Param }, new[] { "customer_mining" }, new[] { Order })]
-    public void A_module_is_as_the_table_says(string name, bool enabled, string[] topics, string[] dependsOn, string[]? requires, bool waits = false)
+    public void A_module_matches_the_specification(string name, bool enabled, string[] topics, string[] dependsOn, string[]? requires, bool waits = false)
     {
         var module = pipeline.Modules[name];
         string[] merged = [.. topics, .. dependsOn.Select(dependency => $"MODULE-OUTPUT-{dependency.ToUpperInvariant()}")];
@@ -166,7 +166,7 @@ public class DefaultPipelineTests
     }
 
     [Fact]
-    public void Assumed_codes_are_labelled_so()
+    public void Assumed_codes_are_labelled_as_assumed()
     {
         pipeline.CodeTables.Keys.ShouldBe(["tariffKinds", "workStates"]);
         pipeline.CodeTables["tariffKinds"].Keys.ShouldBe(["00", "01", "02", "03", "04"]);

@@ -49,7 +49,7 @@ public class EveryNodeTests
     }
 
     [Fact]
-    public void The_same_through_config_check_ends_with_0_or_2()
+    public void Config_check_exits_with_0_or_2_for_any_changed_node()
     {
         var folder = Directory.CreateTempSubdirectory("pipeline-test-");
         try
@@ -91,9 +91,9 @@ public class EveryNodeTests
         const string placeholder = "\"<placeholder>\"";
         switch (parent)
         {
-            case JsonObject members when wrong is null: members.Remove((string)path[^1]); break;
+            case JsonObject fields when wrong is null: fields.Remove((string)path[^1]); break;
             case JsonArray entries when wrong is null: entries.RemoveAt((int)path[^1]); break;
-            case JsonObject members: members[(string)path[^1]] = JsonNode.Parse(placeholder); break;
+            case JsonObject fields: fields[(string)path[^1]] = JsonNode.Parse(placeholder); break;
             case JsonArray entries: entries[(int)path[^1]] = JsonNode.Parse(placeholder); break;
         }
 
@@ -112,7 +112,7 @@ public class EveryNodeTests
     {
         IEnumerable<(object Step, JsonNode? Child)> children = node switch
         {
-            JsonObject members => members.Select(member => ((object)member.Key, member.Value)),
+            JsonObject fields => fields.Select(field => ((object)field.Key, field.Value)),
             JsonArray entries => entries.Select((entry, index) => ((object)index, entry)),
             _ => [],
         };

@@ -45,7 +45,7 @@ public class PipelineOptionTests
     [InlineData("5S")]
     [InlineData(" 5s")]
     [InlineData("٣s")]
-    public void Other_texts_are_no_durations(string text) => DurationText.TryParse(text, out _).ShouldBeFalse();
+    public void Invalid_durations_are_rejected(string text) => DurationText.TryParse(text, out _).ShouldBeFalse();
 
     [Fact]
     public void An_empty_topic_has_the_defaults()
@@ -67,14 +67,14 @@ public class PipelineOptionTests
     }
 
     [Fact]
-    public void The_word_record_is_the_records_own_time()
+    public void The_time_value_record_selects_the_record_timestamp()
     {
         Topic("\"time\": \"record\"").TimeField.ShouldBeNull();
         Topic("\"time\": \"head.sendTime\"").TimeField.ShouldBe("head.sendTime");
     }
 
     [Fact]
-    public void Starts_and_policies()
+    public void Start_positions_and_out_of_range_policies_are_parsed()
     {
         Topic("\"start\": \"earliest\"").Start.ShouldBe(new StartPosition(StartKind.Earliest));
         Topic("\"start\": \"group:data_analysis_prod\"").Start.ShouldBe(new StartPosition(StartKind.Group, Group: "data_analysis_prod"));
@@ -86,14 +86,14 @@ public class PipelineOptionTests
     }
 
     [Fact]
-    public void Fields_are_selected_renamed_and_named_by_their_last_member()
+    public void Fields_are_selected_renamed_and_named_by_their_last_path_segment()
     {
         Topic("\"fields\": [\"a\", \"b.c\", { \"from\": \"d\", \"as\": \"e\" }], \"window\": 3, \"pad\": true, \"fill\": \"linear\"")
             .Fields.ShouldBe([new("a", "a"), new("b.c", "c"), new("d", "e")]);
     }
 
     [Fact]
-    public void Types_defaults_and_the_order_of_items()
+    public void Field_types_defaults_and_the_item_order_are_parsed()
     {
         var topic = Topic(
             "\"orderBy\": \"head.time\", \"fields\": [{ \"from\": \"a\", \"type\": \"list\", \"default\": [] }, { \"indexOf\": \"a\", \"as\": \"i\" }]");
@@ -128,7 +128,7 @@ public class PipelineOptionTests
     }
 
     [Fact]
-    public void Requirements_and_incomplete_inputs()
+    public void Requirements_and_incomplete_input_policies_are_parsed()
     {
         Module("\"topics\": [\"T\", \"G\"], \"requires\": \"any\"").RequiresAny.ShouldBeTrue();
         Module("\"topics\": [\"T\", \"G\"], \"requires\": [\"G\"]").RequiredTopics.ShouldBe(["G"]);
@@ -150,7 +150,7 @@ public class PipelineOptionTests
     }
 
     [Fact]
-    public void Triggers_by_event_interval_or_both()
+    public void A_module_is_triggered_by_event_by_interval_or_by_both()
     {
         var interval = Module("\"topics\": [\"G\"], \"trigger\": { \"interval\": \"15min\" }");
         (interval.TriggerOnEvent, interval.IntervalMs).ShouldBe((false, 900_000));
@@ -161,7 +161,7 @@ public class PipelineOptionTests
     }
 
     [Fact]
-    public void The_rest_of_a_module()
+    public void The_remaining_module_options_are_parsed()
     {
         var module = Module("""
             "topics": ["T"], "coalesce": "latest", "callTimeout": "500ms", "retries": 0, "retryDelay": "1s", "pool": "python",

@@ -227,7 +227,7 @@ public class WrongPipelineTests
     }
 
     [Fact]
-    public void Bytes_that_are_no_text_are_refused()
+    public void Bytes_that_are_not_text_are_rejected()
     {
         byte[][] files = [[], [0], [0xff, 0xfe, 0x7b], [.. "{ \"topics\": \""u8, 0xc3, 0x28, .. "\" }"u8], Encoding.UTF8.GetBytes(new string('[', 100_000)),
             [.. "\uFEFF"u8]];
@@ -251,7 +251,7 @@ public class WrongPipelineTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Long_chains_of_modules_are_walked_without_the_stack()
+    public void Long_module_chains_do_not_overflow_the_stack()
     {
         var modules = Enumerable.Range(0, 20_000).Select(i => $"\"m{i}\": {{ \"topics\": [\"T\"], \"dependsOn\": [\"m{(i + 1) % 20_000}\"] }}");
         var run = PipelineFiles.Check($"{{ \"topics\": {{ \"T\": {{}} }}, \"modules\": {{ {string.Join(',', modules)} }} }}");
@@ -270,9 +270,9 @@ public class WrongPipelineTests
             var run = PipelineFiles.CheckFile(file, json: true);
             run.ExitCode.ShouldBe(2);
             run.Error.ShouldBeEmpty();
-            var answer = JsonDocument.Parse(run.Output).RootElement;
-            answer.GetProperty("valid").GetBoolean().ShouldBeFalse();
-            var problem = answer.GetProperty("problems").EnumerateArray().ShouldHaveSingleItem();
+            var report = JsonDocument.Parse(run.Output).RootElement;
+            report.GetProperty("valid").GetBoolean().ShouldBeFalse();
+            var problem = report.GetProperty("problems").EnumerateArray().ShouldHaveSingleItem();
             problem.GetProperty("file").GetString().ShouldBe(file);
             problem.GetProperty("path").GetString().ShouldBe("topics.T.window");
             problem.GetProperty("value").GetString().ShouldBe("0");
@@ -285,7 +285,7 @@ public class WrongPipelineTests
     }
 
     [Fact]
-    public void An_enabled_module_without_code_is_a_warning_and_no_problem()
+    public void An_enabled_module_without_code_is_a_warning_and_not_an_error()
     {
         const string pipeline =
             """{ "topics": { "T": {} }, "modules": { "m": { "topics": ["T"] }, "off": { "topics": ["T"], "enabled": false }, "load_prediction": { "topics": ["T"] } } }""";
@@ -300,7 +300,7 @@ public class WrongPipelineTests
     [InlineData("envelope", "OBJECT", "object")]
     [InlineData("envelope", "Lst", "list")]
     [InlineData("time", "Record", "record")]
-    public void A_name_that_is_nearly_a_keyword_gets_a_word(string key, string value, string meant)
+    public void A_name_that_resembles_a_keyword_causes_a_warning(string key, string value, string meant)
     {
         var run = PipelineFiles.Check($$"""{ "topics": { "A": { "{{key}}": "{{value}}" } }, "modules": {} }""");
         run.ExitCode.ShouldBe(0, "a member may have that name");

@@ -46,7 +46,7 @@ public class ShardPositionTests
     }
 
     [Fact]
-    public void A_shard_goes_where_a_new_life_begins_writes_that_down_and_stays_in_it()
+    public void A_shard_seeks_to_the_start_of_a_new_incarnation_and_keeps_it_across_checkpoints()
     {
         Start(TakeOver());
         Read(0);

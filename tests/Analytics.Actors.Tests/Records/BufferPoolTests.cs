@@ -6,7 +6,7 @@ namespace Analytics.Actors.Tests.Records;
 public class BufferPoolTests
 {
     [Fact]
-    public void A_flood_leaves_no_more_than_the_bound_of_each_size()
+    public void After_a_burst_the_pool_keeps_at_most_the_limit_of_each_size()
     {
         var pool = new BufferPool();
         foreach (var length in new[] { 1, 1_000, 70_000, 300_000, BufferPool.LengthMax })
@@ -30,7 +30,7 @@ public class BufferPoolTests
     }
 
     [Fact]
-    public void What_was_given_back_serves_again()
+    public void A_returned_buffer_is_reused()
     {
         var pool = new BufferPool();
         var first = pool.Rent(100_000);
@@ -40,7 +40,7 @@ public class BufferPoolTests
     }
 
     [Fact]
-    public void Larger_ones_and_those_of_others_are_not_kept()
+    public void Oversized_and_foreign_buffers_are_not_kept()
     {
         var pool = new BufferPool();
         pool.Return(pool.Rent(BufferPool.LengthMax + 1));

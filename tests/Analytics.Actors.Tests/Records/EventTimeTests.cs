@@ -112,7 +112,7 @@ public class EventTimeTests
     [InlineData("[2025,11]")]
     [InlineData("[3,20]")]
     [InlineData("{}")]
-    public void What_is_no_time_or_could_be_several_is_refused(string json) => EventTime.TryRead(Encoding.UTF8.GetBytes(json), Zone, out _).ShouldBeFalse();
+    public void An_invalid_or_ambiguous_time_is_rejected(string json) => EventTime.TryRead(Encoding.UTF8.GetBytes(json), Zone, out _).ShouldBeFalse();
 
     [Theory]
     [InlineData("null")]
@@ -129,14 +129,14 @@ public class EventTimeTests
     [InlineData("\"1900-01-01 00:00:00\"")]
     [InlineData("\"1970-01-01 08:00:00\"")]
     [InlineData("{\"$date\":{\"$numberLong\":\"-62135596800000\"}}")]
-    public void Some_values_say_that_there_is_no_time(string json)
+    public void Some_values_represent_a_missing_time(string json)
     {
         EventTime.IsNone(Encoding.UTF8.GetBytes(json)).ShouldBeTrue();
         EventTime.TryRead(Encoding.UTF8.GetBytes(json), Zone, out _).ShouldBeFalse();
     }
 
     [Fact]
-    public void The_usual_spelling_is_read_like_any_other()
+    public void The_common_format_is_parsed_like_any_other_format()
     {
         var read = 0;
         for (var seed = 0; seed < 20_000; seed++)
@@ -160,7 +160,7 @@ public class EventTimeTests
 
     /// <summary>Checks that no bytes cause an exception, and that every parsed time is within the calendar's range.</summary>
     [Fact]
-    public void No_bytes_make_it_throw()
+    public void Arbitrary_bytes_never_cause_an_exception()
     {
         string[] seeds = ["\"2025-11-04T03:20:00.123+08:00\"", "\"Nov 4, 2025 3:20:00 PM\"", "\"2025年11月4日 3时20分\"", "1762198800123456789",
             "[2025,11,4,3,20,1,250000000]", "\"\\u0032025-11-04 24:00\""];
@@ -184,7 +184,7 @@ public class EventTimeTests
     }
 
     [Fact]
-    public void A_clocks_time_is_written_as_it_was_read()
+    public void A_local_time_is_written_as_it_was_read()
     {
         Span<byte> text = stackalloc byte[19];
         foreach (var written in new[] { "2025-11-04 03:20:01", "9999-12-31 23:59:59" })

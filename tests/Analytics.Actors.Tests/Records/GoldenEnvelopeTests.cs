@@ -34,18 +34,18 @@ public class GoldenEnvelopeTests
     };
 
     [SharedDataFact("golden")]
-    public void Vectors_that_do_not_differ_hold() =>
+    public void Vectors_without_a_documented_difference_match_the_reference() =>
         Golden.AllHold(Golden.Cases(File).Where(vector => !Golden.Differs(vector)).Select(vector =>
         {
             var split = Split(vector)!;
             if (split.Rejected.Count > 0) return (Golden.Name(vector), split.Rejected[0].Reason.ToString());
-            var found = new JsonArray(split.Events.Select(part => (JsonNode)new JsonArray(
-                part.StationText, Items(split, part, vector["expected"]!["stations"]!.AsArray()))).ToArray());
+            var found = new JsonArray(split.Events.Select(stationEvent => (JsonNode)new JsonArray(
+                stationEvent.StationText, Items(split, stationEvent, vector["expected"]!["stations"]!.AsArray()))).ToArray());
             return (Golden.Name(vector), Golden.Difference(vector["expected"]!["stations"], found));
         }));
 
     [SharedDataFact("golden")]
-    public void Vectors_that_differ_do_as_the_rules_say() =>
+    public void Vectors_with_a_documented_difference_match_the_rules() =>
         Golden.AllHold(Golden.Cases(File).Where(Golden.Differs).Select(vector =>
         {
             var found = Split(vector) is { } split ? Describe(split) : "not read";
@@ -57,9 +57,9 @@ public class GoldenEnvelopeTests
 
     internal static string Describe(SplitRecord split)
     {
-        var parts = string.Join(", ", split.Events.Select(part => $"{part.StationText} x{part.ItemCount}"));
+        var events = string.Join(", ", split.Events.Select(stationEvent => $"{stationEvent.StationText} x{stationEvent.ItemCount}"));
         var rejected = string.Join(", ", split.Rejected.Select(item => $"{item.Index} {item.Reason.Code}"));
-        return $"{parts} | {rejected}".Trim();
+        return $"{events} | {rejected}".Trim();
     }
 
     private static SplitRecord? Split(JsonObject vector)
@@ -71,10 +71,10 @@ public class GoldenEnvelopeTests
     }
 
     // The vectors write the items of some topics as a list, even a single item. Other topics have no list.
-    private static JsonNode? Items(SplitRecord split, SplitEvent part, JsonArray expected)
+    private static JsonNode? Items(SplitRecord split, SplitEvent stationEvent, JsonArray expected)
     {
-        var items = split.ItemsOf(part).ToArray().Select(item => JsonNode.Parse(item.Span)).ToArray();
-        var asList = expected.Any(pair => (string)pair![0]! == part.StationText && pair[1] is JsonArray);
+        var items = split.ItemsOf(stationEvent).ToArray().Select(item => JsonNode.Parse(item.Span)).ToArray();
+        var asList = expected.Any(pair => (string)pair![0]! == stationEvent.StationText && pair[1] is JsonArray);
         return asList ? new JsonArray(items) : items.Single();
     }
 }

@@ -29,7 +29,7 @@ public class JsonBytesTests
     }
 
     [Fact]
-    public void An_object_with_the_usual_names_has_the_members_that_it_has_for_the_library()
+    public void An_object_with_known_field_names_has_the_same_fields_as_with_the_library()
     {
         var found = 0;
         for (var round = 0; round < 20_000; round++)
@@ -47,7 +47,7 @@ public class JsonBytesTests
     }
 
     [Fact]
-    public void A_result_is_taken_or_refused_whichever_way_it_is_looked_at()
+    public void Both_validation_paths_accept_and_reject_the_same_results()
     {
         var deep = Enumerable.Range(62, 4).Select(levels => Encoding.UTF8.GetBytes($"{{\"a\":{new string('[', levels)}{new string(']', levels)}}}"));
         // A leading space makes the validation use the library's reader.

@@ -30,14 +30,14 @@ public class JsonTextTests
     [InlineData("1e-400", false)]
     [InlineData("0e999999999999999999999999", true)]
     [InlineData("1e999999999999999999999999", false)]
-    public void A_number_is_exact_where_the_double_written_back_says_the_same(string text, bool expected)
+    public void A_number_is_exact_if_the_formatted_double_has_the_same_value(string text, bool expected)
     {
         JsonText.ReadNumber(Encoding.UTF8.GetBytes(text), out var exact);
         exact.ShouldBe(expected);
     }
 
     [Fact]
-    public void Whatever_counts_as_exact_comes_back_with_its_value()
+    public void Every_exact_number_keeps_its_value_in_a_round_trip()
     {
         var number = from whole in ArbMap.Default.GeneratorFor<long>()
                      from fraction in Gen.Choose(0, 999_999_999)

@@ -52,7 +52,7 @@ public class LenientRecordTests
     [InlineData(".", null)]
     [InlineData("+-1", null)]
     [InlineData("1,234.567,8", null)]
-    public void A_text_is_the_number_that_it_certainly_means(string text, string? number)
+    public void A_string_is_read_as_a_number_only_if_it_is_unambiguous(string text, string? number)
     {
         var read = LenientNumber.Read(Encoding.UTF8.GetBytes(text));
         (read is null ? null : Encoding.ASCII.GetString(read)).ShouldBe(number);
@@ -65,7 +65,7 @@ public class LenientRecordTests
     [InlineData("Infinity")]
     [InlineData("nan")]
     [InlineData("+inf")]
-    public void Numbers_that_are_none_are_nulls_in_their_item_and_change_no_other(string word)
+    public void Non_finite_numbers_become_null_and_do_not_affect_other_items(string word)
     {
         var split = Split(List, $$"""[ {"stationId":"A","x": 1.50},{"stationId":"B","x":[{{word}},2 , {"y":{{word}}}]}, {"stationId":"C"}]""");
         Describe(split).ShouldBe("A x1, B x1, C x1 |");
@@ -81,10 +81,10 @@ public class LenientRecordTests
     [InlineData("""{"\u0053tationId":"A"}""")]
     [InlineData("""{"StationID":"B","station_id":"A"}""")]
     [InlineData("""{"StationID":"B","stationId":"A"}""")]
-    public void A_member_is_found_in_another_spelling_where_none_is_there_as_declared(string record) => Describe(Object, record).ShouldBe("A x1 |");
+    public void A_field_is_found_in_another_spelling_if_the_declared_spelling_is_absent(string record) => Describe(Object, record).ShouldBe("A x1 |");
 
     [Fact]
-    public void Of_two_other_spellings_nobody_knows_which_is_meant()
+    public void Two_alternative_spellings_of_a_field_are_ambiguous()
     {
         Describe(Object, """{"StationID":"A","stationid":"B"}""").ShouldBe("| 0 no-id");
         Describe(List, """[{"stationId":"A"},{"StationID":"B"},{"StationID":"A","stationid":"B"}]""").ShouldBe("A x1, B x1 | 2 no-id");
@@ -93,7 +93,7 @@ public class LenientRecordTests
     }
 
     [Fact]
-    public void A_record_may_be_JSON_in_a_text_and_so_may_its_list_and_its_items()
+    public void A_record_its_list_and_its_items_may_be_JSON_encoded_in_a_string()
     {
         const string item = """{"stationId":"A","x":"\"3\""}""";
         foreach (var times in new[] { 1, 2, 3 })
@@ -125,7 +125,7 @@ public class LenientRecordTests
     [InlineData(" \uFEFF\n{0}")]
     [InlineData("{0} \uFEFF")]
     [InlineData("\u00a0{0}\u00a0")]
-    public void Blanks_and_marks_around_a_value_say_nothing(string around) =>
+    public void Whitespace_and_byte_order_marks_around_a_value_are_ignored(string around) =>
         Items(Split(Object, around.Replace("{0}", """{"stationId":"A"}"""))).ShouldBe(["""{"stationId":"A"}"""]);
 
     [Theory]
@@ -143,7 +143,7 @@ public class LenientRecordTests
     [InlineData("""{"stationId":"B",oops,"x":[{"a":1},{"a":2}]}""")]
     [InlineData("oops")]
     [InlineData("\"stationId\":\"B\"}")]
-    public void What_is_not_JSON_in_one_item_costs_that_one_alone(string bad)
+    public void Invalid_JSON_in_one_item_rejects_only_that_item(string bad)
     {
         const string a = """{"stationId":"A","x":"1"}""", c = """{"stationId":"C","x":"1"}""", d = """{"stationId":"D","x":[{"a":1}]}""";
         foreach (var (items, rest, place) in new[] { ($"{a},{bad},{c},{d}", "A x1, C x1, D x1", 1), ($"{bad},{c}", "C x1", 0),
@@ -162,7 +162,7 @@ public class LenientRecordTests
     }
 
     [Fact]
-    public void An_item_that_is_not_closed_does_not_take_the_next_one_with_it()
+    public void An_unclosed_item_does_not_affect_the_next_item()
     {
         foreach (var open in new[] { """{"stationId":"B","x":[1,2""", """{"stationId":"B","x":[1,2]""", """{"stationId":"B","x":{"y":1""",
             """{"stationId":"B",""", """{"stationId":"B","x":[""" })
@@ -173,10 +173,10 @@ public class LenientRecordTests
     }
 
     [Fact]
-    public void Commas_without_an_item_cost_nothing() => Describe(List, """[,{"stationId":"A"},, {"stationId":"B"} , ]""").ShouldBe("A x1, B x1 |");
+    public void Extra_commas_are_ignored() => Describe(List, """[,{"stationId":"A"},, {"stationId":"B"} , ]""").ShouldBe("A x1, B x1 |");
 
     [Fact]
-    public void A_record_cut_off_gives_its_whole_items()
+    public void A_truncated_record_yields_its_complete_items()
     {
         var whole = """{"weather":[{"stationId":"A","x":{"a":[1]}},{"stationId":"B","x":{"a":[1]}},{"stationId":"C","x":{"a":[1]}}]}""";
         var (second, third) =
@@ -184,13 +184,13 @@ public class LenientRecordTests
         for (var length = second - 1; length < whole.Length - 1; length++)
         {
             var split = Split(Member, whole[..length]);
-            var parts = length < third - 1 ? "A x1" : length < whole.Length - 2 ? "A x1, B x1" : "A x1, B x1, C x1";
-            Describe(split).ShouldBe($"{parts} | {split.Events.Count} not-json", whole[..length]);
+            var events = length < third - 1 ? "A x1" : length < whole.Length - 2 ? "A x1, B x1" : "A x1, B x1, C x1";
+            Describe(split).ShouldBe($"{events} | {split.Events.Count} not-json", whole[..length]);
         }
     }
 
     [Fact]
-    public void Bytes_that_are_no_text_cost_their_item_also_where_another_one_is_not_JSON()
+    public void Invalid_UTF8_rejects_only_its_item_even_if_another_item_is_invalid_JSON()
     {
         var record = Encoding.Latin1.GetBytes("""[{"stationId":"A"},{"stationId":"B","x":"é"},{"stationId":"C","x":NaN},{"stationId":"D",}]""");
         Describe(SampleRecords.Split(List, record)).ShouldBe("A x1, C x1 | 1 invalid-utf8, 3 not-json");

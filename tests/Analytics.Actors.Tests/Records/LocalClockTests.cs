@@ -27,10 +27,10 @@ public class LocalClockTests
     [InlineData("+8")]
     [InlineData("+15:00")]
     [InlineData("Europe/Atlantis")]
-    public void Others_are_not(string name) => LocalClock.TryParse(name, out _).ShouldBeFalse();
+    public void Invalid_clock_names_are_rejected(string name) => LocalClock.TryParse(name, out _).ShouldBeFalse();
 
     [Fact]
-    public void An_hour_that_is_shown_twice_is_two_and_one_that_is_left_out_is_none()
+    public void A_repeated_hour_has_two_candidates_and_a_skipped_hour_has_one()
     {
         var berlin = Of("Europe/Berlin");
         berlin.ToUtcCandidates(Shown("2025-10-26 02:30")).ShouldBe((Utc("2025-10-26T00:30:00Z"), Utc("2025-10-26T01:30:00Z")));

@@ -19,12 +19,12 @@ public class NeighbourTests
     private static readonly string[] Topics = [.. DefaultTopics.All.Values.Where(topic => topic.Scope == TopicScope.Station).Select(topic => topic.Name)];
 
     // Typical human mistakes that are inserted into one item.
-    private static readonly string[] Spoilt =
+    private static readonly string[] Corruptions =
         ["NaN", "Infinity", "-Infinity", "None", "\"--\"", "\"1,234\"", "\"{\"", "\"[1\"", "\"{\\\"a\\\":1}\"", "''", "\\", "\"", ",", ",,", "{", "}", "[", "]",
             ":", "\u0001", "\uFEFF", "//", "}{", "},{", "\"}", "{\"", "\"a\":"];
 
     [Fact]
-    public void Whatever_comes_for_one_station_the_others_are_as_without_it()
+    public void Input_for_one_station_never_affects_the_other_stations()
     {
         var (count, first) = (Option("ANALYTICS_MUTATIONS", 3_000), TestSeed.Value);
         var (whole, applied) = (0, 0);
@@ -39,15 +39,15 @@ public class NeighbourTests
             for (var times = random.Next(1, 4); times > 0; times--) bad = Mutate(random, bad);
             var order = random.Next(3) switch { 0 => new[] { "MIDDLE", "LEFT", "RIGHT" }, 1 => ["LEFT", "MIDDLE", "RIGHT"], _ => ["LEFT", "RIGHT", "MIDDLE"] };
             var (head, tail) = (random.Next(2) == 0 ? "" : " ", random.Next(2) == 0 ? "" : "\n");
-            var member = topic.Envelope[0].Member;
-            var record = new List<byte>(Encoding.UTF8.GetBytes(member is null ? $"[{head}" : $"{{\"{member}\":{head}["));
+            var listField = topic.Envelope[0].Member;
+            var record = new List<byte>(Encoding.UTF8.GetBytes(listField is null ? $"[{head}" : $"{{\"{listField}\":{head}["));
             foreach (var station in order)
             {
                 if (station != order[0]) record.Add((byte)',');
                 record.AddRange(station == "MIDDLE" ? bad : stations[station]);
             }
 
-            record.AddRange(Encoding.UTF8.GetBytes(member is null ? $"{tail}]" : $"]{tail}}}"));
+            record.AddRange(Encoding.UTF8.GetBytes(listField is null ? $"{tail}]" : $"]{tail}}}"));
             var shown = $"seed {seed}, {name}: {Encoding.UTF8.GetString([.. record])}";
             var split = SampleRecords.Split(topic, record.ToArray());
             if (split.Events.Count == 0)
@@ -59,12 +59,12 @@ public class NeighbourTests
 
             foreach (var station in new[] { "LEFT", "RIGHT" })
             {
-                var part = split.Events.Where(part => part.StationText == station).ShouldHaveSingleItem(shown);
-                State(topic, split.ItemsOf(part).ToArray()).ShouldBe(State(topic, [stations[station]]), shown);
+                var stationEvent = split.Events.Where(stationEvent => stationEvent.StationText == station).ShouldHaveSingleItem(shown);
+                State(topic, split.ItemsOf(stationEvent).ToArray()).ShouldBe(State(topic, [stations[station]]), shown);
             }
 
             // No mutated item makes a window throw.
-            foreach (var part in split.Events) State(topic, split.ItemsOf(part).ToArray());
+            foreach (var stationEvent in split.Events) State(topic, split.ItemsOf(stationEvent).ToArray());
             applied++;
         }
 
@@ -91,7 +91,7 @@ public class NeighbourTests
     {
         if (item.Length == 0 || random.Next(2) == 0) return RandomJson.Mutate(random, item);
         var at = random.Next(item.Length);
-        var text = Encoding.UTF8.GetBytes(random.Pick(Spoilt));
+        var text = Encoding.UTF8.GetBytes(random.Pick(Corruptions));
         return [.. item[..at], .. text, .. item[Math.Min(item.Length, at + random.Next(3))..]];
     }
 

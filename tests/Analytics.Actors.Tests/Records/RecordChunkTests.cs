@@ -6,7 +6,7 @@ namespace Analytics.Actors.Tests.Records;
 public sealed class RecordChunkTests
 {
     [Fact]
-    public void Bytes_are_copied_and_stay_until_their_record_is_given_back()
+    public void Bytes_are_copied_and_stay_valid_until_their_record_is_released()
     {
         var chunk = RecordChunk.Rent(8, 2);
         var given = "abc"u8.ToArray();
@@ -22,7 +22,7 @@ public sealed class RecordChunkTests
     }
 
     [Fact]
-    public void Whoever_reads_what_was_given_back_reads_rubbish_in_tests()
+    public void Released_bytes_are_overwritten_in_tests()
     {
         var chunk = RecordChunk.Rent(3, 1);
         var value = chunk.Add("abc"u8);
@@ -33,7 +33,7 @@ public sealed class RecordChunkTests
     }
 
     [Fact]
-    public void A_buffer_that_is_given_back_is_used_again()
+    public void A_released_buffer_is_reused()
     {
         var memory = Allocation.Of(() =>
         {
@@ -46,7 +46,7 @@ public sealed class RecordChunkTests
     }
 
     [Fact]
-    public void Large_ones_and_empty_ones_are_chunks_like_others()
+    public void Oversized_and_empty_chunks_behave_like_other_chunks()
     {
         var large = RecordChunk.Rent(RecordChunk.PooledBytesMax + 1, 1);
         large.Add(new byte[RecordChunk.PooledBytesMax + 1]).Length.ShouldBe(RecordChunk.PooledBytesMax + 1);
@@ -60,7 +60,7 @@ public sealed class RecordChunkTests
     }
 
     [Fact]
-    public void More_than_a_chunk_holds_can_neither_be_added_nor_given_back()
+    public void Adding_or_releasing_more_than_a_chunk_holds_throws()
     {
         var chunk = RecordChunk.Rent(RecordChunk.PooledBytesMax, 2);
         Should.Throw<InvalidOperationException>(() => chunk.Release(3)).Message.ShouldContain("holds 2");

@@ -41,7 +41,7 @@ public class RecordReaderTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Random_records_are_split_as_they_say() => CheckSeeds(4_000, random =>
+    public void Random_records_are_split_as_the_reference_reader_splits_them() => CheckSeeds(4_000, random =>
     {
         var topic = random.Pick(Topics);
         // The cached field names come either from all earlier records or only from the preceding record.
@@ -52,7 +52,7 @@ public class RecordReaderTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Mutated_records_are_split_as_they_say() => CheckSeeds(10_000, random =>
+    public void Mutated_records_are_split_as_the_reference_reader_splits_them() => CheckSeeds(10_000, random =>
     {
         var topic = random.Pick(Topics);
         if (random.Next(2) == 0) topic = topic with { };
@@ -65,7 +65,7 @@ public class RecordReaderTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Members_are_found_where_the_reader_finds_them() => CheckSeeds(10_000, random =>
+    public void Fields_are_found_where_the_JSON_reader_finds_them() => CheckSeeds(10_000, random =>
     {
         var paths = random.Pick(Paths);
         var json = new RandomJson(random).Object(3);
@@ -75,7 +75,7 @@ public class RecordReaderTests
     }).ShouldBeGreaterThan(3_000);
 
     [Fact]
-    public void A_value_is_stepped_over_only_as_the_reader_reads_it() => CheckSeeds(20_000, random =>
+    public void A_value_is_skipped_only_if_the_JSON_reader_accepts_it() => CheckSeeds(20_000, random =>
     {
         var json = new RandomJson(random).Value(3);
         if (random.Next(3) > 0) json = RandomJson.Mutate(random, json);
@@ -124,7 +124,7 @@ public class RecordReaderTests
     [InlineData("{a:1}", false)]
     [InlineData("{\"a\":1}}", false)]
     [InlineData("[/**/]", false)]
-    public void Values_are_stepped_over_as_strictly_as_the_reader_reads(string value, bool isJson)
+    public void Values_are_skipped_as_strictly_as_the_JSON_reader_parses_them(string value, bool isJson)
     {
         IsJson(Encoding.UTF8.GetBytes(value)).ShouldBe(isJson);
         var record = Encoding.UTF8.GetBytes($$"""{"stationId":"A","x":{{value}}}""");
@@ -138,7 +138,7 @@ public class RecordReaderTests
     [InlineData("""{"stationId":"A","stationId":"B"}""")]
     [InlineData("""{"stationId":"A","\u0078":1,"x":2}""")]
     [InlineData("""{"stationId":"A","x":1,"\u0078":2}""")]
-    public void A_repeat_is_found_whatever_is_known_of_the_names(string record)
+    public void A_duplicate_key_is_found_regardless_of_the_cached_names(string record)
     {
         foreach (var neighbour in new[] { record, """{"stationId":"A","x":1}""", """{"x":1,"stationId":"A"}""", """{"y":1,"x":1,"stationId":"A"}""", "{}" })
         {
@@ -150,7 +150,7 @@ public class RecordReaderTests
     }
 
     [Fact]
-    public void Names_without_end_are_not_all_kept_and_change_nothing()
+    public void The_name_cache_is_bounded_and_does_not_affect_results()
     {
         var topic = Meter with { Fields = [] };
         for (var i = 0; i < 500; i++)
@@ -165,7 +165,7 @@ public class RecordReaderTests
     }
 
     [Fact]
-    public void As_many_levels_are_taken_everywhere()
+    public void The_depth_limit_is_the_same_in_every_envelope()
     {
         foreach (var topic in Topics)
             for (var levels = 58; levels < 70; levels++)
@@ -188,7 +188,7 @@ public class RecordReaderTests
         """{"fee":[{"stationId":"A","sendTime":"2025-10-20 00:00:00"},{"stationId":"A","sendTime":"2025-10-21 00:00:00"},{"stationId":"B"},{"stationId":"C"}]}""");
 
     [Fact]
-    public void Records_that_differ_in_their_values_alone_cost_no_allocation()
+    public void Records_that_differ_only_in_their_values_cause_no_allocation()
     {
         var split = new SplitRecord();
         var found = new JsonSlice[1];
@@ -216,14 +216,14 @@ public class RecordReaderTests
     {
         var split = new SplitRecord();
         if (!new RecordReader(EnvelopePlan.For(topic), record, split, default, int.MaxValue).TrySplit()) return false;
-        var items = split.Events.SelectMany(part => IndexesOf(split, part).Select(index => (index, part.StationText))).ToHashSet();
+        var items = split.Events.SelectMany(stationEvent => IndexesOf(split, stationEvent).Select(index => (index, stationEvent.StationText))).ToHashSet();
         foreach (var item in ReferenceReader.Items(topic, record)) items.ShouldContain(item, Shown(record));
         AgreeOnItem(topic, record, split);
         return true;
     }
 
-    private static IEnumerable<int> IndexesOf(SplitRecord split, SplitEvent part) =>
-        part.IsScattered ? split.ItemIndexesOf(part).ToArray() : Enumerable.Range(part.Index, part.ItemCount);
+    private static IEnumerable<int> IndexesOf(SplitRecord split, SplitEvent stationEvent) =>
+        stationEvent.IsScattered ? split.ItemIndexesOf(stationEvent).ToArray() : Enumerable.Range(stationEvent.Index, stationEvent.ItemCount);
 
     // Checks that a record that the fast path accepts is a single item, and that its fields are where the general reader finds them.
     private static int AgreeOnItem(TopicConfiguration topic, byte[] record, SplitRecord general)
@@ -234,9 +234,9 @@ public class RecordReaderTests
             if (!item.TryRead(record, out var id)) continue;
             read++;
             general.Rejected.ShouldBeEmpty(Shown(record));
-            var part = general.Events.ShouldHaveSingleItem(Shown(record));
-            part.Station.Span.SequenceEqual(id).ShouldBeTrue(Shown(record));
-            general.ItemsOf(part).ToArray().ShouldHaveSingleItem().Span.SequenceEqual(record).ShouldBeTrue(Shown(record));
+            var stationEvent = general.Events.ShouldHaveSingleItem(Shown(record));
+            stationEvent.Station.Span.SequenceEqual(id).ShouldBeTrue(Shown(record));
+            general.ItemsOf(stationEvent).ToArray().ShouldHaveSingleItem().Span.SequenceEqual(record).ShouldBeTrue(Shown(record));
             var (expected, found) = (new JsonSlice[locator.SlotCount], new JsonSlice[locator.SlotCount]);
             locator.TryLocate(record, expected).ShouldBeTrue(Shown(record));
             item.TryLocate((byte[])record.Clone(), found).ShouldBeFalse("these are other bytes");
@@ -272,7 +272,7 @@ public class RecordReaderTests
         isObject.ShouldBe(!JsonText.HasLoneSurrogate(json) && ItemValidator.Kind(json) == JsonTokenType.StartObject, Shown(json));
         if (!isObject || ReferenceReader.HasRepeat(json)) return false;
         for (var path = 0; path < paths.Length; path++)
-            Encoding.UTF8.GetString(found[locator.Slots[path]].Of(json)).ShouldBe(ReferenceReader.Member(json, paths[path]), $"{paths[path]} of {Shown(json)}");
+            Encoding.UTF8.GetString(found[locator.Slots[path]].Of(json)).ShouldBe(ReferenceReader.Field(json, paths[path]), $"{paths[path]} of {Shown(json)}");
         return true;
     }
 

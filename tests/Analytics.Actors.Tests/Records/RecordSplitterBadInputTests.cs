@@ -11,7 +11,7 @@ public class RecordSplitterBadInputTests
 
     [Theory]
     [MemberData(nameof(Topics))]
-    public void What_is_not_json_is_rejected_whole(string name)
+    public void Invalid_JSON_is_rejected_as_a_whole(string name)
     {
         foreach (var text in new[] { "x", "{", "[", "{\"a\":", "[1,", "{\"a\":1}}", "[1]]", "{'a':1}", "[1,]", "nul", "\"", "01", "{} {}", "NaN", "// x" })
             Rejected(name, Encoding.UTF8.GetBytes(text)).ShouldBe("not-json", text);
@@ -19,7 +19,7 @@ public class RecordSplitterBadInputTests
 
     [Theory]
     [MemberData(nameof(Topics))]
-    public void A_record_cut_anywhere_is_rejected_but_for_items_that_are_whole(string name)
+    public void A_record_truncated_anywhere_is_rejected_except_for_its_complete_items(string name)
     {
         var text = SampleRecords.Of(name);
         var record = Encoding.UTF8.GetBytes(text);
@@ -101,7 +101,7 @@ public class RecordSplitterBadInputTests
     [InlineData("\\ud800\\ud800")]
     [InlineData("\\ud800x")]
     [InlineData("\\\\\\udfff")]
-    public void Half_a_surrogate_pair_is_lost_and_makes_no_id(string escaped)
+    public void An_unpaired_surrogate_is_tolerated_in_an_item_but_invalid_in_an_id(string escaped)
     {
         var split = SampleRecords.Split(DefaultTopics.All[DefaultTopics.Param], DefaultTopics.Bytes(
             $$"""[{"stationId":"{{escaped}}"},{"stationId":"A","x":"{{escaped}}"},{"stationId":"A","{{escaped}}":1},{"stationId":"B","x":"\\ud800"}]"""));
@@ -126,20 +126,20 @@ public class RecordSplitterBadInputTests
     }
 
     [Fact]
-    public void Members_are_told_apart_also_in_very_large_objects()
+    public void Duplicate_fields_are_detected_in_very_large_objects()
     {
-        var members = string.Join(",", Enumerable.Range(0, 5000).Select(i => $"\"m{i}\":{i}"));
-        SampleRecords.Split(DefaultTopics.All[DefaultTopics.Meter], DefaultTopics.Bytes($$"""{"stationId":"A",{{members}}}""")).Events.Count.ShouldBe(1);
+        var fields = string.Join(",", Enumerable.Range(0, 5000).Select(i => $"\"m{i}\":{i}"));
+        SampleRecords.Split(DefaultTopics.All[DefaultTopics.Meter], DefaultTopics.Bytes($$"""{"stationId":"A",{{fields}}}""")).Events.Count.ShouldBe(1);
         foreach (var repeated in new[] { "m0", "m100", "m4999", "stationId" })
         {
-            var record = Encoding.UTF8.GetBytes($$"""{"stationId":"A",{{members}},"{{repeated}}":1}""");
+            var record = Encoding.UTF8.GetBytes($$"""{"stationId":"A",{{fields}},"{{repeated}}":1}""");
             SampleRecords.Split(DefaultTopics.All[DefaultTopics.Meter] with { Fields = [] }, record).Rejected.Single().Reason.Code.ShouldBe("duplicate-key");
         }
     }
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Ten_megabytes_are_no_trouble()
+    public void Records_of_ten_megabytes_are_handled()
     {
         const int size = 10_000_000;
         var text = new string('x', size);
@@ -155,7 +155,7 @@ public class RecordSplitterBadInputTests
     }
 
     [Fact]
-    public void A_rejection_shows_the_bytes_that_it_is_about()
+    public void A_rejection_contains_the_rejected_bytes()
     {
         var record = DefaultTopics.Bytes("{\"x\":1");
         var rejected = SampleRecords.Split(DefaultTopics.All[DefaultTopics.Meter], record).Rejected.Single();

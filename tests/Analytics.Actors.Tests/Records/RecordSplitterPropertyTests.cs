@@ -47,7 +47,7 @@ public class RecordSplitterPropertyTests
     }
 
     [Fact]
-    public void Every_item_of_a_list_is_in_one_part_or_rejected_and_parts_come_in_increasing_index()
+    public void Every_list_item_is_in_one_station_event_or_rejected_and_events_have_increasing_indexes()
     {
         var item = Gen.Elements("""{"stationId":"A"}""", """{"stationId":"B"}""", """{"stationId":3}""", """{"stationId":"3"}""", "1", "{}",
             """{"stationId":0}""", """{"stationId":"C","x":1,"stationId":"D"}""");
@@ -56,27 +56,27 @@ public class RecordSplitterPropertyTests
             var split = SampleRecords.Split(DefaultTopics.All[DefaultTopics.Param], DefaultTopics.Bytes($"[{string.Join(',', items)}]"));
             var kept = items.Select((text, index) => (text, index))
                 .Where(pair => pair.text.Contains("stationId") && !pair.text.Contains(":0") && !pair.text.Contains("\"x\"")).ToList();
-            split.Events.Sum(part => part.ItemCount).ShouldBe(kept.Count);
+            split.Events.Sum(stationEvent => stationEvent.ItemCount).ShouldBe(kept.Count);
             split.Rejected.Count.ShouldBe(items.Length - kept.Count);
-            foreach (var part in split.Events)
+            foreach (var stationEvent in split.Events)
             {
                 // 3 and "3" are the same station.
-                var mine = kept.Where(pair => pair.text.Replace("\"3\"", "3").Contains($":{part.StationText}}}")
-                    || pair.text.Contains($"\"{part.StationText}\"")).ToList();
-                mine[0].index.ShouldBe(part.Index);
-                split.ItemsOf(part).ToArray().Select(bytes => Encoding.UTF8.GetString(bytes.Span)).ShouldBe(mine.Select(pair => pair.text));
+                var mine = kept.Where(pair => pair.text.Replace("\"3\"", "3").Contains($":{stationEvent.StationText}}}")
+                    || pair.text.Contains($"\"{stationEvent.StationText}\"")).ToList();
+                mine[0].index.ShouldBe(stationEvent.Index);
+                split.ItemsOf(stationEvent).ToArray().Select(bytes => Encoding.UTF8.GetString(bytes.Span)).ShouldBe(mine.Select(pair => pair.text));
             }
 
-            return IsIncreasing(split.Events.Select(part => part.Index)) && IsIncreasing(split.Rejected.Select(rejected => rejected.Index));
+            return IsIncreasing(split.Events.Select(stationEvent => stationEvent.Index)) && IsIncreasing(split.Rejected.Select(rejected => rejected.Index));
         }).Check(TestSeed.Config);
     }
 
     private static bool IsSound(TopicConfiguration topic, byte[] bytes)
     {
         var split = SampleRecords.Split(topic, bytes);
-        return IsIncreasing(split.Events.Select(part => part.Index)) && IsIncreasing(split.Rejected.Select(item => item.Index))
-            && split.Events.Select(part => part.StationText).Distinct().Count() == split.Events.Count
-            && split.Events.All(part => part.ItemCount > 0 && (split.IsGlobal || part.Station.Length > 0))
+        return IsIncreasing(split.Events.Select(stationEvent => stationEvent.Index)) && IsIncreasing(split.Rejected.Select(item => item.Index))
+            && split.Events.Select(stationEvent => stationEvent.StationText).Distinct().Count() == split.Events.Count
+            && split.Events.All(stationEvent => stationEvent.ItemCount > 0 && (split.IsGlobal || stationEvent.Station.Length > 0))
             && split.Rejected.All(item => item.Reason.Code.Length > 0);
     }
 

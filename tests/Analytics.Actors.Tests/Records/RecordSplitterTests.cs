@@ -42,7 +42,7 @@ public class RecordSplitterTests
     [InlineData("[1]")]
     [InlineData("\"a\\u0000b\"")]
     [InlineData("\"a\\nb\"")]
-    public void Everything_else_is_no_id(string written) => Codes(Object, $$"""{"stationId":{{written}}}""").ShouldBe("0 invalid-id");
+    public void Other_values_are_invalid_ids(string written) => Codes(Object, $$"""{"stationId":{{written}}}""").ShouldBe("0 invalid-id");
 
     [Fact]
     public void An_id_has_at_most_256_bytes()
@@ -74,7 +74,7 @@ public class RecordSplitterTests
         Split(topic, """{"stationId":"B","head":{"station":{"id":17}}}""").Events.Single().StationText.ShouldBe("17");
         Split(topic, """{"stationId":"B","head":{"station":3}}""").Events.Single().StationText.ShouldBe("B");
         var list = topic with { Envelope = List.Envelope };
-        Split(list, """[ {"stationId":"C"}, {"head":{"station":{"id":"A"}}} ]""").Events.Select(part => part.StationText).ShouldBe(["C", "A"]);
+        Split(list, """[ {"stationId":"C"}, {"head":{"station":{"id":"A"}}} ]""").Events.Select(stationEvent => stationEvent.StationText).ShouldBe(["C", "A"]);
     }
 
     [Fact]
@@ -83,7 +83,8 @@ public class RecordSplitterTests
         var record =
             DefaultTopics.Bytes("""[{"stationId":"B","n":1}, {"stationId":"A","n":2} ,{"stationId":"B","n":3},{"stationId":"C"},{"stationId":"A","n":5}]""");
         var split = SampleRecords.Split(List, record);
-        split.Events.Select(part => (part.StationText, part.Index, part.Ordinal, part.ItemCount)).ShouldBe([("B", 0, 0, 2), ("A", 1, 0, 2), ("C", 3, 0, 1)]);
+        split.Events.Select(stationEvent => (stationEvent.StationText, stationEvent.Index, stationEvent.Ordinal, stationEvent.ItemCount))
+            .ShouldBe([("B", 0, 0, 2), ("A", 1, 0, 2), ("C", 3, 0, 1)]);
         Text(split.ItemsOf(split.Events[0])[1]).ShouldBe("""{"stationId":"B","n":3}""");
         Text(split.ItemsOf(split.Events[1])[0]).ShouldBe("""{"stationId":"A","n":2}""");
         MemoryMarshal.TryGetArray(record, out var whole).ShouldBeTrue();
@@ -95,7 +96,7 @@ public class RecordSplitterTests
     }
 
     [Fact]
-    public void Good_items_count_beside_bad_ones()
+    public void Valid_items_are_accepted_beside_invalid_ones()
     {
         var split = Split(List, """[1,{"stationId":"A"},{"x":1},null,{"stationId":0},{"stationId":"A","stationId":"C"},{"stationId":"B"}]""");
         GoldenEnvelopeTests.Describe(split).ShouldBe("A x1, B x1 | 0 item-not-object, 2 no-id, 3 item-not-object, 4 invalid-id, 5 duplicate-key");
@@ -130,7 +131,7 @@ public class RecordSplitterTests
     }
 
     [Fact]
-    public void An_empty_list_is_valid_and_names_nobody()
+    public void An_empty_list_is_valid_and_yields_no_station()
     {
         Describe(List, "[]").ShouldBe("|");
         Describe(Member, """{"weather":[]}""").ShouldBe("|");
@@ -143,7 +144,7 @@ public class RecordSplitterTests
         var record = """ {"calendar":[{"date":"2025-01-01"}],"source":"x"} """;
         var split = Split(calendar, record);
         split.IsGlobal.ShouldBeTrue();
-        split.Events.Single().ShouldSatisfyAllConditions(part => part.StationText.ShouldBe(""), part => part.Index.ShouldBe(0));
+        split.Events.Single().ShouldSatisfyAllConditions(stationEvent => stationEvent.StationText.ShouldBe(""), stationEvent => stationEvent.Index.ShouldBe(0));
         Text(split.Items.Single()).ShouldBe(record);
         Split(calendar, """{"calendar":{}}""").IsGlobal.ShouldBeTrue();
         Codes(calendar, """{"calendar":{}}""").ShouldBe("0 wrong-envelope");
@@ -152,7 +153,7 @@ public class RecordSplitterTests
     }
 
     [Fact]
-    public void Items_of_a_part_are_ordered_by_time_where_the_topic_asks_for_it()
+    public void Items_of_a_station_event_are_ordered_by_time_if_the_topic_declares_it()
     {
         var price = DefaultTopics.All[DefaultTopics.Price];
         var split = Split(price, """
@@ -164,14 +165,14 @@ public class RecordSplitterTests
     }
 
     [Fact]
-    public void A_members_name_may_be_written_with_escapes()
+    public void A_field_name_may_contain_escapes()
     {
         Describe(Member, """{"we\u0061ther":[{"st\u0061tionId":"A"}]}""").ShouldBe("A x1 |");
         Codes(List, """[{"stationId":"A","st\u0061tionId":"B"}]""").ShouldBe("0 duplicate-key");
     }
 
     [Fact]
-    public void A_byte_order_mark_is_passed_over() => Describe(Object, "\uFEFF{\"stationId\":\"A\"}").ShouldBe("A x1 |");
+    public void A_byte_order_mark_is_skipped() => Describe(Object, "\uFEFF{\"stationId\":\"A\"}").ShouldBe("A x1 |");
 
     private static SplitRecord Split(TopicConfiguration topic, string record) => SampleRecords.Split(topic, DefaultTopics.Bytes(record));
     private static string Describe(TopicConfiguration topic, string record) => GoldenEnvelopeTests.Describe(Split(topic, record));

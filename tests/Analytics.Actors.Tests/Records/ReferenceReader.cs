@@ -19,7 +19,7 @@ internal static class ReferenceReader
             var list = form.Kind switch
             {
                 EnvelopeKind.List => root,
-                EnvelopeKind.Member when root.ValueKind == JsonValueKind.Object && root.TryGetProperty(form.Member!, out var member) => member,
+                EnvelopeKind.Member when root.ValueKind == JsonValueKind.Object && root.TryGetProperty(form.Member!, out var field) => field,
                 _ => default,
             };
             if (list.ValueKind == JsonValueKind.Array)
@@ -45,10 +45,10 @@ internal static class ReferenceReader
     }
 
     /// <summary>Returns the raw JSON at a path, or an empty string if there is none.</summary>
-    public static string Member(byte[] json, string path)
+    public static string Field(byte[] json, string path)
     {
         TryParse(json, out var value);
-        return Member(value, path, isExact: false) is { ValueKind: not JsonValueKind.Undefined } found ? found.GetRawText() : "";
+        return Field(value, path, isExact: false) is { ValueKind: not JsonValueKind.Undefined } found ? found.GetRawText() : "";
     }
 
     /// <summary>Returns whether an object at any level has a duplicate field.</summary>
@@ -56,21 +56,21 @@ internal static class ReferenceReader
 
     private static bool HasRepeat(JsonElement value) => value.ValueKind switch
     {
-        JsonValueKind.Object => Repeats(value) || value.EnumerateObject().Any(member => HasRepeat(member.Value)),
+        JsonValueKind.Object => Repeats(value) || value.EnumerateObject().Any(field => HasRepeat(field.Value)),
         JsonValueKind.Array => value.EnumerateArray().Any(HasRepeat),
         _ => false,
     };
 
-    private static bool Repeats(JsonElement value) => value.EnumerateObject().GroupBy(member => member.Name).Any(group => group.Count() > 1);
+    private static bool Repeats(JsonElement value) => value.EnumerateObject().GroupBy(field => field.Name).Any(group => group.Count() > 1);
 
-    private static JsonElement Member(JsonElement value, string path, bool isExact)
+    private static JsonElement Field(JsonElement value, string path, bool isExact)
     {
         foreach (var name in path.Split('.'))
         {
             if (value.ValueKind != JsonValueKind.Object) return default;
             var holder = value;
             if (holder.TryGetProperty(name, out value)) continue;
-            var others = holder.EnumerateObject().Where(member => member.Name.Trim(Padding).Equals(name, StringComparison.OrdinalIgnoreCase)).ToList();
+            var others = holder.EnumerateObject().Where(field => field.Name.Trim(Padding).Equals(name, StringComparison.OrdinalIgnoreCase)).ToList();
             if (isExact || others.Count != 1 || name.Length == 0) return default;
             value = others[0].Value;
         }
@@ -78,11 +78,11 @@ internal static class ReferenceReader
         return value;
     }
 
-    private static readonly char[] Padding = [.. Enumerable.Range(0, ' ' + 1).Select(letter => (char)letter), '\u007f', '\uFEFF', '\u00A0', '\u3000'];
+    private static readonly char[] Padding = [.. Enumerable.Range(0, ' ' + 1).Select(code => (char)code), '\u007f', '\uFEFF', '\u00A0', '\u3000'];
 
     // Accepts only unambiguous ids.
     private static string? Station(TopicConfiguration topic, JsonElement item) =>
-        topic.StationPaths.Select(path => Member(item, path, isExact: true)).Where(value => value.ValueKind != JsonValueKind.Undefined).Select(value =>
+        topic.StationPaths.Select(path => Field(item, path, isExact: true)).Where(value => value.ValueKind != JsonValueKind.Undefined).Select(value =>
             value.ValueKind == JsonValueKind.String ? value.GetString()!
             : value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) && number > 0 ? value.GetRawText() : "")
             .FirstOrDefault() is { Length: > 0 and < 20 } id && id != "0" && id.All(char.IsAsciiLetterOrDigit) ? id : null;

@@ -36,7 +36,7 @@ public class SameMeaningTests
     [InlineData("{\"string\":\"1001.0\"}", "1001.0")]
     [InlineData("{\"long\":5}", "5")]
     [InlineData("{\"S\":\"CP1\"}", "CP1")]
-    public void An_id_is_the_same_however_it_is_wrapped_and_no_two_become_one(string written, string id)
+    public void An_id_is_the_same_in_every_wrapper_and_distinct_ids_stay_distinct(string written, string id)
     {
         Split(Object, $$"""{"stationId":{{written}}}""").Events.ShouldHaveSingleItem().StationText.ShouldBe(id);
         if (written[0] == '"') Split(Object, """{"x":1}""", DefaultTopics.Bytes(written)).Events.ShouldHaveSingleItem().StationText.ShouldBe(id);
@@ -52,11 +52,11 @@ public class SameMeaningTests
     [InlineData("\"CP\\ud83d\"", "stationId: \"CP\uFFFD\" is not a valid id: it contains a corrupted character.")]
     [InlineData("\"  \"", "stationId: \"  \" is not a valid id: it is empty.")]
     [InlineData("{\"id\":5}", "stationId: {\"id\":5} is not a valid id: it is an object.")]
-    public void What_is_no_id_is_shown_with_its_cause(string written, string detail) =>
+    public void An_invalid_id_is_shown_with_its_cause(string written, string detail) =>
         Split(Object, $$"""{"stationId":{{written}}}""").Rejected.ShouldHaveSingleItem().Reason.ShouldBe(new Rejection("invalid-id", detail));
 
     [Fact]
-    public void Somebodys_text_is_shown_safely_and_cut()
+    public void User_text_is_escaped_and_truncated_for_display()
     {
         JsonText.Display("a\tb\u001b[31m\u202ec\u2028d"u8).ShouldBe("a\\u0009b\\u001b[31m\\u202ec\\u2028d");
         JsonText.Display((byte[])[(byte)'a', 0xFF]).ShouldBe("a\uFFFD");
@@ -64,7 +64,7 @@ public class SameMeaningTests
     }
 
     [Fact]
-    public void A_key_names_the_station_where_nothing_else_does()
+    public void The_key_names_the_station_if_the_value_does_not()
     {
         Describe(Object, """{"meterId":"M1","v":1}""", "S1").ShouldBe("S1 x1 |");
         Describe(Object, """{"stationId":null,"v":1}""", "S1").ShouldBe("S1 x1 |");
@@ -82,7 +82,7 @@ public class SameMeaningTests
     }
 
     [Fact]
-    public void The_station_beside_a_list_has_its_items()
+    public void A_station_id_beside_a_list_applies_to_the_items_of_the_list()
     {
         Describe(Member, """{"stationId":"S1","weather":[{"v":1},{"v":2}]}""").ShouldBe("S1 x2 |");
         Describe(Member, """{"weather":[{"v":1},{"stationId":"A"}],"stationId":"S1"}""", "K").ShouldBe("S1 x1, A x1 |");
@@ -99,21 +99,21 @@ public class SameMeaningTests
     [InlineData("Parkhaus \\ud83d", "Parkhaus \uFFFD")]
     [InlineData("\\ud83d\\ude00\\ude00", "\\ud83d\\ude00\uFFFD")]
     [InlineData("\\u12", "\\\\u12")]
-    public void An_odd_character_in_a_text_costs_nothing_but_itself(string text, string mended)
+    public void An_invalid_character_in_a_string_affects_only_that_character(string text, string mended)
     {
         Items(Split(Object, $$"""{"stationId":"A","note":"{{text}}","v":1.50}""")).ShouldBe([$$"""{"stationId":"A","note":"{{mended}}","v":1.50}"""]);
         Describe(List, $$"""[{"stationId":"A"},{"note":"{{text}}","stationId":"B"}]""").ShouldBe("A x1, B x1 |");
     }
 
     [Fact]
-    public void A_text_cut_in_its_last_character_keeps_the_others()
+    public void A_string_truncated_in_its_last_character_keeps_the_other_characters()
     {
         byte[] record = [.. "{\"stationId\":\"A\",\"note\":\"站"u8, .. "站"u8[..2], .. "\"}"u8];
         Items(SampleRecords.Split(Object, record)).ShouldBe(["{\"stationId\":\"A\",\"note\":\"站\uFFFD\"}"]);
     }
 
     [Fact]
-    public void Values_one_after_the_other_are_items()
+    public void Concatenated_values_are_read_as_items()
     {
         const string a = """{"stationId":"A"}""", b = """{"stationId":"B"}""";
         foreach (var topic in new[] { Object, List })
@@ -125,7 +125,7 @@ public class SameMeaningTests
     }
 
     [Fact]
-    public void Other_encodings_and_ends_are_taken_off()
+    public void UTF16_is_decoded_and_a_trailing_NUL_is_removed()
     {
         const string record = """{"stationId":"站1","v":1}""";
         Items(Split(Object, record + "\0")).ShouldBe([record]);
@@ -137,7 +137,7 @@ public class SameMeaningTests
     }
 
     [Fact]
-    public void An_objects_own_text_is_read_or_its_cause_named()
+    public void A_Python_repr_is_parsed_and_a_Java_toString_is_rejected_with_its_cause()
     {
         Items(Split(Object, """{'stationId': 'A', 'note': "it's", 'x': 'a"b\xe9', 'on': True, 'off': False, 'alarm': None, 'v': [1.5, nan]}"""))
             .ShouldBe(["""{"stationId": "A", "note": "it's", "x": "a\"b\u00e9", "on": true, "off": false, "alarm": null, "v": [1.5, null]}"""]);
@@ -147,14 +147,14 @@ public class SameMeaningTests
     }
 
     [Fact]
-    public void Values_that_name_their_type_are_what_they_hold_where_one_is_due()
+    public void Typed_wrappers_are_unwrapped_where_a_type_is_expected()
     {
-        var due = new ValueSchema(FieldType.Object);
-        due.Add("v", FieldType.Number);
-        due.Add("list", FieldType.List, FieldType.Number);
-        Meant("""{"v":{"$numberDecimal":"12.5"},"list":[{"double":1},{"N":"2"}],"any":{"long":5}}""", due)
+        var schema = new ValueSchema(FieldType.Object);
+        schema.Add("v", FieldType.Number);
+        schema.Add("list", FieldType.List, FieldType.Number);
+        Meant("""{"v":{"$numberDecimal":"12.5"},"list":[{"double":1},{"N":"2"}],"any":{"long":5}}""", schema)
             .ShouldBe("""{"v":12.5,"list":[1,2],"any":{"long":5}}""");
-        Meant("""{"v":{"value":12.5}}""", due).ShouldBe("""{"v":{"value":12.5}}""");
+        Meant("""{"v":{"value":12.5}}""", schema).ShouldBe("""{"v":{"value":12.5}}""");
         foreach (var time in new[] { """{"$date":1762297200000}""", """{"$date":"2025-11-04T23:00:00Z"}""", """{"$date":{"$numberLong":"1762297200000"}}""",
             """{"long":1762297200000}""" })
         {
@@ -163,7 +163,7 @@ public class SameMeaningTests
         }
     }
 
-    private static string Meant(string json, ValueSchema due) => Encoding.UTF8.GetString(LenientReader.Read(DefaultTopics.Bytes(json), due)!.Value.Span);
+    private static string Meant(string json, ValueSchema schema) => Encoding.UTF8.GetString(LenientReader.Read(DefaultTopics.Bytes(json), schema)!.Value.Span);
 
     private static SplitRecord Split(TopicConfiguration topic, string record, ReadOnlyMemory<byte> key = default)
     {

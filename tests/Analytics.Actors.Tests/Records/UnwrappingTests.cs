@@ -48,7 +48,7 @@ public class UnwrappingTests
 
     [Theory]
     [MemberData(nameof(Wrapped))]
-    public void A_wrapped_value_is_unwrapped_where_the_topic_says_so_and_else_says_what_to_write(string setting, string tool, byte[] record)
+    public void A_wrapped_value_is_unwrapped_if_declared_and_otherwise_rejected_with_the_required_setting(string setting, string tool, byte[] record)
     {
         var configured = PipelineFiles.Valid(PipelineFiles.WithTopic($"\"unwrap\": {setting}")).Topics["T"];
         var split = SampleRecords.Split(configured, record);
@@ -77,7 +77,7 @@ public class UnwrappingTests
     }
 
     [Fact]
-    public void A_block_of_snappy_alone_is_known_at_any_length_and_no_text_is_taken_for_one()
+    public void A_raw_snappy_block_is_detected_at_any_length_and_text_is_never_mistaken_for_one()
     {
         var topic = Meter with { Unwrap = [Wrapping.Snappy] };
         for (var length = 0; length < 20_000; length += 1 + length / 50)
@@ -102,7 +102,7 @@ public class UnwrappingTests
     }
 
     [Fact]
-    public void A_block_of_snappy_that_tells_a_wrong_length_is_rejected()
+    public void A_snappy_block_that_declares_a_wrong_length_is_rejected()
     {
         byte[] header = [0x82, .. "SNAPPY"u8, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0];
         foreach (var length in (byte[][])[[200, 1], [0x80, 0x80, 1], [0x80, 0x80, 0x80, 0x80, 8], [0xFF, 0xFF, 0xFF, 0xFF, 0x0F], [0xFF, 0xFF, 0xFF, 0xFF, 0x7F]])
@@ -120,7 +120,7 @@ public class UnwrappingTests
     [InlineData("gbk", "GBK")]
     [InlineData("windows-1252", "windows-1252")]
     [InlineData("big5", null)]
-    public void The_encoding_of_a_text_is_named_as_far_as_its_bytes_tell(string encoding, string? named)
+    public void The_encoding_of_a_string_is_named_if_its_bytes_reveal_it(string encoding, string? named)
     {
         var id = encoding == "windows-1252" ? "Zürich" : encoding == "gbk" ? "充电站" : "充電站";
         var value = CodePagesEncodingProvider.Instance.GetEncoding(encoding)!.GetBytes($$"""{"stationId":"{{id}}","meterPower":1}""");
@@ -152,7 +152,7 @@ public class UnwrappingTests
 
     /// <summary>The libraries throw several exception types for such data, including one for a stream that needs a dictionary.</summary>
     [Fact]
-    public void What_only_begins_as_a_compressed_value_is_a_dead_letter()
+    public void A_value_with_only_a_valid_compression_header_becomes_a_dead_letter()
     {
         var random = TestSeed.Random(1);
         var split = new SplitRecord();
@@ -172,7 +172,7 @@ public class UnwrappingTests
 
     [Theory]
     [InlineData("0000000001020A02", "Avro or Protobuf")]
-    public void What_is_not_supported_is_named(string hex, string name)
+    public void An_unsupported_format_is_named_in_the_rejection(string hex, string name)
     {
         foreach (var topic in new[] { Meter, Meter with { Unwrap = [Wrapping.JsonSchema, Wrapping.Gzip] } })
         {
@@ -183,7 +183,7 @@ public class UnwrappingTests
     }
 
     [Fact]
-    public void A_wrong_setting_says_what_would_be_right()
+    public void An_invalid_setting_is_reported_with_the_valid_values()
     {
         PipelineFiles.Valid(PipelineFiles.WithTopic("\"unwrap\": [\"gzip\", \"connect\"]")).Topics["T"].Unwrap.ShouldBe([Wrapping.Gzip, Wrapping.Connect]);
         foreach (var (setting, rule) in new[] { ("\"gzp\"", "Did you mean \"gzip\"?"), ("5", "or a list of these"), ("[\"gzip\",\"gzip\"]",

@@ -35,7 +35,7 @@ public class DayTariffTests
         for (var position = 0; position < 48; position++)
             tariff.GetProperty($"feeNo{position + 1}").GetString().ShouldBe(code[position / 2 % price.Length]);
         for (var i = 0; i < kind.Length; i++) tariff.GetProperty(kind[i] + "ElectricFee").GetRawText().ShouldBe(price[i]);
-        tariff.EnumerateObject().Count(member => member.Name.EndsWith("ElectricFee", StringComparison.Ordinal)).ShouldBe(price.Length);
+        tariff.EnumerateObject().Count(field => field.Name.EndsWith("ElectricFee", StringComparison.Ordinal)).ShouldBe(price.Length);
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public class DayTariffTests
     }
 
     [Fact]
-    public void Equal_prices_written_differently_are_one()
+    public void Equal_prices_in_different_notations_form_one_group()
     {
         DayTariff.Group([.. Enumerable.Range(0, 24).Select(hour => hour % 2 == 0 ? "0.3" : "0.30")]).Count.ShouldBe(1);
     }

@@ -37,7 +37,7 @@ public class ReplayDataTests
     [InlineData(10, "2026-12-20")]
     [InlineData(400, "2026-12-20")]
     [InlineData(1, "2025-01-01")]
-    public void Moved_to_now_the_last_day_that_is_replayed_is_of_this_week(int? days, string now)
+    public void A_replay_shifted_to_now_ends_within_the_current_week(int? days, string now)
     {
         var end = days is < 183 ? new DateTime(2023, 4, 1).AddDays(days.Value) : new DateTime(2023, 10, 1);
         var today = DateTime.Parse(now, CultureInfo.InvariantCulture);
@@ -69,7 +69,7 @@ public class ReplayDataTests
     }
 
     [SharedDataFact]
-    public void Nothing_is_read_further_than_it_is_asked_for()
+    public void The_data_is_read_lazily()
     {
         // The whole span with hourly pushes has 2.6 GB, so the first records must not wait for the rest.
         Read(new ReplayOptions { Boulder = true }).Take(3).Count().ShouldBe(3);
@@ -101,7 +101,7 @@ public class ReplayDataTests
     }
 
     [SharedDataFact]
-    public void The_first_pushes_carry_what_there_is_and_the_last_one_the_end()
+    public void The_first_pushes_carry_the_available_hours_and_the_last_push_ends_with_the_data()
     {
         var pushes = Read(new ReplayOptions { Stations = ["34"] }).Where(record => record.Topic == Realtime).Take(2).ToList();
         pushes.Select(push => Json(push).GetProperty("realTimeData").GetArrayLength()).ShouldBe([1, 2]);
@@ -130,7 +130,7 @@ public class ReplayDataTests
     }
 
     [SharedDataFact]
-    public void Parameters_calendar_and_weather_are_those_read_off_the_files()
+    public void Parameters_calendar_and_weather_match_the_files()
     {
         var records = Read(new ReplayOptions { From = new(2023, 4, 7), To = new(2023, 4, 7, 1, 0, 0), Stations = ["1", "0"] }).ToList();
         var stations = Json(records[0]);
@@ -169,8 +169,8 @@ public class ReplayDataTests
         {
             var expected = oracle.Evaluation(station, days);
             var window = oracle.Window(station, days);
-            var price = fees[station].EnumerateObject().Where(member => member.Name.EndsWith("Fee", StringComparison.Ordinal))
-                .Select(member => $"\"{member.Name}\":{member.Value.GetRawText()}")
+            var price = fees[station].EnumerateObject().Where(field => field.Name.EndsWith("Fee", StringComparison.Ordinal))
+                .Select(field => $"\"{field.Name}\":{field.Value.GetRawText()}")
                 .Append($"\"feeNo\":{JsonSerializer.Serialize(Enumerable.Range(1, 48).Select(position => fees[station].GetProperty("feeNo" + position).GetString()))}");
             var input = JsonInput.Of($$"""
                 {"sendTime": {{JsonSerializer.Serialize(window.SendTime)}}, "outputPowerPerStationAvg": [{{string.Join(",", window.OutputPowerPerStationAvg)}}],
@@ -191,7 +191,7 @@ public class ReplayDataTests
     }
 
     [SharedDataFact]
-    public void Weeks_of_shift_move_every_time_and_nothing_else()
+    public void A_shift_by_weeks_changes_all_times_and_nothing_else()
     {
         var options = new ReplayOptions { From = May, To = May.AddDays(1), Stations = ["0"], HoursBetweenPushes = 24, Epfl = true };
         var plain = Read(options).ToList();

@@ -33,7 +33,7 @@ public sealed class SavedFileTests : IDisposable
 
     [Theory, MemberData(nameof(CertainWays))]
     [Trait("Tier", "Full")]
-    public async Task What_is_certain_is_read(string way)
+    public async Task A_file_with_an_unambiguous_encoding_is_read(string way)
     {
         var records = string.Join('\n', Record(0, "深圳站"), "", Record(1, "Münster"), Record(2, "Łódź"));
         (await Traced(Saved(records, way))).ShouldBe(["深圳站", "Münster", "Łódź"]);
@@ -50,7 +50,7 @@ public sealed class SavedFileTests : IDisposable
     [InlineData("windows-1252", "Münster", "Windows-1252")]
     [InlineData("windows-1252", "Évian-les-Bains", "Windows-1252")]
     [InlineData("windows-1252", "Preis 5 €", "Windows-1252")]
-    public async Task What_is_not_certain_is_refused_with_place_and_likely_encoding_unless_the_user_names_it(string encoding, string station, string likely)
+    public async Task An_ambiguous_encoding_is_rejected_with_its_location_and_a_guess_unless_the_user_names_it(string encoding, string station, string likely)
     {
         var bytes = Encoding.GetEncoding(encoding).GetBytes($"{Record(0, "S1")}\n{Record(1, station)}\n");
         var refused = await Trace(bytes);
@@ -73,7 +73,7 @@ public sealed class SavedFileTests : IDisposable
     [InlineData("gb-18030")]
     [InlineData("cp936")]
     [InlineData("936")]
-    public async Task Names_of_encodings_are_taken_as_people_write_them(string name) =>
+    public async Task Common_spellings_of_encoding_names_are_accepted(string name) =>
         (await Traced(Encoding.GetEncoding("gbk").GetBytes(Record(0, "深圳站")), "--encoding", name)).ShouldBe(["深圳站"]);
 
     [Theory]
@@ -89,7 +89,7 @@ public sealed class SavedFileTests : IDisposable
         (await Traced(Encoding.GetEncoding(encoding).GetBytes(Record(0, station)), "--encoding", name)).ShouldBe([station]);
 
     [Fact]
-    public async Task A_wrong_name_is_noticed()
+    public async Task A_wrong_encoding_name_is_detected()
     {
         (await Trace("{}"u8.ToArray(), "--encoding", "klingon")).Error.ShouldContain("--encoding klingon: unknown encoding. Use utf-8, ");
         (await Trace(Encoding.UTF8.GetBytes(Record(0, "深圳站")), "--encoding", "gbk")).Error.ShouldContain("the text is UTF-8, not");
@@ -111,7 +111,7 @@ public sealed class SavedFileTests : IDisposable
     }
 
     [Fact]
-    public async Task What_was_cut_off_or_is_no_text_says_so()
+    public async Task A_truncated_or_binary_file_is_reported_as_such()
     {
         (await Trace(Encoding.UTF8.GetBytes(Record(0, "深圳") + "\n{\"深")[..^1])).Error.ShouldContain("line 2, column 3: the file is truncated in the middle of a character");
         (await Trace([.. "{}\n"u8, 0, 1, 2])).Error.ShouldContain("line 2, column 1: found a NUL byte");
@@ -129,7 +129,7 @@ public sealed class SavedFileTests : IDisposable
     public async Task Records_are_read_as_people_edit_and_paste_them(string form)
     {
         var (a, b) = (Record(0, "A"), Record(1, "B"));
-        var text = string.Concat(form.Select(letter => letter switch
+        var text = string.Concat(form.Select(character => character switch
         {
             'A' => a,
             'B' => b,
@@ -139,7 +139,7 @@ public sealed class SavedFileTests : IDisposable
             'F' => b.Replace("}", ",}", StringComparison.Ordinal),
             'G' => JsonNode.Parse(a)!.ToJsonString(new() { WriteIndented = true }),
             'H' => b.Replace("}", "\u3000,\n}", StringComparison.Ordinal),
-            _ => letter.ToString(),
+            _ => character.ToString(),
         }));
         (await Traced(Encoding.UTF8.GetBytes(text))).ShouldBe(["A", "B"]);
     }
@@ -150,11 +150,11 @@ public sealed class SavedFileTests : IDisposable
     [InlineData("{\"topic”: 1}", "contains typographic quotes")]
     [InlineData("{'topic': 1}", "records.jsonl:2: invalid JSON (column 2: ''' is an invalid start")]
     [InlineData("{\"名\": x}", "records.jsonl:2: invalid JSON (column 7: 'x'")]
-    public async Task What_was_typed_wrong_is_told_with_its_place(string line, string message) =>
+    public async Task A_syntax_error_is_reported_with_its_location(string line, string message) =>
         (await Trace(Encoding.UTF8.GetBytes($"{Record(0, "A")}\n{line}\n"))).Error.ShouldContain(message);
 
     [Fact]
-    public async Task A_record_without_an_end_is_named_by_its_first_line() =>
+    public async Task An_unterminated_record_is_reported_with_its_first_line() =>
         (await Trace(Encoding.UTF8.GetBytes($"{Record(0, "A")}\n{Record(1, "B")[..^1]}\n{Record(2, "C")}\n"))).Error.ShouldContain(
             "records.jsonl:2: invalid JSON (line 3, column 1: '{' is invalid after a value");
 
@@ -162,10 +162,11 @@ public sealed class SavedFileTests : IDisposable
     [InlineData("{ “topics”： { “T”： {} }， “modules”: { “m”: { “topics”: [“T”], }, }, }")]
     [InlineData("\uFEFF\uFEFF{\u00A0\"topics\": { \"T\":\u3000{} },\u2028 \"modules\": { \"m\": { \"topics\": [\"T\"] } } // “so\u2029\n}")]
     [InlineData("｛ \"topics\": { \"T\": {} }, /* ，“ \u2028 */ \"modules\": { \"m\": { \"topics\": ［\"T\"］ } } ｝")]
-    public void A_configuration_may_be_typed_on_any_keyboard(string text) => PipelineFiles.Check(text).ExitCode.ShouldBe(0, PipelineFiles.Check(text).Error);
+    public void A_configuration_may_contain_typographic_and_full_width_punctuation(string text) =>
+        PipelineFiles.Check(text).ExitCode.ShouldBe(0, PipelineFiles.Check(text).Error);
 
     [Fact]
-    public void Texts_keep_their_quotes_and_blanks()
+    public void Strings_keep_their_quotes_and_whitespace()
     {
         const string text = "{\"a\": \"“ ”，\u3000\uFEFF\\\"：\", \"b\": [1,]}";
         Analytics.Actors.Node.Texts.JsonNormalizer.Normalize(text).ShouldBe(text);
@@ -245,8 +246,8 @@ public sealed class SavedFileTests : IDisposable
         if (way.StartsWith("joined", StringComparison.Ordinal))
         {
             var parts = text.Split('\n', 2);
-            var mark = way == "joined bom" ? "\uFEFF" : "";
-            return Encoding.UTF8.GetBytes($"{mark}{parts[0]}\n\n{mark}{parts[1]}");
+            var bom = way == "joined bom" ? "\uFEFF" : "";
+            return Encoding.UTF8.GetBytes($"{bom}{parts[0]}\n\n{bom}{parts[1]}");
         }
 
         var encoding = Encoding.GetEncoding(way.Split(' ')[0]);

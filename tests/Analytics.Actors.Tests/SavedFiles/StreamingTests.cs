@@ -33,7 +33,7 @@ public sealed class StreamingTests
         RecordedLine[] lines =
         [
             new(1, "T", [1]) { Partition = 2, Offset = 3, Key = [], TimestampMs = -1, AgoMs = 5, Origin = "o", Headers = [new RecordHeader("h", null)] },
-            new(2, null, null) { AdvanceMs = 6 }, new(3, null, null) { PauseMs = 7 }, new(4, null, null) { Answer = JsonElement.Parse("""{"a":1}""") },
+            new(2, null, null) { AdvanceMs = 6 }, new(3, null, null) { PauseMs = 7 }, new(4, null, null) { Outcome = JsonElement.Parse("""{"a":1}""") },
         ];
         using var sorter = new RecordSorter(runBytes: 1);
         foreach (var line in lines) sorter.Add(line);

@@ -84,7 +84,7 @@ public class CallIsolationTests
     }
 
     private static List<string> Failed(List<IsolatedProcess> processes) =>
-        [.. processes.SelectMany(process => process.Events).OfType<DeadLettered>().Select(dead => dead.Letter.Station).Distinct()];
+        [.. processes.SelectMany(process => process.Events).OfType<DeadLettered>().Select(dead => dead.DeadLetter.Station).Distinct()];
 
     // Restarts the process after each crash.
     private static List<IsolatedProcess> RunUntilRest(int seed, int executors, bool isCoordinated, int callMsMax)

@@ -42,7 +42,7 @@ public class ConcurrentObserverTests
         metrics.CallSecondsByModule["m"].ShouldBe(All);
         metrics.Text.Render().ShouldContain($"data_analysis_processing_seconds_count {All + Threads}\n");
         var bucket = observer.LastHour.Take(CoreNode.StartMs).ShouldHaveSingleItem();
-        (bucket.Answers, bucket.Results, bucket.Errors, bucket.WaitedMs, bucket.LongestMs).ShouldBe((All + Threads, All, Threads, 3 * All, 3));
+        (bucket.Outcomes, bucket.Results, bucket.Errors, bucket.WaitedMs, bucket.LongestMs).ShouldBe((All + Threads, All, Threads, 3 * All, 3));
         observer.Problems.Take(0).Counts["misplaced"].ShouldBe(Topics, "each topic is logged once");
         observer.Issues.Recent().ShouldBeEmpty();
     }

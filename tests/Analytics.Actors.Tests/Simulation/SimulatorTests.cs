@@ -10,7 +10,7 @@ public class SimulatorTests
     [InlineData(11)]
     [InlineData(29)]
     [Trait("Tier", "Full")]
-    public void A_seed_takes_the_same_course_each_time(int seed)
+    public void A_seed_produces_the_same_run_each_time(int seed)
     {
         var first = Simulator.Run(seed, PlantedBug.None, null);
         var second = Simulator.Run(seed, PlantedBug.None, null, keepsHistory: true);
@@ -55,7 +55,7 @@ public class SimulatorTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void A_planted_bug_is_found_and_told_with_whom_it_concerns()
+    public void A_planted_bug_is_found_and_reported_with_the_affected_entities()
     {
         var found = Enumerable.Range(1, 20).Select(seed => Simulator.Run(seed, PlantedBugs.Find("windows-not-stored")!(), null))
             .First(result => result.Verdict != Verdict.Right);
@@ -63,7 +63,7 @@ public class SimulatorTests
     }
 
     [Fact]
-    public void Planted_bugs_have_names_of_their_own_and_say_what_they_break()
+    public void Planted_bugs_have_unique_names_and_describe_what_they_break()
     {
         var bugs = PlantedBugs.All.Select(make => make()).ToList();
         bugs.Count.ShouldBeGreaterThanOrEqualTo(30);

@@ -50,7 +50,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Store_id_is_twelve_hex_digits_and_stays()
+    public async Task The_store_id_has_twelve_hex_digits_and_survives_a_restart()
     {
         var first = await Store.OpenAsync(Group, ShardCount, default);
         await RestartAsync();
@@ -60,7 +60,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_shard_count_is_refused_and_the_right_one_named()
+    public async Task A_different_shard_count_is_rejected_and_the_error_names_the_stored_count()
     {
         var refusal = await Should.ThrowAsync<StoreRefusedException>(async () => await Connect().OpenAsync(Group, ShardCount + 1, default));
         refusal.Message.ShouldContain("4 shards");
@@ -69,7 +69,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_group_is_refused_and_the_right_one_named()
+    public async Task A_different_group_is_rejected_and_the_error_names_the_stored_group()
     {
         var refusal = await Should.ThrowAsync<StoreRefusedException>(async () => await Connect().OpenAsync("others", ShardCount, default));
         refusal.Message.ShouldContain("'analytics'");
@@ -101,7 +101,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_checkpoint_comes_back_whole_after_a_restart()
+    public async Task A_checkpoint_is_fully_restored_after_a_restart()
     {
         var owner = await TakeOver(Zero);
         var checkpoint = Checkpoint(Zero, owner.Epoch.Value, 1) with
@@ -135,7 +135,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Changed_rows_replace_the_old_ones_and_the_others_stay()
+    public async Task A_checkpoint_replaces_changed_rows_and_keeps_the_other_rows()
     {
         var owner = await TakeOver(Zero);
         var epoch = owner.Epoch.Value;
@@ -187,7 +187,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reading_by_kind_and_keys_finds_just_those()
+    public async Task Reading_by_kind_and_keys_returns_only_the_matching_entities()
     {
         var zero = (await TakeOver(Zero)).Epoch.Value;
         var one = (await TakeOver(One)).Epoch.Value;
@@ -216,7 +216,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Pages_of_a_kind_are_in_order_of_bytes_and_hold_every_entity_once()
+    public async Task Pages_are_sorted_by_key_bytes_and_contain_every_entity_once()
     {
         string[] keys = ["", "a", "a\u001fX", "b", "\u00e9", "\uffee", "\U0001F50B"];
         var epoch = (await TakeOver(Zero)).Epoch.Value;
@@ -241,7 +241,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Odd_keys_stay_what_they_are()
+    public async Task Unusual_keys_are_stored_unchanged()
     {
         string[] keys =
         [
@@ -261,7 +261,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_entity_of_ten_megabytes_is_an_entity()
+    public async Task An_entity_of_ten_megabytes_can_be_stored_and_read()
     {
         var state = new byte[10 * 1024 * 1024];
         TestSeed.Random(5).NextBytes(state);
@@ -273,7 +273,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Stored_bytes_are_neither_the_writers_nor_the_readers_array()
+    public async Task The_store_does_not_share_byte_arrays_with_writers_or_readers()
     {
         byte[] state = [1], shardState = [1], value = [1];
         var epoch = (await TakeOver(Zero)).Epoch.Value;
@@ -288,7 +288,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_outbox_comes_back_by_destination_and_sequence()
+    public async Task The_recovered_outbox_is_sorted_by_destination_and_sequence()
     {
         TopicPartition other = new("A-TOPIC", 10), lower = new("A-TOPIC", 9);
         var epoch = (await TakeOver(Zero)).Epoch.Value;
@@ -315,7 +315,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task Whatever_is_added_and_wherever_acknowledgements_end_the_outbox_has_just_the_rest()
+    public async Task After_random_additions_and_acknowledgements_the_outbox_contains_the_unacknowledged_entries()
     {
         var random = TestSeed.Random(28);
         TopicPartition[] destinations = [Upload, Upload with { Partition = 8 }];
@@ -325,10 +325,10 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
         for (var number = 1; number <= 30; number++)
         {
             List<OutboxAcknowledgement> removed = [];
-            foreach (var lane in waiting.GroupBy(entry => entry.Destination))
+            foreach (var entries in waiting.GroupBy(entry => entry.Destination))
             {
-                var first = lane.First().Sequence;
-                removed.Add(new(lane.Key, random.Pick([first - 2, first, random.Pick(lane.ToList()).Sequence, lane.Last().Sequence - 1, lane.Last().Sequence])));
+                var first = entries.First().Sequence;
+                removed.Add(new(entries.Key, random.Pick([first - 2, first, random.Pick(entries.ToList()).Sequence, entries.Last().Sequence - 1, entries.Last().Sequence])));
             }
 
             waiting.RemoveAll(entry => removed.Exists(gone => gone.Destination == entry.Destination && entry.Sequence <= gone.UpToSequence));
@@ -344,9 +344,9 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
         static string Whole(OutboxEntry entry) => $"{entry.Key is null} {Print(entry)}";
 
         // The second destination has large values, and gaps in its sequence numbers like a destination that is another shard.
-        OutboxEntry Any(int lane) => new(
-            destinations[lane], next[lane] += lane == 1 && random.Next(10) == 0 ? 3 : 1, random.Next(3) == 0 ? null : Bytes(3),
-            Bytes(lane == 1 && random.Next(200) == 0 ? 60_000 : 50), random.Next(3) == 0 ? [] : [new("a", $"充电\0\"{random.Next()}"), new("", "")],
+        OutboxEntry Any(int index) => new(
+            destinations[index], next[index] += index == 1 && random.Next(10) == 0 ? 3 : 1, random.Next(3) == 0 ? null : Bytes(3),
+            Bytes(index == 1 && random.Next(200) == 0 ? 60_000 : 50), random.Next(3) == 0 ? [] : [new("a", $"充电\0\"{random.Next()}"), new("", "")],
             random.Pick([-1, 1_700_000_000_000]));
 
         byte[] Bytes(int most) => random.GetItems<byte>([0, 1, 128, 255], random.Next(most));
@@ -369,7 +369,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_sequence_given_twice_is_our_bug_and_the_whole_group_stays_as_it_was()
+    public async Task A_duplicate_outbox_sequence_throws_and_rolls_back_the_whole_group()
     {
         var zero = (await TakeOver(Zero)).Epoch.Value;
         var one = (await TakeOver(One)).Epoch.Value;
@@ -385,7 +385,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Two_checkpoints_of_one_shard_are_not_a_group()
+    public async Task A_group_commit_rejects_two_checkpoints_of_one_shard()
     {
         var epoch = (await TakeOver(Zero)).Epoch.Value;
         await Should.ThrowAsync<ArgumentException>(() => Commit(Checkpoint(Zero, epoch, 1), Checkpoint(Zero, epoch, 2)));
@@ -412,7 +412,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     [InlineData(1)] // A repeated number.
     [InlineData(3)] // A skipped number.
     [InlineData(0)]
-    public async Task Another_number_than_the_next_is_fenced(long number)
+    public async Task A_checkpoint_number_out_of_sequence_is_fenced(long number)
     {
         var epoch = (await TakeOver(Zero)).Epoch.Value;
         await Commit(Full(Zero, epoch, 1, "first"));
@@ -423,7 +423,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_epoch_that_was_never_given_out_is_fenced()
+    public async Task An_epoch_that_was_never_issued_is_fenced()
     {
         (await Commit(Checkpoint(Zero, 1, 1))).ShouldBe([CheckpointOutcome.Fenced]);
         var epoch = (await TakeOver(Zero)).Epoch.Value;
@@ -453,7 +453,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_group_of_none_and_a_group_of_fenced_ones_change_nothing()
+    public async Task An_empty_group_and_a_fully_fenced_group_change_nothing()
     {
         (await Commit()).ShouldBeEmpty();
         (await Commit(Full(Zero, 9, 1, "x"), Full(One, 9, 1, "x"))).ShouldBe([CheckpointOutcome.Fenced, CheckpointOutcome.Fenced]);
@@ -500,7 +500,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_incarnation_never_falls()
+    public async Task An_incarnation_never_decreases()
     {
         PartitionRow raised = new(new("PARAM", 0), 3, 2, 0, 5, "recreated");
         await Store.UpdateSourcesAsync([raised], default);
@@ -509,7 +509,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_source_keeps_its_position_with_the_record_before_it_and_when_and_why_it_was_moved()
+    public async Task A_source_row_keeps_its_position_and_last_record_and_the_time_and_reason_of_its_gap()
     {
         var source = new PartitionRow(new("PARAM", 0), 3, 2, 40, -1, "set to 7 by 张: again")
         {
@@ -523,7 +523,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_two_who_set_a_position_at_the_same_time_one_is_left_out_and_the_reader_that_has_not_heard_too()
+    public async Task A_requested_position_wins_over_a_concurrent_request_and_over_a_stale_reader()
     {
         var running = new PartitionRow(new("PARAM", 0), 3, 4) { Next = 100 };
         await Store.UpdateSourcesAsync([running], default);
@@ -545,7 +545,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     /// agree. The checkpoint is either committed and read, or fenced and absent.
     /// </summary>
     [Fact]
-    public async Task A_takeover_against_a_commit_has_one_winner_and_both_know_it()
+    public async Task A_takeover_and_a_concurrent_commit_agree_on_the_outcome()
     {
         var nodes = new[] { Store, await OpenAsync() };
         var current = await TakeOver(Zero);
@@ -610,7 +610,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Nothing_works_before_the_store_is_opened()
+    public async Task Operations_throw_before_the_store_is_opened()
     {
         await using var store = ConnectToNothing();
         await Should.ThrowAsync<InvalidOperationException>(async () => await store.TakeOverAsync(Zero, "node", default));

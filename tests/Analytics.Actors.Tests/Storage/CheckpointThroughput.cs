@@ -17,7 +17,7 @@ public sealed class CheckpointThroughput(ITestOutputHelper output, PostgreSqlSer
     private const int Shards = 16, Stations = 1_250, EntitiesPerCommit = 230, OutputsPerCommit = 20, Commits = 100;
 
     [Fact]
-    public async Task Small_rows_a_second_through_sqlite()
+    public async Task Sqlite_sustains_the_minimum_throughput_of_small_rows()
     {
         using var file = new DatabaseFile();
         (await Measure(new SqliteCheckpointStore(file.Path), EntitiesPerCommit, OutputsPerCommit)).ShouldBeGreaterThan(150_000);
@@ -25,13 +25,13 @@ public sealed class CheckpointThroughput(ITestOutputHelper output, PostgreSqlSer
 
     /// <summary>Writes the same rows over a socket to a local server, which needs its own processor.</summary>
     [Fact]
-    public async Task Small_rows_a_second_through_postgresql() =>
+    public async Task PostgreSql_sustains_the_minimum_throughput_of_small_rows() =>
         (await Measure(new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(server.NewSchema())), EntitiesPerCommit, OutputsPerCommit)).ShouldBeGreaterThan(
             25_000);
 
     /// <summary>Measures the fixed cost of an almost empty commit: the round trips and the server's disk flush.</summary>
     [Fact]
-    public async Task A_small_commit_through_postgresql() =>
+    public async Task PostgreSql_sustains_the_minimum_throughput_of_small_commits() =>
         (await Measure(new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(server.NewSchema())), 1, 1)).ShouldBeGreaterThan(1_000);
 
     private async Task<double> Measure(ICheckpointStore measured, int entities, int outputs)

@@ -13,22 +13,22 @@ public abstract partial class CheckpointStoreConformance
     protected abstract Task AgeNodesAsync(long ms);
 
     [Fact]
-    public async Task A_node_row_comes_back_whole_and_in_order_of_ids()
+    public async Task Node_rows_are_read_back_unchanged_and_sorted_by_id()
     {
         var second = Node("node-2", "b") with { State = NodeState.Starting, Roles = [], Address = "" };
         await Cluster.RegisterAsync(second, default);
         var first = new NodeEntry(
             "node-1", "a", "http://10.0.0.1:8000", "1.2.3", ["router", "shard", "api"], NodeState.Running, 1700000000123, 21,
             new NodeLoad(1234.5, 7, 0.25, 3_000_000_000), 42);
-        var answered = await Cluster.RegisterAsync(first, default);
-        Print(answered).ShouldBe([Print(first), Print(second)]);
+        var rows = await Cluster.RegisterAsync(first, default);
+        Print(rows).ShouldBe([Print(first), Print(second)]);
         await RestartAsync();
         Print(await Cluster.ReadNodesAsync(default)).ShouldBe([Print(first), Print(second)]);
         (await Cluster.ReadNodesAsync(default)).ShouldAllBe(row => row.AgeMs >= 0 && row.AgeMs < 60_000);
     }
 
     [Fact]
-    public async Task A_row_ages_until_its_node_is_seen_again_and_then_counts_as_vanished()
+    public async Task A_node_counts_as_vanished_when_its_row_is_old_until_its_next_heartbeat()
     {
         await Cluster.RegisterAsync(Node("silent", "a"), default);
         await Cluster.RegisterAsync(Node("left", "b") with { State = NodeState.Left }, default);
@@ -41,17 +41,17 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Of_two_processes_with_one_id_the_later_keeps_the_row_and_the_earlier_is_told()
+    public async Task Of_two_processes_with_one_node_id_the_later_keeps_the_row_and_the_earlier_reads_that_row()
     {
         await Cluster.RegisterAsync(Node("twin", "first"), default);
         (await Cluster.RegisterAsync(Node("twin", "second") with { Address = "http://second" }, default)).Single().Entry.Session.ShouldBe("second");
         // The earlier process cannot regain the row, whatever it writes and however often.
         for (var again = 0; again < 2; again++)
         {
-            var told = (await Cluster.RegisterAsync(Node("twin", "first") with { State = NodeState.Starting, StartedMs = long.MaxValue },
+            var stored = (await Cluster.RegisterAsync(Node("twin", "first") with { State = NodeState.Starting, StartedMs = long.MaxValue },
                 default)).Single().Entry;
-            told.Session.ShouldBe("second");
-            told.Address.ShouldBe("http://second");
+            stored.Session.ShouldBe("second");
+            stored.Address.ShouldBe("http://second");
         }
 
         (await Cluster.RegisterAsync(Node("twin", "third"), default)).Single().Entry.Session.ShouldBe("third");
@@ -60,7 +60,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Owners_are_those_who_took_over_last_and_did_not_release()
+    public async Task The_owner_is_the_last_node_that_took_over_the_shard_unless_it_released_the_shard()
     {
         await Store.TakeOverAsync(Zero, "a", default);
         await Store.TakeOverAsync(Zero, "b", default);
@@ -75,7 +75,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task A_node_that_is_declared_down_commits_nothing_more()
+    public async Task A_node_that_is_declared_down_cannot_commit()
     {
         await Cluster.RegisterAsync(Node("frozen", "a"), default);
         await Store.TakeOverAsync(Zero, "frozen", default);
@@ -95,12 +95,12 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task A_session_that_was_declared_down_stays_so_and_is_told_while_a_new_one_may_begin()
+    public async Task A_session_that_was_declared_down_stays_down_but_a_new_session_can_register()
     {
         await Cluster.RegisterAsync(Node("frozen", "a") with { Shards = 2 }, default);
         (await Cluster.FenceNodeAsync("frozen", "ann", default)).ShouldBeEmpty();
-        var told = (await Cluster.RegisterAsync(Node("frozen", "a") with { Shards = 3 }, default)).Single().Entry;
-        (told.State, told.Shards, told.Session).ShouldBe((NodeState.Down, 2, "a"));
+        var stored = (await Cluster.RegisterAsync(Node("frozen", "a") with { Shards = 3 }, default)).Single().Entry;
+        (stored.State, stored.Shards, stored.Session).ShouldBe((NodeState.Down, 2, "a"));
         var down = (await Cluster.ReadEventsAsync(null, 10, default)).Single().Event;
         (down.Kind, down.Node, down.By).ShouldBe(("down", "frozen", "ann"));
         (await Cluster.RegisterAsync(Node("frozen", "b"), default)).Single().Entry.State.ShouldBe(NodeState.Running);
@@ -108,7 +108,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task A_node_that_nobody_knows_or_that_left_is_fenced_all_the_same()
+    public async Task An_unknown_or_departed_node_can_still_be_fenced()
     {
         await Store.TakeOverAsync(Zero, "unknown", default);
         (await Cluster.FenceNodeAsync("unknown", "ann", default)).ShouldBe([Zero]);
@@ -122,7 +122,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task A_forgotten_node_is_gone_until_it_tells_of_itself_again()
+    public async Task A_forgotten_node_is_absent_until_it_registers_again()
     {
         await Cluster.RegisterAsync(Node("old", "a"), default);
         await Cluster.ForgetNodeAsync("old", default);
@@ -132,15 +132,15 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Events_come_back_in_order_with_numbers_that_rise_and_the_time_of_the_store()
+    public async Task Events_are_read_in_order_with_increasing_numbers_and_store_timestamps()
     {
         (await Cluster.ReadEventsAsync(null, 10, default)).ShouldBeEmpty();
-        ClusterEvent taken = new("takenOver", "a", One, 123, "", ""), steered = new("steered", "b", null, null, "zoë\u0000", "站\u0000\n\"x\"");
-        await Cluster.AppendEventsAsync([taken, steered], default);
+        ClusterEvent taken = new("takenOver", "a", One, 123, "", ""), command = new("steered", "b", null, null, "zoë\u0000", "站\u0000\n\"x\"");
+        await Cluster.AppendEventsAsync([taken, command], default);
         await Cluster.AppendEventsAsync([], default);
         await Cluster.AppendEventsAsync([taken with { DurationMs = 0, Shard = Zero }], default);
         var events = await Cluster.ReadEventsAsync(null, 10, default);
-        events.Select(happened => happened.Event).ShouldBe([taken, steered, taken with { DurationMs = 0, Shard = Zero }]);
+        events.Select(stored => stored.Event).ShouldBe([taken, command, taken with { DurationMs = 0, Shard = Zero }]);
         events.Zip(events.Skip(1)).ShouldAllBe(pair => pair.First.Number < pair.Second.Number && pair.First.AtMs <= pair.Second.AtMs);
         (await Cluster.ReadEventsAsync(null, 2, default)).ShouldBe(events.Skip(1));
         (await Cluster.ReadEventsAsync(0, 2, default)).ShouldBe(events.Take(2));
@@ -170,7 +170,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Nodes_that_tell_at_the_same_time_lose_nothing()
+    public async Task Concurrent_heartbeats_and_events_from_several_nodes_are_all_stored()
     {
         var others = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => OpenAsync()));
         await Task.WhenAll(others.SelectMany((store, number) => Enumerable.Range(0, 20).Select(async round =>
@@ -180,7 +180,7 @@ public abstract partial class CheckpointStoreConformance
         })));
         (await Cluster.ReadNodesAsync(default)).Select(row => row.Entry.Node).ShouldBe(["n0", "n1", "n2"]);
         var events = await Cluster.ReadEventsAsync(0, 100, default);
-        events.Select(happened => (happened.Event.Node, happened.Event.DurationMs)).Distinct().Count().ShouldBe(60);
+        events.Select(stored => (stored.Event.Node, stored.Event.DurationMs)).Distinct().Count().ShouldBe(60);
         events.Count.ShouldBe(60);
     }
 

@@ -9,7 +9,7 @@ public abstract partial class CheckpointStoreConformance
     private static readonly TopicPartition Meters = new("METERS", 0), Orders = new("ORDERS", 3);
 
     [Fact]
-    public async Task Versions_follow_each_other_and_one_that_expects_another_changes_nothing()
+    public async Task Versions_are_sequential_and_a_change_based_on_a_stale_version_is_rejected()
     {
         (await Store.ReadConfigurationAsync(null, default)).ShouldBeNull();
         (await Store.ReadConfigurationAsync(1, default)).ShouldBeNull();
@@ -41,7 +41,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task New_rules_begin_where_no_shard_has_been_and_nobody_commits_by_older_ones()
+    public async Task New_rules_start_after_all_committed_positions_and_commits_under_older_rules_are_rejected()
     {
         await Apply(0, "1");
         (await Rules((Meters, 0), (Orders, 2))).ShouldBe(["METERS[0]#0: 1 from 0", "ORDERS[3]#2: 1 from 0"]);
@@ -64,7 +64,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Who_is_no_owner_any_more_is_fenced_and_not_outdated()
+    public async Task A_former_owner_is_fenced_rather_than_outdated()
     {
         await Apply(0, "1");
         (await Commit(0, 1, 1, Meters, 1)).ShouldBe(CheckpointOutcome.Committed);
@@ -74,7 +74,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Another_life_of_a_partition_begins_with_the_current_version()
+    public async Task A_new_incarnation_of_a_partition_starts_with_the_current_version()
     {
         await Apply(0, "1");
         await Rules((Meters, 0));
@@ -85,7 +85,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task What_was_read_and_never_asked_for_stays_under_the_rules_of_before()
+    public async Task Consumed_offsets_keep_the_earlier_rules_even_if_their_rules_were_never_requested()
     {
         await Store.UpdateSourcesAsync([new PartitionRow(Meters, 1, 3) { Next = 42 }, new PartitionRow(Orders, 4, 0)], default);
         await Apply(0, "1", reroutes: true);
@@ -94,7 +94,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Changes_and_first_rules_at_the_same_time_come_one_after_the_other()
+    public async Task Concurrent_configuration_changes_and_first_rule_reads_are_serialized()
     {
         await Apply(0, "1");
         var applying = Task.Run(async () =>

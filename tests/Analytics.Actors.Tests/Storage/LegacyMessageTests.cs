@@ -71,17 +71,17 @@ public sealed class LegacyMessageTests : IAsyncLifetime
     public async Task More_early_outcomes_than_the_limit_do_not_block_the_shard()
     {
         var early = Outcome(0, 0, 0);
-        for (var offset = 1; offset < 10_000; offset++) early.Answers.Add(Outcome(0, offset, 0).Answers);
+        for (var offset = 1; offset < 10_000; offset++) early.Outcomes.Add(Outcome(0, offset, 0).Outcomes);
         await UpgradeAsync([early, Outcome(0, 10_000, 1), Manifest(1, 0), Outcome(1, 0, 2)]);
 
         BatchIds(Start()).ShouldBe(["METERS:1:0"]);
     }
 
-    private static PartsEnvelope Event(long offset)
+    private static EventsEnvelope Event(long offset)
     {
-        var record = new RecordParts { Topic = Meters, Partition = 2, Offset = offset, PreviousOffset = offset - 1, TimestampMs = CoreNode.StartMs };
-        record.Parts.Add(new Part { Station = Station, Items = { ByteString.CopyFromUtf8("""{"value":1}""") } });
-        return new PartsEnvelope { Records = { record } };
+        var record = new RecordEvents { Topic = Meters, Partition = 2, Offset = offset, PreviousOffset = offset - 1, TimestampMs = CoreNode.StartMs };
+        record.Events.Add(new RecordEvent { Station = Station, Items = { ByteString.CopyFromUtf8("""{"value":1}""") } });
+        return new EventsEnvelope { Records = { record } };
     }
 
     private static BatchEnvelope Manifest(int partition, long offset)
@@ -96,12 +96,12 @@ public sealed class LegacyMessageTests : IAsyncLifetime
 
     private static BatchEnvelope Outcome(int partition, long offset, long sequence)
     {
-        var answer = new Answer
+        var outcome = new BatchOutcome
         {
             Topic = Meters, Partition = partition, Offset = offset, BatchId = $"{Meters}:{partition}:{offset}", Module = "m", Station = "A",
             Outcome = Analytics.Actors.Core.Protocol.Outcome.Result, Result = ByteString.CopyFromUtf8("""{"x":1}"""),
         };
-        return new BatchEnvelope { Answers = { answer }, Origin = new Origin(StoreId, new ShardId(0), 1, sequence).ToString() };
+        return new BatchEnvelope { Outcomes = { outcome }, Origin = new Origin(StoreId, new ShardId(0), 1, sequence).ToString() };
     }
 
     private static IEnumerable<string> BatchIds(CoreNode node) => node.Uploads("m").Select(upload => (string?)upload["batch_id"]).OfType<string>();
@@ -112,7 +112,7 @@ public sealed class LegacyMessageTests : IAsyncLifetime
         var sender = new LegacyShard(await store.TakeOverAsync(new ShardId(0), "release", default));
         var entries = messages.Select((message, sequence) =>
         {
-            var topic = message is PartsEnvelope ? ShardSettings.EventsTopicOf(CoreNode.Group) : ShardSettings.BatchTopicOf(CoreNode.Group);
+            var topic = message is EventsEnvelope ? ShardSettings.EventsTopicOf(CoreNode.Group) : ShardSettings.BatchTopicOf(CoreNode.Group);
             return new OutboxEntry(new TopicPartition(topic, 1), sequence, null, message.ToByteArray(), [], CoreNode.StartMs);
         });
         await CommitAsync(sender.TakeCheckpoint(isLast: false) with { OutboxAdded = [.. entries] });
@@ -122,7 +122,7 @@ public sealed class LegacyMessageTests : IAsyncLifetime
     private async Task UpgradeAsync(IMessage[] unread, bool crashes = false)
     {
         var shards = await TakeOverAsync();
-        foreach (var message in unread) shards[1].Enqueue(message is PartsEnvelope, message.ToByteArray(), CoreNode.StartMs);
+        foreach (var message in unread) shards[1].Enqueue(message is EventsEnvelope, message.ToByteArray(), CoreNode.StartMs);
         shards[1].Advance(new PartitionPosition(new TopicPartition(Meters, 0), 0, -1, 0));
         (await UnsentMessages.MoveAsync(store, CoreNode.Group, shards, default)).ShouldBeTrue();
         if (crashes) return;

@@ -8,7 +8,7 @@ public abstract partial class CheckpointStoreConformance
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task A_member_entry_comes_back_whole()
+    public async Task A_member_entry_is_read_back_unchanged_after_a_restart()
     {
         var entry = new MemberEntry("akka.tcp://analytics@10.0.0.1:8002#-17", new string('A', 64), "akka.tcp://analytics@10.0.0.2:8002#9",
             MemberEntry.CurrentProtocol);
@@ -18,7 +18,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Of_nodes_that_start_together_one_founds_the_cluster()
+    public async Task Exactly_one_of_several_starting_nodes_founds_the_cluster()
     {
         string[] nodes = ["a", "b", "c", "d"];
         foreach (var node in nodes) await Join(node, Member(node, ""));
@@ -31,7 +31,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task A_cluster_lives_as_long_as_somebody_is_in_it()
+    public async Task A_cluster_exists_as_long_as_it_has_a_live_member()
     {
         await Join("a", Member("a", ""));
         (await Cluster.FoundAsync("a", "a1", default)).ShouldBe("a1");
@@ -44,7 +44,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task The_lease_is_one_members_until_it_ends_gives_it_back_or_is_gone()
+    public async Task A_member_holds_the_lease_until_it_releases_the_lease_or_vanishes()
     {
         await Join("a", Member("a", "a1"));
         await Join("b", Member("b", "a1"));
@@ -61,7 +61,7 @@ public abstract partial class CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Who_was_removed_finds_that_in_its_row_and_gets_no_lease()
+    public async Task A_removed_member_sees_the_removal_in_its_row_and_cannot_acquire_the_lease()
     {
         await Join("a", Member("a", "a1"));
         await Join("b", Member("b", "a1"));

@@ -22,7 +22,7 @@ public sealed class MemoryCheckpointStoreTests : CheckpointStoreConformance
     }
 
     [Fact]
-    public async Task Every_call_has_answered_before_it_returns()
+    public async Task Every_call_completes_synchronously()
     {
         var store = new MemoryCheckpointStore("00c0ffee0002");
         var opened = store.OpenAsync(Group, ShardCount, default);

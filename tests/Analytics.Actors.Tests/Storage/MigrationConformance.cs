@@ -60,7 +60,7 @@ public abstract class MigrationConformance
     }
 
     [Fact]
-    public async Task A_database_of_a_newer_binary_is_refused_and_the_binary_named()
+    public async Task A_database_from_a_newer_release_is_rejected_and_the_error_names_that_release()
     {
         await OpenAsync();
         await RunAsync("INSERT INTO schema_version (version, name, applied_by) VALUES (99, 'from the future', 'analytics 7.3.0')");
@@ -84,7 +84,7 @@ public abstract class MigrationConformance
     }
 
     [Fact]
-    public async Task Nodes_that_open_a_new_database_at_the_same_time_agree()
+    public async Task Nodes_that_open_a_new_database_concurrently_get_the_same_identity()
     {
         const int Nodes = 6;
         var stores = Enumerable.Range(0, Nodes).Select(_ => Connect()).ToArray();

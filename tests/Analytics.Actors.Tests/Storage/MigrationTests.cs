@@ -27,7 +27,7 @@ public sealed class MigrationTests : MigrationConformance, IDisposable
     }
 
     [Fact]
-    public async Task Stores_made_apart_have_different_ids()
+    public async Task Separately_created_stores_have_different_ids()
     {
         using var other = new DatabaseFile();
         var first = await OpenAsync();

@@ -9,7 +9,7 @@ public class OutboxHeadersTests
     private static readonly JsonSerializerOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     [Fact]
-    public void What_is_stored_is_a_JSON_list_and_comes_back_whatever_the_texts_hold()
+    public void Headers_are_stored_as_a_JSON_array_and_round_trip_with_any_text()
     {
         var random = TestSeed.Random(7);
         string[] pieces = ["aa-origin", "c0ffee:3:0:17", "\"", "\\", "<&'+>", "\u007f", "\n", "é", "\u2028", "\U0001f50c", " ", ""];

@@ -15,7 +15,8 @@ public class PostgreSqlAddressTests
     [InlineData("postgres://u@[::1]:5433/d?search_path=a", "Host=::1;Port=5433;Database=d;Username=u;Search Path=a")]
     [InlineData("Host=h1:5432,h2:5433;Database=d;Username=u;Password='a;b'", "Host=h1:5432,h2:5433;Database=d;Username=u;Password=\"a;b\"")]
     [InlineData("Server=h;User Id=u", "Host=h;Username=u")]
-    public void Every_form_is_read(string text, string expected) => PostgreSqlAddress.Parse(text).Settings.ConnectionString.ShouldBe(expected);
+    public void Every_supported_address_format_is_parsed(string text, string expected) =>
+        PostgreSqlAddress.Parse(text).Settings.ConnectionString.ShouldBe(expected);
 
     [Theory]
     [InlineData("postgres:///d", "host")]
@@ -26,7 +27,7 @@ public class PostgreSqlAddressTests
     [InlineData("postgres://u:hunter2@h/d?sslmode=hunter2", "sslmode")]
     [InlineData("Host=h;hunter2=hunter2", "Npgsql")]
     [InlineData("Host=h;Port=hunter2", "Npgsql")]
-    public void What_is_wrong_is_said_without_what_could_be_a_secret(string text, string named)
+    public void A_parse_error_names_the_problem_without_revealing_secrets(string text, string named)
     {
         var wrong = Should.Throw<FormatException>(() => PostgreSqlAddress.Parse(text));
         wrong.Message.ShouldContain(named);
@@ -34,7 +35,7 @@ public class PostgreSqlAddressTests
     }
 
     [Fact]
-    public void It_prints_where_the_database_is_and_no_password()
+    public void ToString_shows_the_database_location_without_the_password()
     {
         PostgreSqlAddress.Parse("postgres://u:hunter2@h:6000/d").ToString().ShouldBe("the PostgreSQL database 'd' on h:6000");
         PostgreSqlAddress.Parse("Host=h1:1,h2:2;Username=u;Password=hunter2").ToString().ShouldBe("the PostgreSQL database 'u' on h1:1,h2:2");
@@ -46,12 +47,12 @@ public class PostgreSqlAddressTests
         "PGUSER=u PGSSLROOTCERT=/ca.pem PGHOST=h1,h2,::1 PGPORT=5433,5432,6 PGTARGETSESSIONATTRS=read-write PGSSLMODE=verify-full")]
     [InlineData("Host=::1;Port=7;SSL Mode=Disable;Search Path=a", "PGHOST=::1 PGPORT=7 PGSSLMODE=disable")]
     [InlineData("Host=/var/run/postgresql;Passfile=/secrets/pgpass", "PGPASSFILE=/secrets/pgpass PGHOST=/var/run/postgresql PGPORT=5432")]
-    public void Programs_of_PostgreSQL_are_told_the_same(string text, string expected) =>
+    public void PostgreSQL_programs_receive_the_same_settings_as_environment_variables(string text, string expected) =>
         string.Join(' ', PostgreSqlAddress.Parse(text).Variables().Select(variable => $"{variable.Key}={variable.Value}")).ShouldBe(expected);
 
     /// <summary>libpq trusts only the certificates that it is given, whereas Npgsql uses the system's trust store.</summary>
     [Fact]
-    public void They_trust_whom_the_system_trusts_where_no_certificate_is_named() =>
+    public void PostgreSQL_programs_use_the_system_trust_store_if_no_root_certificate_is_set() =>
         PostgreSqlAddress.Parse("postgres://u@h/d?sslmode=verify-full").Variables()
         .ShouldContain(variable => variable.Key == "PGSSLROOTCERT" && File.Exists(variable.Value));
 }

@@ -18,7 +18,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 
     // Short timeouts for tests with an unresponsive server. The other tests use long timeouts, so that machine load cannot affect them.
     private static readonly PostgreSqlStoreOptions Impatient = new() { CommandTimeout = TimeSpan.FromSeconds(5), LockTimeout = TimeSpan.FromSeconds(1) };
-    private static readonly TimeSpan NotForEver = Waiting.Timeout;
+    private static readonly TimeSpan Deadline = Waiting.Timeout;
     private readonly PostgreSqlServer server;
     private readonly string schema = $"test_{Guid.NewGuid():n}";
     private readonly TcpProxy proxy;
@@ -46,11 +46,11 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    public async Task A_commit_whose_answer_is_lost_is_unknown_and_a_takeover_finds_it()
+    public async Task A_commit_whose_response_is_lost_is_unknown_and_a_takeover_finds_it()
     {
-        proxy.When(CommitMessage, TcpProxy.Fault.CutBeforeAnswer);
+        proxy.When(CommitMessage, TcpProxy.Fault.CutBeforeResponse);
         await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Commit(2, "second"));
-        await TheTruthIs(2, "first", "second");
+        await AssertStored(2, "first", "second");
     }
 
     [Fact]
@@ -58,18 +58,18 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     {
         proxy.When(CommitMessage, TcpProxy.Fault.CutBefore);
         await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Commit(2, "second"));
-        await TheTruthIs(1, "first");
+        await AssertStored(1, "first");
     }
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_commit_that_is_never_answered_is_unknown_when_its_time_is_up()
+    public async Task A_commit_without_a_response_is_unknown_after_its_timeout()
     {
         store = await Open(proxy.Port, Impatient);
         proxy.When(CommitMessage, TcpProxy.Fault.Silence);
-        await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Eventually(() => Commit(2, "second")).WaitAsync(NotForEver));
+        await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Eventually(() => Commit(2, "second")).WaitAsync(Deadline));
         proxy.Heal();
-        await TheTruthIs(2, "first", "second");
+        await AssertStored(2, "first", "second");
     }
 
     [Theory]
@@ -81,44 +81,44 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         var failure = await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second"));
         failure.Message.ShouldContain("the PostgreSQL database 'postgres' on 127.0.0.1");
         (await Commit(2, "again")).ShouldBe([CheckpointOutcome.Committed]);
-        await TheTruthIs(2, "again", "first");
+        await AssertStored(2, "again", "first");
     }
 
     [Theory]
     [InlineData("UPDATE shard")]
     [InlineData("INSERT INTO change_log")]
-    public async Task A_statement_whose_answer_is_lost_leaves_nothing_behind(string statement)
+    public async Task A_statement_whose_response_is_lost_leaves_nothing_behind(string statement)
     {
-        proxy.When(statement, TcpProxy.Fault.CutBeforeAnswer);
+        proxy.When(statement, TcpProxy.Fault.CutBeforeResponse);
         await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second"));
         (await Commit(2, "again")).ShouldBe([CheckpointOutcome.Committed]);
-        await TheTruthIs(2, "again", "first");
+        await AssertStored(2, "again", "first");
     }
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_server_that_falls_silent_holds_nobody_up_for_ever()
+    public async Task Operations_on_an_unresponsive_server_time_out()
     {
         store = await Open(proxy.Port, Impatient);
         proxy.When("UPDATE shard", TcpProxy.Fault.Silence);
-        await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second").WaitAsync(NotForEver));
+        await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second").WaitAsync(Deadline));
         // New connections get no response either.
         await Task.WhenAll(
-            Should.ThrowAsync<StoreUnavailableException>(async () => await store.TakeOverAsync(Zero, "node", default).AsTask().WaitAsync(NotForEver)),
+            Should.ThrowAsync<StoreUnavailableException>(async () => await store.TakeOverAsync(Zero, "node", default).AsTask().WaitAsync(Deadline)),
             Should.ThrowAsync<StoreUnavailableException>(async () => await store.ReadEntitiesAsync(Zero, EntityKind.Station, null, default).AsTask()
-                .WaitAsync(NotForEver)));
+                .WaitAsync(Deadline)));
         proxy.Heal();
         (await Eventually(() => Commit(2, "again"))).ShouldBe([CheckpointOutcome.Committed]);
-        await TheTruthIs(2, "again", "first");
+        await AssertStored(2, "again", "first");
     }
 
     [Fact]
-    public async Task A_session_that_an_administrator_ends_in_the_middle_leaves_nothing_behind()
+    public async Task A_session_that_an_administrator_terminates_during_a_commit_leaves_nothing_behind()
     {
         var entities = new ObservedList<EntityState>([Station("second"), Station("third")], at: 1, () => EndSessions().ShouldBe(1));
         await Should.ThrowAsync<StoreUnavailableException>(async () => await store.CommitAsync([Checkpoint(2) with { Entities = entities }], default));
         (await Eventually(() => Commit(2, "again"))).ShouldBe([CheckpointOutcome.Committed]);
-        await TheTruthIs(2, "again", "first");
+        await AssertStored(2, "again", "first");
     }
 
     [Theory]
@@ -126,48 +126,48 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     [InlineData("PERFORM pg_cancel_backend(pg_backend_pid()); PERFORM pg_sleep(10)")]
     [InlineData("RAISE 'nobody knows' USING ERRCODE = '40003'")]
     [InlineData("RAISE 'out of memory, perhaps' USING ERRCODE = '53200'")]
-    public async Task A_commit_that_the_server_answers_with_a_failure_is_unknown(string whileCommitting)
+    public async Task A_commit_that_fails_with_an_inconclusive_server_error_is_unknown(string whileCommitting)
     {
         AtCommit(whileCommitting);
         await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Commit(2, "second"));
-        await TheTruthIs(1, "first");
+        await AssertStored(1, "first");
     }
 
     [Theory]
     [InlineData("40001")]
     [InlineData("40P01")]
     [InlineData("23505")]
-    public async Task A_commit_that_the_server_proves_to_be_rolled_back_is_repeated(string state)
+    public async Task A_commit_that_the_server_has_rolled_back_can_be_retried(string state)
     {
         AtCommit($"RAISE 'rolled back' USING ERRCODE = '{state}'");
         await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second"));
         server.Execute($"DROP TRIGGER at_commit ON {schema}.shard");
         (await Commit(2, "again")).ShouldBe([CheckpointOutcome.Committed]);
-        await TheTruthIs(2, "again", "first");
+        await AssertStored(2, "again", "first");
     }
 
     /// <summary>A server sends this warning when its wait for standbys is cancelled. The commit is local and may not be replicated.</summary>
     [Fact]
-    public async Task A_commit_that_is_answered_with_a_warning_is_unknown()
+    public async Task A_commit_that_returns_a_warning_is_unknown()
     {
         AtCommit("RAISE WARNING 'canceling wait for synchronous replication due to user request'");
         var unknown = await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Commit(2, "second"));
         unknown.Message.ShouldContain("synchronous replication");
         server.Execute($"DROP TRIGGER at_commit ON {schema}.shard");
-        await TheTruthIs(2, "first", "second");
+        await AssertStored(2, "first", "second");
     }
 
     [Fact]
-    public async Task A_takeover_whose_commit_fails_may_simply_be_repeated()
+    public async Task A_takeover_whose_commit_fails_can_be_retried()
     {
-        proxy.When(CommitMessage, TcpProxy.Fault.CutBeforeAnswer);
+        proxy.When(CommitMessage, TcpProxy.Fault.CutBeforeResponse);
         await Should.ThrowAsync<StoreUnavailableException>(async () => await store.TakeOverAsync(Zero, "node", default));
         (await store.TakeOverAsync(Zero, "node", default)).Epoch.ShouldBe(new Epoch(epoch.Value + 2));
     }
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_server_that_crashes_in_the_middle_and_comes_back_has_every_acknowledged_checkpoint()
+    public async Task Every_acknowledged_checkpoint_survives_a_server_crash_during_a_commit()
     {
         var entities = new ObservedList<EntityState>([Station("second"), Station("third")], at: 1, () => server.Stop("immediate"));
         await Should.ThrowAsync<StoreUnavailableException>(async () => await store.CommitAsync([Checkpoint(2) with { Entities = entities }], default));
@@ -183,16 +183,16 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         }
 
         (await Eventually(() => Commit(2, "again"))).ShouldBe([CheckpointOutcome.Committed]);
-        await TheTruthIs(2, "again", "first");
+        await AssertStored(2, "again", "first");
     }
 
     [Fact]
-    public async Task A_server_that_is_restarted_while_nothing_happens_is_found_again()
+    public async Task An_idle_store_reconnects_after_a_server_restart()
     {
         server.Stop("fast");
         server.Start();
         (await Eventually(() => Commit(2, "second"))).ShouldBe([CheckpointOutcome.Committed]);
-        await TheTruthIs(2, "first", "second");
+        await AssertStored(2, "first", "second");
     }
 
     [Fact]
@@ -229,7 +229,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    public async Task A_row_that_another_transaction_keeps_makes_the_store_unavailable_and_not_stuck()
+    public async Task A_row_locked_by_another_transaction_makes_the_store_unavailable_instead_of_blocking()
     {
         store = await Open(server.Port, Impatient);
         await using var other = new NpgsqlConnection(server.Schema(schema));
@@ -247,7 +247,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    public async Task Groups_of_two_nodes_in_opposite_orders_do_not_wait_for_each_other()
+    public async Task Group_commits_of_two_nodes_in_opposite_shard_order_do_not_deadlock()
     {
         var owner = await Open(server.Port, PostgreSqlServer.Patient);
         var zombie = await Open(server.Port, PostgreSqlServer.Patient);
@@ -274,21 +274,21 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    public async Task A_commit_waits_for_the_disk_whatever_the_server_thinks()
+    public async Task Commits_are_synchronous_regardless_of_a_weaker_server_setting()
     {
         foreach (var setting in (string[])["off", "local"])
         {
-            await using var careless =
+            await using var relaxed =
                 new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse($"{server.Schema(schema)};Options=-c synchronous_commit={setting}"));
-            (await careless.WithSession(session => session.ReadAsync("SHOW synchronous_commit", row => row.Text(0)))).ShouldBe(["on"]);
+            (await relaxed.WithSession(session => session.ReadAsync("SHOW synchronous_commit", row => row.Text(0)))).ShouldBe(["on"]);
         }
 
-        await using var careful = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse($"{server.Schema(schema)};Options=-c synchronous_commit=remote_apply"));
-        (await careful.WithSession(session => session.ReadAsync("SHOW synchronous_commit", row => row.Text(0)))).ShouldBe(["remote_apply"]);
+        await using var strict = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse($"{server.Schema(schema)};Options=-c synchronous_commit=remote_apply"));
+        (await strict.WithSession(session => session.ReadAsync("SHOW synchronous_commit", row => row.Text(0)))).ShouldBe(["remote_apply"]);
     }
 
     [Fact]
-    public async Task Of_several_hosts_the_one_that_is_there_is_found()
+    public async Task The_store_connects_to_the_available_one_of_several_hosts()
     {
         using var unused = new ReservedPort();
         var several = server.Schema(schema)
@@ -303,13 +303,13 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_server_that_falls_silent_in_the_tls_handshake_is_given_up()
+    public async Task A_TLS_handshake_with_an_unresponsive_server_times_out()
     {
         using var silent = new SilentTls();
         await using var alone =
             new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse($"postgres://postgres@127.0.0.1:{silent.Port}/postgres?connect_timeout=1"));
         var failure =
-            await Should.ThrowAsync<StoreUnavailableException>(async () => await alone.OpenAsync("analytics", 4, default).AsTask().WaitAsync(NotForEver));
+            await Should.ThrowAsync<StoreUnavailableException>(async () => await alone.OpenAsync("analytics", 4, default).AsTask().WaitAsync(Deadline));
         failure.Message.ShouldEndWith("the connection timed out after 2 s");
         silent.Handshakes.ShouldBe(1);
 
@@ -326,7 +326,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task Of_several_hosts_a_standby_is_passed_over()
+    public async Task A_standby_among_several_hosts_is_skipped()
     {
         using var standby = new PostgreSqlServer();
         standby.Follow();
@@ -345,7 +345,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    public async Task A_database_that_does_not_exist_is_named_and_no_password_is()
+    public async Task The_error_for_a_missing_database_names_the_database_but_not_the_password()
     {
         await using var nowhere =
             new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse($"postgres://postgres:hunter2@127.0.0.1:{server.Port}/nowhere?sslmode=disable"));
@@ -355,7 +355,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    public async Task A_closed_store_says_so()
+    public async Task A_disposed_store_throws_ObjectDisposedException()
     {
         await store.DisposeAsync();
         await store.DisposeAsync();
@@ -375,7 +375,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     private Task<IReadOnlyList<CheckpointOutcome>> Commit(long number, string key) => store.CommitAsync([Checkpoint(number, Station(key))], default).AsTask();
 
     /// <summary>Asserts the state that the next owner finds over its own direct connection.</summary>
-    private async Task TheTruthIs(long number, params string[] stations)
+    private async Task AssertStored(long number, params string[] stations)
     {
         var next = await Open(server.Port, PostgreSqlServer.Patient);
         var found = await next.TakeOverAsync(Zero, "next", default);

@@ -21,7 +21,7 @@ public sealed class PostgreSqlMigrationTests(PostgreSqlServer server) : Migratio
     private protected override string CountTables => "SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()";
 
     [Fact]
-    public async Task A_database_that_cannot_hold_every_text_is_refused()
+    public async Task A_database_that_is_not_UTF8_is_rejected()
     {
         var name = $"latin_{Guid.NewGuid():n}";
         server.Execute($"CREATE DATABASE {name} ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0");

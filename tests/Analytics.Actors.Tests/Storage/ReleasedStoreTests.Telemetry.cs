@@ -24,7 +24,7 @@ public sealed partial class ReleasedStoreTests
 
     [Theory, Trait("Tier", "Full")]
     [MemberData(nameof(WithTelemetry))]
-    public void It_contains_samples_open_transactions_a_fault_and_private_state(string name)
+    public void The_released_store_contains_samples_open_transactions_a_fault_and_private_state(string name)
     {
         using var released = new ReleasedStore(name, server);
         var entities = released.Contents()["entity"];
@@ -64,7 +64,7 @@ public sealed partial class ReleasedStoreTests
         using var released = new ReleasedStore(name, server);
         var node = ContinueTelemetry(released, name);
 
-        node.DeadLetters.Select(letter => letter.ToJsonString()).ShouldBeEmpty();
+        node.DeadLetters.Select(deadLetter => deadLetter.ToJsonString()).ShouldBeEmpty();
         node.Uploads("count").Select(upload => (int)upload["stations"]![0]!["readings"]!).Order().ShouldBe(Enumerable.Range(1, 6).Skip(ReadingsIn(name)));
         Series("energy", "M1", "1", "kwh").ShouldBe([25, 17, 14], 1e-9);
         Series("energy", "M1", "1", "celsius").ShouldBe([15, 30, 45], 1e-9);

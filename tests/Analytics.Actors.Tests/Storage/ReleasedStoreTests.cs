@@ -61,7 +61,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(FourthStoppedOnServer)]
     [InlineData(FourthKilledOnServer)]
     [Trait("Tier", "Full")]
-    public async Task Everything_in_it_is_there(string name)
+    public async Task All_rows_of_a_released_store_are_readable_after_the_upgrade(string name)
     {
         using var released = new ReleasedStore(name, server);
         var left = released.Contents();
@@ -107,7 +107,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(FourthStoppedOnServer)]
     [InlineData(FourthKilledOnServer)]
     [Trait("Tier", "Full")]
-    public async Task Its_shards_go_on_where_they_were(string name)
+    public async Task The_shards_of_a_released_store_resume_where_they_stopped(string name)
     {
         using var released = new ReleasedStore(name, server);
         var (group, shards) = Pins(released);
@@ -137,9 +137,9 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         node.Core.Phases.ShouldAllBe(shard => shard.Phase == ShardPhase.Running);
         node.Core.Phases.Count().ShouldBe(shards);
         node.Core.Running.Sum(shard => shard.StationCount).ShouldBe(stations.Count);
-        string WayOf(string topic) => topic == $"{group}.batch-results" ? MessageChannel.Batches : topic == $"{group}.station-events" ? MessageChannel.Events : topic;
+        string ChannelOf(string topic) => topic == $"{group}.batch-results" ? MessageChannel.Batches : topic == $"{group}.station-events" ? MessageChannel.Events : topic;
         foreach (var entry in outbox)
-            node.SentTo(WayOf((string)entry[1]), (int)Number(entry[2]))
+            node.SentTo(ChannelOf((string)entry[1]), (int)Number(entry[2]))
                 .ShouldContain(sent => sent.Value.SequenceEqual((byte[])entry[5]), $"{entry[1]}[{entry[2]}]");
 
         // What the release put into windows is part of the next inputs: 168 hours of each gun of the simulated stations.
@@ -167,7 +167,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [Theory]
     [InlineData(Killed)]
     [InlineData(SecondKilled)]
-    public async Task Results_on_their_way_to_other_modules_reach_their_stations_once(string name)
+    public async Task Results_in_transit_to_other_modules_reach_their_stations_exactly_once(string name)
     {
         const string Returned = "MODULE-OUTPUT-EVALUATION_MODEL";
         using var released = new ReleasedStore(name, server);
@@ -199,7 +199,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         var node = Start(released, pipeline);
         node.Advance(1_000);
         stations.ShouldNotBeEmpty();
-        node.Events.OfType<EventApplied>().Where(part => part.Source is { Topic: Returned, Incarnation: 0 }).Select(part => part.Station)
+        node.Events.OfType<EventApplied>().Where(applied => applied.Source is { Topic: Returned, Incarnation: 0 }).Select(applied => applied.Station)
             .ShouldBe(stations, ignoreOrder: true);
         node.Close();
     }
@@ -208,7 +208,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(Killed)]
     [InlineData(KilledOnServer)]
     [InlineData(SecondKilled)]
-    public async Task While_its_nodes_run_it_is_left_as_it_is(string name)
+    public async Task A_released_store_is_not_upgraded_while_its_nodes_are_running(string name)
     {
         using var released = new ReleasedStore(name, server);
         var (group, shards) = Pins(released);
@@ -317,24 +317,25 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         {
             var taken = await store.TakeOverAsync(shard.Shard, "a node of today", default);
             taken.Epoch.Value.ShouldBe(shard.Epoch.Value + 1);
-            taken.ReleasedGracefully.ShouldBe(shard.ReleasedInOrder);
+            taken.ReleasedGracefully.ShouldBe(shard.ReleasedGracefully);
             var id = shard.Shard.Value;
             // Each migration that fenced earlier owners has raised the epoch by one.
             tables["shard"].Add(
-                Line(id, shard.Epoch.Value - raised, taken.CheckpointNumber, shard.Owner, shard.ReleasedInOrder, taken.ShardState)
+                Line(id, shard.Epoch.Value - raised, taken.CheckpointNumber, shard.Owner, shard.ReleasedGracefully, taken.ShardState)
                     + (isSecond ? $" | {taken.MinVersion}" : ""));
             tables["entity"].AddRange(taken.Entities.Concat(await store.ReadStationsAsync(shard.Shard, null, null, default))
                 .Select(entity => Line(id, (int)entity.Kind, entity.Key, entity.State)));
             tables["position"].AddRange(taken.Positions.Select(position => Line(
                 id, position.Partition.Topic, position.Partition.Partition, position.Next, position.LastTimestampMs, position.LastChecksum,
                 position.Incarnation)));
-            tables["mark"].AddRange(taken.DedupOffsets.Select(mark => Line(
-                id, mark.Log.Topic, mark.Log.Partition, mark.Source, mark.Highest.Offset, mark.Highest.Index, mark.Highest.Ordinal, mark.AppliedCount,
-                unchecked((long)mark.AppliedHash))));
+            tables["mark"].AddRange(taken.DedupOffsets.Select(dedup => Line(
+                id, dedup.Log.Topic, dedup.Log.Partition, dedup.Source, dedup.Highest.Offset, dedup.Highest.Index, dedup.Highest.Ordinal, dedup.AppliedCount,
+                unchecked((long)dedup.AppliedHash))));
             tables["outbox"].AddRange(taken.Outbox.Select(entry => Line(
                 id, entry.Destination.Topic, entry.Destination.Partition, entry.Sequence, entry.Key, entry.Value,
                 JsonSerializer.Serialize(entry.Headers.SelectMany(header => new[] { header.Key, header.Value })), entry.TimestampMs)));
-            tables["dead_letter"].AddRange((await store.ReadDeadLettersAsync(shard.Shard, DeadLetterFilter.All, 0, int.MaxValue, default)).Select(LetterLine));
+            tables["dead_letter"].AddRange(
+                (await store.ReadDeadLettersAsync(shard.Shard, DeadLetterFilter.All, 0, int.MaxValue, default)).Select(DeadLetterLine));
         }
 
         var versions = await store.ListConfigurationsAsync(default);
@@ -369,13 +370,15 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         return tables;
     }
 
-    private static string LetterLine(StoredDeadLetter stored)
+    private static string DeadLetterLine(StoredDeadLetter stored)
     {
-        var letter = stored.Letter;
+        var deadLetter = stored.DeadLetter;
         return Line(
-            stored.Id.Shard.Value, stored.Id.Number, letter.Source.Topic, letter.Source.Partition, letter.Source.Incarnation, letter.Offset, letter.Index,
-            letter.Station,
-            letter.Reason.Code, letter.Reason.Detail, (int)letter.Form, letter.RecordTimestampMs, letter.TimeMs, letter.Length, letter.Checksum,
-            letter.ReplayOf?.Shard.Value, letter.ReplayOf?.Number, (int)stored.State, stored.ChangedBy, stored.ChangedMs, letter.Bytes.ToArray());
+            stored.Id.Shard.Value, stored.Id.Number, deadLetter.Source.Topic, deadLetter.Source.Partition, deadLetter.Source.Incarnation, deadLetter.Offset,
+            deadLetter.Index,
+            deadLetter.Station,
+            deadLetter.Reason.Code, deadLetter.Reason.Detail, (int)deadLetter.Form, deadLetter.RecordTimestampMs, deadLetter.TimeMs, deadLetter.Length,
+            deadLetter.Checksum,
+            deadLetter.ReplayOf?.Shard.Value, deadLetter.ReplayOf?.Number, (int)stored.State, stored.ChangedBy, stored.ChangedMs, deadLetter.Bytes.ToArray());
     }
 }

@@ -38,7 +38,7 @@ internal sealed class SilentTls : IDisposable
             {
                 var client = await listener.AcceptSocketAsync();
                 lock (clients) clients.Add(client);
-                _ = AnswerAsync(client);
+                _ = RespondAsync(client);
             }
         }
         catch (Exception ended) when (ended is SocketException or ObjectDisposedException)
@@ -46,7 +46,7 @@ internal sealed class SilentTls : IDisposable
         }
     }
 
-    private async Task AnswerAsync(Socket client)
+    private async Task RespondAsync(Socket client)
     {
         try
         {

@@ -10,7 +10,7 @@ public sealed class SqliteCheckpointStoreTests : CheckpointStoreConformance
     private readonly DatabaseFile file = new();
 
     [Fact]
-    public async Task Outputs_that_follow_each_other_share_a_row_whose_bytes_never_change()
+    public async Task Consecutive_outputs_share_a_row_with_a_stable_byte_format()
     {
         var (shard, destination) = (new ShardId(0), new TopicPartition("T", 0));
         var epoch = (await Store.TakeOverAsync(shard, "node", default)).Epoch.Value;
@@ -40,7 +40,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     private readonly List<SqliteCheckpointStore> stores = [];
 
     [Fact]
-    public async Task The_writer_waits_for_the_disk_at_every_commit_and_logs_ahead()
+    public async Task The_writer_uses_full_synchronous_mode_and_a_write_ahead_log()
     {
         var store = await Open(file.Path);
         var synchronous = await store.WithWriter(session => session.Query("PRAGMA synchronous", row => row.Integer(0)).Single());
@@ -50,7 +50,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_acknowledged_checkpoint_is_there_after_the_power_fails()
+    public async Task An_acknowledged_checkpoint_survives_a_power_loss()
     {
         var store = await Open(file.Path);
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
@@ -64,7 +64,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_a_transaction_in_progress_nothing_is_there_after_the_power_fails()
+    public async Task A_transaction_in_progress_leaves_nothing_behind_after_a_power_loss()
     {
         // A small cache forces pages of the unfinished transaction into the WAL before it is copied.
         var store = await Open(file.Path, new SqliteStoreOptions { CacheKilobytes = 64 });
@@ -86,7 +86,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_failure_in_the_middle_rolls_back_and_the_store_goes_on()
+    public async Task A_failure_during_a_commit_rolls_back_and_the_store_stays_usable()
     {
         var store = await Open(file.Path);
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
@@ -97,7 +97,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_commit_that_fails_has_an_unknown_outcome_and_a_takeover_finds_the_truth()
+    public async Task A_failed_commit_has_an_unknown_outcome_and_a_takeover_reads_the_actual_state()
     {
         var store = await Open(file.Path);
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
@@ -111,7 +111,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Takeovers_and_sources_whose_commit_fails_may_simply_be_repeated()
+    public async Task Takeovers_and_source_updates_whose_commit_fails_can_be_retried()
     {
         var store = await Open(file.Path);
         await FailNextCommit(store);
@@ -124,7 +124,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_full_disk_rolls_back_and_the_store_goes_on_when_there_is_room_again()
+    public async Task A_full_disk_rolls_back_the_commit_and_the_store_resumes_when_space_is_available()
     {
         var store = await Open(file.Path);
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
@@ -158,7 +158,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Reading_goes_on_while_a_commit_is_in_its_middle_and_sees_the_state_before_it()
+    public async Task A_read_during_a_commit_does_not_block_and_sees_the_previous_state()
     {
         var store = await Open(file.Path);
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
@@ -171,7 +171,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_file_that_is_no_database_is_refused()
+    public async Task A_file_that_is_not_a_database_is_rejected()
     {
         Directory.CreateDirectory(Path.GetDirectoryName(file.Path)!);
         await File.WriteAllTextAsync(file.Path, string.Concat(Enumerable.Repeat("This is a text, and a long one. ", 200)));
@@ -180,7 +180,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_directory_that_cannot_be_made_is_reported_with_its_path()
+    public async Task A_directory_that_cannot_be_created_is_reported_with_its_path()
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetDirectoryName(file.Path)!)!);
         await File.WriteAllTextAsync(Path.GetDirectoryName(file.Path)!, "a file where the directory should be");
@@ -189,7 +189,7 @@ public sealed class SqliteFailureTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_closed_store_says_so()
+    public async Task A_disposed_store_throws_ObjectDisposedException()
     {
         var store = await Open(file.Path);
         await store.DisposeAsync();

@@ -37,24 +37,24 @@ public sealed class SqliteDiskTests : IAsyncLifetime
         var failure = await Should.ThrowAsync<StoreUnavailableException>(() => Commit(3, "third"));
         failure.Message.ShouldContain(file.Path);
         failure.Message.ShouldContain("replaced");
-        await NothingWorks();
+        await AssertUnavailable();
 
         Move(file.Path, file.Path + ".other");
         Move(file.Path + ".aside", file.Path);
         await Commit(3, "third");
-        await TheTruthIs("first", "second", "third");
+        await AssertStored("first", "second", "third");
     }
 
     [Fact]
-    public async Task A_file_that_is_deleted_is_not_made_anew()
+    public async Task A_deleted_file_is_not_recreated()
     {
         await Commit(1, "first");
         File.Delete(file.Path);
-        await NothingWorks();
+        await AssertUnavailable();
         File.Exists(file.Path).ShouldBeFalse();
         var (again, _) = await OpenAndTakeOver(file.Path);
         (await again.ReadEntitiesAsync(Zero, EntityKind.Station, null, default)).ShouldBeEmpty("only a new start begins anew");
-        await NothingWorks();
+        await AssertUnavailable();
     }
 
     [Fact]
@@ -67,11 +67,11 @@ public sealed class SqliteDiskTests : IAsyncLifetime
             Move(backup, file.Path);
         });
         await Should.ThrowAsync<CommitOutcomeUnknownException>(async () => await store.CommitAsync([Checkpoint(1) with { Entities = entities }], default));
-        await NothingWorks();
+        await AssertUnavailable();
     }
 
     [Fact]
-    public async Task A_log_that_is_moved_away_is_noticed()
+    public async Task A_moved_write_ahead_log_is_detected()
     {
         await Commit(1, "first");
         File.Move(file.Path + "-wal", file.Path + ".aside");
@@ -79,7 +79,7 @@ public sealed class SqliteDiskTests : IAsyncLifetime
         failure.Message.ShouldContain("-wal");
         File.Move(file.Path + ".aside", file.Path + "-wal");
         await Commit(2, "second");
-        await TheTruthIs("first", "second");
+        await AssertStored("first", "second");
     }
 
     /// <summary>However much of the log's tail is lost, recovery yields the complete state after one of the commits.</summary>
@@ -112,7 +112,7 @@ public sealed class SqliteDiskTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_damaged_file_is_told_and_never_read_as_if_it_were_whole()
+    public async Task A_corrupted_file_is_reported_and_never_read_as_valid()
     {
         for (var number = 1; number <= 5; number++) await Commit(number, [.. Enumerable.Range(0, 200).Select(i => $"{number}-{i}")]);
         await store.DisposeAsync();
@@ -125,7 +125,7 @@ public sealed class SqliteDiskTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_file_that_may_not_be_written_is_told_and_read_all_the_same()
+    public async Task A_read_only_file_reports_write_errors_and_stays_readable()
     {
         await Commit(1, "first");
         await store.WithWriter(session => session.Query("PRAGMA query_only = ON", row => true));
@@ -133,11 +133,11 @@ public sealed class SqliteDiskTests : IAsyncLifetime
         failure.Message.ShouldContain("readonly");
         (await store.ReadEntitiesAsync(Zero, EntityKind.Station, null, default)).Count.ShouldBe(1);
         await Commit(2, "second");
-        await TheTruthIs("first", "second");
+        await AssertStored("first", "second");
     }
 
     [RootFact]
-    public async Task A_disk_that_is_full_takes_nothing_loses_nothing_and_works_again_when_there_is_room()
+    public async Task A_full_disk_rejects_commits_without_data_loss_and_works_again_when_space_is_freed()
     {
         using var disk = new SmallDisk("6m");
         var path = Path.Combine(disk.Folder, "checkpoints.db");
@@ -159,7 +159,7 @@ public sealed class SqliteDiskTests : IAsyncLifetime
     }
 
     [RootFact]
-    public async Task A_disk_that_becomes_read_only_is_told_and_works_again_when_it_is_not()
+    public async Task A_read_only_disk_is_reported_and_works_again_after_it_is_remounted_writable()
     {
         using var disk = new SmallDisk("6m");
         var path = Path.Combine(disk.Folder, "checkpoints.db");
@@ -173,7 +173,7 @@ public sealed class SqliteDiskTests : IAsyncLifetime
         second.Value.ShouldBe(first.Value + 1);
     }
 
-    private async Task NothingWorks()
+    private async Task AssertUnavailable()
     {
         await Should.ThrowAsync<StoreUnavailableException>(() => Commit(9, "never"));
         await Should.ThrowAsync<StoreUnavailableException>(async () => await store.TakeOverAsync(Zero, "node", default));
@@ -182,7 +182,7 @@ public sealed class SqliteDiskTests : IAsyncLifetime
         await Should.ThrowAsync<StoreUnavailableException>(async () => await store.OpenAsync("analytics", 2, default));
     }
 
-    private async Task TheTruthIs(params string[] stations)
+    private async Task AssertStored(params string[] stations)
     {
         await store.DisposeAsync();
         var (again, _) = await OpenAndTakeOver(file.Path);

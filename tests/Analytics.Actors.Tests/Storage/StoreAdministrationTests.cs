@@ -35,7 +35,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Where_no_store_is_nothing_is_made()
+    public async Task Administration_does_not_create_a_missing_store()
     {
         await Should.ThrowAsync<StoreRefusedException>(async () => await Administration().DescribeAsync(default));
         var refusal = await Should.ThrowAsync<StoreRefusedException>(async () => await Administration().RenewAsync(false, default));
@@ -122,7 +122,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_backup_of_a_store_in_use_takes_the_place_of_what_came_after_it()
+    public async Task Restoring_a_backup_of_a_running_store_discards_later_checkpoints()
     {
         var (store, before) = await OpenAsync();
         var epoch = (await store.TakeOverAsync(Zero, "node", default)).Epoch;
@@ -144,7 +144,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_is_no_backup_changes_nothing()
+    public async Task Restoring_an_invalid_backup_changes_nothing()
     {
         var (store, before) = await OpenAsync();
         await store.TakeOverAsync(Zero, "node", default);
@@ -203,7 +203,7 @@ public sealed class SqliteAdministrationTests : StoreAdministrationTests
     protected override void DeleteDatabase() => file.Dispose();
 
     [Fact]
-    public async Task A_backup_takes_the_place_of_a_file_that_is_broken()
+    public async Task A_backup_can_be_restored_over_a_corrupted_file()
     {
         var (_, before) = await OpenAsync();
         using var backup = new MemoryStream();
@@ -230,7 +230,7 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
 
     /// <summary>The server still lists a stopped node's sessions until it has terminated them.</summary>
     [Fact]
-    public async Task A_node_that_is_just_going_does_not_refuse_a_renewal()
+    public async Task A_node_that_is_disconnecting_does_not_block_a_renewal()
     {
         var (_, before) = await OpenAsync();
         await CloseAsync();
@@ -261,7 +261,7 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
     }
 
     [Fact]
-    public async Task Where_the_programs_are_older_than_the_server_the_newer_package_is_named()
+    public async Task The_error_names_the_required_package_if_the_client_programs_are_older_than_the_server()
     {
         var refusal = await Should.ThrowAsync<StoreRefusedException>(
             () => PostgreSqlPrograms.RunAsync("pg_dump", [], PostgreSqlAddress.Parse(schema), 99, Stream.Null, Stream.Null, default));

@@ -29,7 +29,7 @@ internal sealed class TcpProxy : IDisposable
         CutBefore,
 
         /// <summary>The server receives the word and responds, but the connection is cut and the response is lost.</summary>
-        CutBeforeAnswer,
+        CutBeforeResponse,
 
         /// <summary>The server receives the word. After that, no responses arrive and no connections close, including new connections.</summary>
         Silence,
@@ -83,13 +83,13 @@ internal sealed class TcpProxy : IDisposable
 
     private async Task RunAsync(Socket client, Socket server)
     {
-        var silent = new Answers();
+        var responses = new ResponseGate();
         var down = Task.CompletedTask;
         var bytes = new byte[65_536];
         try
         {
             await server.ConnectAsync(IPAddress.Loopback, serverPort);
-            down = PumpAsync(server, client, silent);
+            down = PumpAsync(server, client, responses);
             while (await client.ReceiveAsync(bytes) is > 0 and var count)
             {
                 if (trap is { } set && bytes.AsSpan(0, count).IndexOf(set.Word) >= 0)
@@ -100,12 +100,12 @@ internal sealed class TcpProxy : IDisposable
                         break;
                     }
 
-                    silent.Value = true;
+                    responses.IsMuted = true;
                     set.IsSprung = true;
                     await server.SendAsync(bytes.AsMemory(0, count));
                     if (set.Fault == Fault.Silence) continue;
                     trap = null;
-                    await silent.Answered.Task;
+                    await responses.Responded.Task;
                     break;
                 }
 
@@ -124,14 +124,14 @@ internal sealed class TcpProxy : IDisposable
         await down;
     }
 
-    private static async Task PumpAsync(Socket from, Socket to, Answers silent)
+    private static async Task PumpAsync(Socket from, Socket to, ResponseGate responses)
     {
         var bytes = new byte[65_536];
         try
         {
             while (await from.ReceiveAsync(bytes) is > 0 and var count)
             {
-                if (silent.Value) silent.Answered.TrySetResult();
+                if (responses.IsMuted) responses.Responded.TrySetResult();
                 else await to.SendAsync(bytes.AsMemory(0, count));
             }
         }
@@ -140,8 +140,8 @@ internal sealed class TcpProxy : IDisposable
         }
         finally
         {
-            silent.Answered.TrySetResult();
-            if (!silent.Value) to.Dispose();
+            responses.Responded.TrySetResult();
+            if (!responses.IsMuted) to.Dispose();
         }
     }
 
@@ -152,9 +152,9 @@ internal sealed class TcpProxy : IDisposable
         public bool IsSprung { get; set; }
     }
 
-    private sealed class Answers
+    private sealed class ResponseGate
     {
-        public bool Value { get; set; }
-        public TaskCompletionSource Answered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public bool IsMuted { get; set; }
+        public TaskCompletionSource Responded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

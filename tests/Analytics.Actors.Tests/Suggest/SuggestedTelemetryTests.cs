@@ -123,14 +123,14 @@ public class SuggestedTelemetryTests
     }
 
     [Fact]
-    public void Guns_with_the_same_number_are_told_apart_by_their_charger()
+    public void Guns_with_the_same_number_are_distinguished_by_their_charger()
     {
         var run = new SuggestionRun([.. Readings(["""{"siteId":"S1","chargerId":"C@gun","connectorId":1,"ts":@ms,"kw":@kw}"""])]);
         run.Hours("outputPowerPerGunAvg").ShouldBe(Expected, run.Text);
     }
 
     [Fact]
-    public void States_in_other_words_give_the_occupancy()
+    public void Custom_state_names_give_the_occupancy()
     {
         const string Format = """{"site":"S1","evse":"E@gun","changedAt":@ms,"state":"@state"}""";
         var run = new SuggestionRun(

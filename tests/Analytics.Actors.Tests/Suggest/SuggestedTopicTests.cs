@@ -30,7 +30,7 @@ public class SuggestedTopicTests
     /// <summary>Compares the suggestions with the handwritten declarations of the default pipeline.</summary>
     [Theory, MemberData(nameof(OwnTopics))]
     [Trait("Tier", "Full")]
-    public void The_default_pipelines_topics_are_declared_as_it_does(string topic)
+    public void Suggestions_for_the_default_topics_match_the_default_pipeline(string topic)
     {
         var (text, proposed, inputs) = Propose(topic, [.. Fleet.Value[topic].TakeLast(1_000)]);
         var declared = PipelineFiles.DefaultConfiguration().Topics[topic];
@@ -72,7 +72,7 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void What_stands_in_the_key_alone_is_said_to_be_not_sure()
+    public void A_station_id_that_appears_only_in_the_key_is_flagged_as_uncertain()
     {
         var records = Records("MeterValues", 20, (number, atMs) => $$"""{"connectorId":1,"meterValue":[{"timestamp":"{{Utc(atMs)}}"}]}""");
         var (text, _, _) = Propose("MeterValues", [.. records.Select((record, number) => record with { Key = Encoding.UTF8.GetBytes($"CP{number % 4}") })]);
@@ -97,7 +97,7 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void Tariffs_of_ocpi_count_from_their_dates_on()
+    public void OCPI_tariffs_apply_from_their_start_dates()
     {
         var (text, topic, _) = Propose("ocpi-tariffs", 12, (number, atMs) => $$"""
             {"country_code":"DE","party_id":"ABC","location_id":"LOC{{number % 3}}","id":"T1","currency":"EUR",
@@ -109,7 +109,7 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void A_meters_serial_names_a_station_and_a_process_serial_does_not()
+    public void A_meter_serial_is_suggested_as_station_id_but_an_order_serial_is_not()
     {
         var (text, topic, _) = Propose("T", 60, (number, atMs) =>
             $$"""{"orderSerial":{{number / 2}},"meter":{"serial":"M{{number % 3}}"},"ts":{{atMs / 1000}},"powerKw":1.25}""");
@@ -119,7 +119,7 @@ public class SuggestedTopicTests
     [Theory]
     [InlineData("""{"schema":{"type":"struct"},"payload":EVENT}""", "Connect Debezium")]
     [InlineData("EVENT", "Debezium")]
-    public void Changes_of_a_database_are_rows_of_a_station(string around, string unwrap)
+    public void Database_change_events_are_unwrapped_into_station_rows(string around, string unwrap)
     {
         var (text, topic, _) = Propose("db.public.chargers", 60, (number, atMs) => around.Replace("EVENT", $$"""
             {"before":null,"after":{"id":{{number}},"station_id":{{number % 6 + 1000}},"status":"idle",
@@ -134,7 +134,7 @@ public class SuggestedTopicTests
     [InlineData(8, null)]
     [InlineData(0, "00:00:00")]
     [InlineData(-3, "-03:00:00")]
-    public void The_clock_of_times_without_a_zone_is_found_by_the_records_timestamps(int hours, string? zone)
+    public void The_time_zone_of_local_times_is_inferred_from_the_record_timestamps(int hours, string? zone)
     {
         var (text, topic, _) = Propose("T", 60, (number, atMs) =>
             $$"""{"stationId":"S{{number % 5}}","sendTime":"{{Utc(atMs + hours * HourMs - number * 100)[..19].Replace('T', ' ')}}","soc":{{number}}}""");
@@ -143,7 +143,7 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void Rows_that_are_sent_when_their_hour_is_over_may_well_be_of_utc()
+    public void Rows_that_are_sent_after_their_hour_has_ended_are_recognized_as_UTC()
     {
         var records = Records("T", 20, (hour, _) => $$"""{"siteId":"S1","time":"{{Utc(StartMs + hour * HourMs)[..19]}}","powerKw":{{hour}}}""");
         var (text, topic, _) = Propose("T", [.. records.Select((record, hour) => record with { TimestampMs = StartMs + (hour + 1) * HourMs + 5_000 })]);
@@ -151,7 +151,7 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void Values_that_name_their_type_and_odd_texts_are_read_as_a_topic_reads_them()
+    public void Typed_values_and_nonstandard_JSON_are_parsed_as_a_topic_parses_them()
     {
         var (text, topic, _) = Propose("T", 40, (number, atMs) => number % 2 == 0
             ? $$"""{"stationId":{"$numberLong":"{{number % 4 + 100}}"},"power":{"$numberDecimal":"{{number}}.5"},"at":{"$date":{{atMs}} } }"""
@@ -164,7 +164,7 @@ public class SuggestedTopicTests
 
     /// <summary>Compares the suggestion for each stream in tests/inputs/cases with the pipeline beside the stream.</summary>
     [Fact]
-    public void Where_a_proposal_keeps_a_window_otherwise_than_its_user_it_says_that_it_is_not_sure()
+    public void A_suggestion_whose_shape_differs_from_the_handwritten_pipeline_is_flagged_as_uncertain()
     {
         var (proposals, others) = (0, new List<string>());
         foreach (var folder in Directory.GetDirectories(Repository.Input("cases")))
@@ -186,7 +186,7 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void One_row_an_hour_makes_a_week()
+    public void Hourly_rows_get_a_window_of_one_week()
     {
         var records = Records("T", 20, (hour, _) => $$"""{"siteId":"S{{hour % 2}}","time":"{{Utc(StartMs + hour / 2 * HourMs)}}","powerKw":{{hour}}}""");
         var (text, topic, _) = Propose("T", [.. records.Select((record, hour) => record with { TimestampMs = StartMs + hour / 2 * HourMs + 5_000 })]);
@@ -194,7 +194,7 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void Guns_that_are_objects_of_a_list_are_keys_of_a_grid()
+    public void Guns_in_a_list_of_objects_become_grid_keys()
     {
         var (text, topic, _) = Propose("T", 20, (hour, _) => $$"""
             {"siteId":"S1","time":"{{Utc(StartMs + hour * HourMs)}}","guns":[{"gunNo":"01","powerKw":{{hour}}},{"gunNo":"02","powerKw":5}]}
@@ -206,14 +206,14 @@ public class SuggestedTopicTests
     [Theory]
     [InlineData("""{"sentBy":"O","depots":[{"name":"D1","at":"AT","temperature":4,"chargers":[{"guns":[{"nr":1,"kw":5}]}]}]}""")]
     [InlineData("""{"depotId":"D1","at":"AT","temperature":4,"chargers":[{"guns":[{"nr":1,"kw":5}]}]}""")]
-    public void A_list_that_no_window_holds_is_named(string value)
+    public void A_list_that_no_window_stores_is_named_in_a_comment(string value)
     {
         var (text, _, _) = Propose("T", 20, (hour, _) => value.Replace("AT", Utc(StartMs + hour * HourMs), StringComparison.Ordinal));
         text.ShouldMatch("// (Uncertain: no field contains a station id. If the entries of \"depots\" do, set \"envelope\"|The numeric grid omits chargers\\. )");
     }
 
     [Fact]
-    public void What_cannot_be_used_and_what_is_not_sure_stands_in_the_comments()
+    public void Comments_report_rejected_records_and_uncertain_choices()
     {
         var (text, _, _) = Propose("T", 40, (number, _) => number % 10 == 3 ? """{"name":"x\u2028\n}"}"""
             : $$"""{"name":"x","unitNo":"U{{number % 3}}","value":{{(number % 2 == 0 ? "5" : "\"a\"")}}}""");
@@ -223,7 +223,7 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void What_a_window_refuses_is_not_said_to_be_of_use()
+    public void Records_that_a_window_rejects_are_not_counted_as_accepted()
     {
         var (text, _, _) = Propose("T", 20, (hour, _) =>
             $$"""{"siteId":"S{{hour % 2}}","time":"{{Utc(StartMs + hour * HourMs)}}{{(hour % 10 == 8 ? " Uhr" : "")}}","state":"idle"}""");
@@ -231,14 +231,14 @@ public class SuggestedTopicTests
     }
 
     [Fact]
-    public void Items_that_have_only_what_has_changed_are_noticed()
+    public void Partial_updates_are_detected()
     {
         var (text, _, _) = Propose("T", 40, (number, _) => $$"""{"stationId":"S{{number % 4}}","soc":{{number}}{{(number % 3 == 0 ? ",\"soh\":97" : "")}}}""");
         text.ShouldMatch("Some items are partial updates that contain only the changed fields");
     }
 
     [Fact]
-    public void Sizes_that_cannot_be_are_pointed_out()
+    public void Implausible_magnitudes_are_reported()
     {
         var (text, topic, _) = Propose("T", 2, (record, _) => $$"""
             {"rows":[{{string.Join(',', Enumerable.Range(0, 24).Select(hour =>
@@ -251,7 +251,7 @@ public class SuggestedTopicTests
     [Theory]
     [InlineData("{a: }", "none of the 3 sampled records contains a JSON object. The first record was rejected: not-json")]
     [InlineData("[5]", "none of the 3 sampled records contains a JSON object. The first record was rejected: wrong-envelope")]
-    public void Where_there_is_nothing_to_go_by_the_cause_is_named(string value, string expected) =>
+    public void The_error_names_the_cause_if_no_record_is_usable(string value, string expected) =>
         Should.Throw<BadArgumentsException>(() => Propose("T", 3, (_, _) => value)).Message.ShouldContain(expected);
 
     private static (string Text, TopicConfiguration Topic, int Inputs) Propose(string topic, int count, Func<int, long, string> value) =>

@@ -20,7 +20,7 @@ internal sealed class SuggestionRun
         using var output = new StringWriter();
         TraceFile.Run(pipeline, new Dictionary<string, IModule>(), "records", records, output, settleMs: 65 * 60_000);
         events = [.. output.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!)];
-        events.Where(traced => (string?)traced["event"] == "dead-letter").Select(letter => letter.ToJsonString()).ShouldBeEmpty(Text);
+        events.Where(traced => (string?)traced["event"] == "dead-letter").Select(deadLetter => deadLetter.ToJsonString()).ShouldBeEmpty(Text);
     }
 
     public SuggestedTopic Suggested { get; }

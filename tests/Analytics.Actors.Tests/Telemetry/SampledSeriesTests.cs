@@ -148,9 +148,9 @@ public class SampledSeriesTests
         var node = Start(PipelineOf(Delta, """ "lateness": "1h" """, window: 2));
         Send(node, (100, 1), (40, 2), (39, 4), (121, 0));
         Values(node).ShouldBe("[[2],[1]]");
-        var letter = node.DeadLetters.ShouldHaveSingleItem();
-        ((string)letter["reason"]!).ShouldBe("late-sample");
-        ((string)letter["detail"]!).ShouldContain("Increase \"lateness\"");
+        var deadLetter = node.DeadLetters.ShouldHaveSingleItem();
+        ((string)deadLetter["reason"]!).ShouldBe("late-sample");
+        ((string)deadLetter["detail"]!).ShouldContain("Increase \"lateness\"");
     }
 
     [Theory]
@@ -309,7 +309,7 @@ public class SampledSeriesTests
     private static string Values(CoreNode node) => node.Calls[^1].Input["v"]!.ToJsonString();
 
     private static IEnumerable<string> WarningsOf(CoreNode node) =>
-        node.Events.OfType<WarningsRaised>().SelectMany(raised => raised.Notices.Describe("S")).Select(warning => $"{warning.Kind} {warning.Count}");
+        node.Events.OfType<WarningsRaised>().SelectMany(raised => raised.Warnings.Describe("S")).Select(warning => $"{warning.Kind} {warning.Count}");
 
     private static IReadOnlyList<EntityState> WindowRows(CoreNode node) =>
         node.Store.ReadEntitiesAsync(new(0), EntityKind.Window, null, default).AsTask().GetAwaiter().GetResult();

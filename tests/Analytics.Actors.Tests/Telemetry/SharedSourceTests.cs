@@ -110,9 +110,9 @@ public class SharedSourceTests
         var node = new CoreNode(PipelineOf(wrong, OfB));
         node.Append(Raw, Bytes("S1"), Bytes("""{"n":"7"}"""), null, node.NowMs);
         node.Run();
-        var letter = node.DeadLetters.ShouldHaveSingleItem();
-        ((string)letter["topic"]!, (string)letter["reason"]!).ShouldBe(("A", reason));
-        ((string)letter["detail"]!).ShouldContain(detail);
+        var deadLetter = node.DeadLetters.ShouldHaveSingleItem();
+        ((string)deadLetter["topic"]!, (string)deadLetter["reason"]!).ShouldBe(("A", reason));
+        ((string)deadLetter["detail"]!).ShouldContain(detail);
         node.Calls.Count(call => call.Module == "b").ShouldBe(1);
 
         node.Restart(PipelineFiles.Valid(PipelineOf("{stationId: key, a: to_number(value.n)}", OfB)));
@@ -244,7 +244,7 @@ public class SharedSourceTests
             "find_first(X, X, X)", "trim(X)", "to_string(X)", "to_number(X)", "to_array(X)", "from_items(X)", "reverse(X)", "sort(X)", "sum(X)", "floor(X)",
         ];
         return depth == 0 || random.Next(4) == 0 ? leaves[random.Next(leaves.Length)]
-            : string.Concat(forms[random.Next(forms.Length)].Select(letter => letter == 'X' ? RandomExpression(random, depth - 1) : $"{letter}"));
+            : string.Concat(forms[random.Next(forms.Length)].Select(character => character == 'X' ? RandomExpression(random, depth - 1) : $"{character}"));
     }
 
     private static JsonNode? RandomValue(Random random, int depth) => random.Next(depth == 0 ? 5 : 12) switch
@@ -261,7 +261,8 @@ public class SharedSourceTests
     private static string Describe(RoutedRecord routed)
     {
         var text = new StringBuilder();
-        foreach (var part in routed.Events.Events.Span) text.Append("event ").Append(part.Rejected?.Code).AppendLine(part.Rejected?.Detail);
+        foreach (var stationEvent in routed.Events.Events.Span)
+            text.Append("event ").Append(stationEvent.Rejected?.Code).AppendLine(stationEvent.Rejected?.Detail);
         foreach (var item in routed.Events.Items.Span) text.Append("item ").AppendLine(Encoding.UTF8.GetString(item.Span));
         return text.ToString();
     }
@@ -291,8 +292,8 @@ public class SharedSourceTests
     private static void ReplayAll(CoreNode node)
     {
         var rows = node.Store.ReadDeadLettersAsync(new ShardId(0), DeadLetterFilter.All, 0, 100, default).AsTask().GetAwaiter().GetResult();
-        foreach (var row in rows) DeadLetterReplay.FindObstacle(row.Letter, node.Settings.Pipeline).ShouldBeNull();
-        node.Send(new DeadLettersRequested(new ShardId(0), node.Shard.Epoch, [.. rows.Select(row => row.Letter)], DeadLetterState.Replayed, "anna"));
+        foreach (var row in rows) DeadLetterReplay.FindObstacle(row.DeadLetter, node.Settings.Pipeline).ShouldBeNull();
+        node.Send(new DeadLettersRequested(new ShardId(0), node.Shard.Epoch, [.. rows.Select(row => row.DeadLetter)], DeadLetterState.Replayed, "anna"));
     }
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);

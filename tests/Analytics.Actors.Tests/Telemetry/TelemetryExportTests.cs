@@ -21,7 +21,7 @@ public sealed class TelemetryExportTests : IDisposable
     public void Dispose() => Directory.Delete(folder, recursive: true);
 
     [Fact]
-    public async Task A_collector_gets_traces_metrics_and_logs_and_the_metrics_under_their_names()
+    public async Task A_collector_receives_traces_logs_and_all_metrics_under_their_own_names()
     {
         await using var collector = await Collector.StartAsync();
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
@@ -65,7 +65,7 @@ public sealed class TelemetryExportTests : IDisposable
     }
 
     [Fact]
-    public async Task One_that_is_away_costs_a_line_in_the_log()
+    public async Task An_unavailable_collector_causes_one_log_line()
     {
         Uri gone;
         await using (var collector = await Collector.StartAsync()) gone = collector.Endpoint;

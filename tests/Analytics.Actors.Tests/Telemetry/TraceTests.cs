@@ -52,7 +52,7 @@ public sealed class TraceTests : IDisposable
     [Theory]
     [InlineData("01")]
     [InlineData("00")]
-    public async Task A_records_trace_goes_through_its_calls_to_the_upload(string flags)
+    public async Task A_record_trace_continues_through_its_module_calls_to_the_upload(string flags)
     {
         await File.WriteAllTextAsync(Path.Combine(folder, "own.py"),
             "from analytics_actors import traceparent\ndef trace(station_id, module_input):\n    return {'seen': traceparent()}\n");
@@ -86,7 +86,7 @@ public sealed class TraceTests : IDisposable
     }
 
     [Fact]
-    public async Task A_call_by_grpc_is_of_the_callers_trace()
+    public async Task A_gRPC_call_joins_the_trace_of_the_caller()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());
         using var broker = LiveNode.StartBroker(pipeline);
@@ -96,15 +96,15 @@ public sealed class TraceTests : IDisposable
         await node.StartAsync();
         await node.WaitReadyAsync();
         using var channel = GrpcChannel.ForAddress(node.Server.GrpcAddress!);
-        var answer = await new AnalyticsEngine.AnalyticsEngineClient(channel).AnalyzeAsync(
+        var response = await new AnalyticsEngine.AnalyticsEngineClient(channel).AnalyzeAsync(
             new AnalyzeRequest { Module = "m", Station = "S1", DataJson = "{}", AsJson = true }, new Metadata { { "traceparent", $"00-{Trace}-{Sender}-01" } });
         var call = await ended.WaitFor(activity => activity.OperationName == "call m" && activity.TraceId.ToHexString() == Trace);
         call.ParentSpanId.ToHexString().ShouldBe(Sender);
-        JsonNode.Parse(answer.ResultJson)!["seen"]!.GetValue<string>().ShouldBe(call.Id);
+        JsonNode.Parse(response.ResultJson)!["seen"]!.GetValue<string>().ShouldBe(call.Id);
     }
 
     [Fact]
-    public void An_upload_for_several_traces_is_of_the_newest_that_is_sampled_and_links_to_the_others()
+    public void An_upload_with_several_traces_joins_the_newest_sampled_trace_and_links_to_the_others()
     {
         string Context(char trace, string flags) => $"00-{new string(trace, 32)}-{Sender}-{flags}";
         using var sending = Traces.BeginSend(new TopicPartition("OUT", 1), [Context('a', "01"), Context('b', "01"), "no context", Context('c', "00")]);
@@ -114,7 +114,7 @@ public sealed class TraceTests : IDisposable
     }
 
     [Fact]
-    public void All_nodes_begin_the_same_traces_and_only_for_the_part_of_the_records_that_is_asked_for()
+    public void All_nodes_start_the_same_traces_for_the_configured_ratio_of_records()
     {
         var (one, other, none, elsewhere) = (TracesOf(0.25), TracesOf(0.25), TracesOf(0), TracesOf(1, isHere: false));
         one.ShouldBe(other);

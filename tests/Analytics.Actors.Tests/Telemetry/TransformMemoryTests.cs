@@ -62,7 +62,7 @@ public class TransformMemoryTests
     }
 
     [Fact]
-    public void The_unnest_recipe_has_room_for_100000_readings()
+    public void The_unnest_recipe_fits_100000_readings_into_the_memory_budget()
     {
         var held = new RecordedMemory();
         Split(Unnest, $$"""{"site":"S1","readings":{{ListOf("""{"gun":1,"kw":2.5}""", 5_000)}}}""", memory: held).Items.Count.ShouldBe(5_000);

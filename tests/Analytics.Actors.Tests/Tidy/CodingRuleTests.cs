@@ -18,7 +18,7 @@ public partial class CodingRuleTests
         (Clock(), "time comes in with the message (nowMs); only hosts read a clock"),
         (Threads(), "Core takes one message at a time on its caller's thread; what waits or runs beside belongs to the host"),
         (InputOutput(), "Core does no I/O: give the host an effect to carry out"),
-        (Chance(), "chance comes in with a seed in the settings, so that the same input gives the same state"),
+        (Randomness(), "chance comes in with a seed in the settings, so that the same input gives the same state"),
     ];
 
     // The exceptions to the list above, each with its reason.
@@ -78,7 +78,7 @@ public partial class CodingRuleTests
     };
 
     [Fact]
-    public void Core_has_no_clock_no_threads_no_files_and_no_chance()
+    public void Core_uses_no_clock_threads_IO_or_randomness()
     {
         var findings = new List<string>();
         var used = new HashSet<(string, string)>();
@@ -114,7 +114,7 @@ public partial class CodingRuleTests
     [InlineData("var random = new Random();", "Random")]
     [InlineData("Random.Shared.Next()", "Random")]
     [InlineData("Guid.NewGuid()", "Guid.NewGuid")]
-    public void The_rule_for_Core_notices(string code, string word) =>
+    public void The_rule_for_Core_detects_forbidden_APIs(string code, string word) =>
         Impurities($"class C\n{{\n    {code}\n}}").ShouldHaveSingleItem().ShouldBe((3, word, Impurities($"\n\n{code}").Single().Remedy));
 
     [Theory]
@@ -122,10 +122,10 @@ public partial class CodingRuleTests
     [InlineData("/// <summary>The lock of a Console.</summary>")]
     [InlineData("var text = \"a Thread in a File.\";")]
     [InlineData("var profile = Profile.Of(topic); var randomness = 5; TaskName();")]
-    public void The_rule_for_Core_does_not_mind_words_in_texts(string code) => Impurities(code).ShouldBeEmpty();
+    public void The_rule_for_Core_ignores_comments_strings_and_longer_identifiers(string code) => Impurities(code).ShouldBeEmpty();
 
     [Fact]
-    public void Projects_see_only_whom_they_may()
+    public void Projects_have_only_the_allowed_references()
     {
         var findings = new List<string>();
         foreach (var file in Repository.Files("src", "*.csproj").Concat(Repository.Files("tests", "*.csproj")))
@@ -151,7 +151,7 @@ public partial class CodingRuleTests
     }
 
     [Fact]
-    public void Nothing_is_left_for_later()
+    public void No_file_contains_a_marker_for_unfinished_work()
     {
         var findings = new List<string>();
         foreach (var folder in new[] { "src", "tests", "cluster-config", "deploy" }.Where(folder => Directory.Exists(Path.Combine(Repository.Root, folder))))
@@ -168,14 +168,14 @@ public partial class CodingRuleTests
     {
         var findings = new List<string>();
         // A process or a node behind HTTP raises no events, so these two helpers poll with a deadline.
-        string[] asking = ["tests/Analytics.Actors.Integration/Support/Wait.cs", "tests/Analytics.Actors.Tests/Support/Waiting.cs"];
-        foreach (var file in Repository.Files("tests", "*.cs").Where(file => !asking.Contains(Repository.Relative(file))))
+        string[] polling = ["tests/Analytics.Actors.Integration/Support/Wait.cs", "tests/Analytics.Actors.Tests/Support/Waiting.cs"];
+        foreach (var file in Repository.Files("tests", "*.cs").Where(file => !polling.Contains(Repository.Relative(file))))
             findings.AddRange(Lines(file, Sleeping, "wait for an event (see EventLog), or move virtual time"));
         Report(findings);
     }
 
     [Fact]
-    public void Every_file_says_its_job_and_every_public_type_its_own()
+    public void Every_file_and_every_public_type_is_documented()
     {
         var findings = new List<string>();
         foreach (var file in Repository.Files("src", "*.cs"))
@@ -203,18 +203,18 @@ public partial class CodingRuleTests
     }
 
     [Fact]
-    public void No_file_is_longer_than_one_sits_down_to_read() => Report(
+    public void No_source_file_exceeds_the_line_count_limit() => Report(
         Repository.Files("src", "*.cs").Select(file => (File: file, Count: File.ReadLines(file).Count())).Where(file => file.Count > LinesMax)
             .Select(file => $"{Repository.Relative(file.File)} has {file.Count} lines, {LinesMax} are the most: split it by idea"));
 
     [Fact]
-    public void No_line_is_longer_than_a_screen_holds() => Report(
+    public void No_source_line_exceeds_the_length_limit() => Report(
         Repository.Files("src", "*.cs").SelectMany(file => File.ReadLines(file).Select((line, index) => (File: file, Line: index + 1, line.Length)))
             .Where(line => line.Length > CharactersMax)
             .Select(line => $"{Repository.Relative(line.File)}:{line.Line} has {line.Length} characters, {CharactersMax} are the most: give its parts names, or lines of their own"));
 
     [Fact]
-    public void The_top_level_holds_only_what_a_newcomer_needs() => Report(
+    public void The_repository_root_contains_only_the_allowed_entries() => Report(
         Directory.EnumerateFileSystemEntries(Repository.Root).Select(Path.GetFileName).Where(name => !TopLevel.Contains(name!))
             .Select(name => $"{name}: put it below src, tests, cluster-config or deploy, or add it to the list of what a tool requires at the top"));
 
@@ -269,7 +269,7 @@ public partial class CodingRuleTests
     private static partial Regex InputOutput();
 
     [GeneratedRegex(@"\b(Random|RandomNumberGenerator|Guid\.NewGuid)\b(?=[.(\s])")]
-    private static partial Regex Chance();
+    private static partial Regex Randomness();
 
     [GeneratedRegex(@"""(\\.|[^""\\])*""")]
     private static partial Regex Texts();

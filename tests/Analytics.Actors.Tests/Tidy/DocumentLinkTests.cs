@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tests.Tidy;
 public partial class DocumentLinkTests
 {
     [Fact]
-    public void Every_relative_link_of_the_documents_leads_somewhere()
+    public void Every_relative_link_in_the_documents_resolves()
     {
         var documents = Documents().ToList();
         documents.Select(document => Path.GetRelativePath(Repository.Root, document)).ShouldContain("README.md");
@@ -28,7 +28,7 @@ public partial class DocumentLinkTests
     [InlineData("[x](/LICENSE)", "/LICENSE")]
     [InlineData("# A heading\n[x](#another-heading)", "#another-heading")]
     [InlineData("[x](README.md#no-such-heading)", "README.md#no-such-heading")]
-    public void A_link_that_leads_nowhere_is_found(string text, string link) =>
+    public void A_broken_link_is_detected(string text, string link) =>
         Broken(Path.Combine(Repository.Root, "document.md"), text).ShouldHaveSingleItem().ShouldContain($"\"{link}\"");
 
     [Theory]
@@ -39,7 +39,7 @@ public partial class DocumentLinkTests
     [InlineData("    $ a command of an example\n\n~~~~\n```\n[x](nowhere.md)\n~~~~")]
     [InlineData("## Who `knows` what? (1, 2)\n[x](#who-knows-what-1-2)")]
     [InlineData("# Same\n# Same\n[x](#same), [y](#same-1)")]
-    public void What_leads_somewhere_or_is_no_link_of_ours_is_left_alone(string text) =>
+    public void Valid_links_external_links_and_code_samples_are_not_reported(string text) =>
         Broken(Path.Combine(Repository.Root, "document.md"), text).ShouldBeEmpty();
 
     private static IEnumerable<string> Broken(string document, string text)
@@ -131,7 +131,7 @@ public partial class DocumentLinkTests
 
     private static IEnumerable<string> Documents()
     {
-        string[] passedOver = ["bin", "obj", "node_modules", "TestResults"];
+        string[] skipped = ["bin", "obj", "node_modules", "TestResults"];
         var open = new Stack<string>([Repository.Root]);
         while (open.TryPop(out var folder))
         {
@@ -139,7 +139,7 @@ public partial class DocumentLinkTests
             foreach (var inside in Directory.EnumerateDirectories(folder))
             {
                 var name = Path.GetFileName(inside);
-                if (!name.StartsWith('.') && !passedOver.Contains(name)) open.Push(inside);
+                if (!name.StartsWith('.') && !skipped.Contains(name)) open.Push(inside);
             }
         }
     }

@@ -26,12 +26,12 @@ public partial class LayerTests
     [InlineData(typeof(CommandRoot))]
     [InlineData(typeof(BenchScenarios))]
     [Trait("Tier", "Full")]
-    public void Folders_do_not_use_each_other_in_circles(System.Type ofProject)
+    public void Folders_have_no_cyclic_dependencies(System.Type ofProject)
     {
         var project = string.Join('.', ofProject.Namespace!.Split('.').Take(3));
         var architecture = new ArchLoader().LoadAssemblies(ofProject.Assembly).Build();
-        var circles = SliceRuleDefinition.Slices().Matching($"{project}.(*)").Should().BeFreeOfCycles().Evaluate(architecture).Where(result => !result.Passed);
-        circles.Select(circle => circle.Description).Where(IsBetweenFolders)
+        var cycles = SliceRuleDefinition.Slices().Matching($"{project}.(*)").Should().BeFreeOfCycles().Evaluate(architecture).Where(result => !result.Passed);
+        cycles.Select(cycle => cycle.Description).Where(IsBetweenFolders)
             .ShouldBeEmpty("move what both need into the lower folder, or to a new one below them");
     }
 
@@ -41,8 +41,8 @@ public partial class LayerTests
         var lines = File.ReadAllLines(Path.Combine(Repository.Root, "docs", "architecture.md"));
         var folders = Repository.Files("src", "*.cs").Select(file => Repository.Relative(file).Split('/')).Where(path => path.Length > 3)
             .Select(path => (Project: path[1], Folder: path[2])).Distinct();
-        folders.Where(room => !lines.Any(line => line.StartsWith("| [", StringComparison.Ordinal) && line.Contains($"](../src/{room.Project})", StringComparison.Ordinal)
-                && Regex.IsMatch(line, $@"\b{room.Folder}\b")))
+        folders.Where(entry => !lines.Any(line => line.StartsWith("| [", StringComparison.Ordinal) && line.Contains($"](../src/{entry.Project})", StringComparison.Ordinal)
+                && Regex.IsMatch(line, $@"\b{entry.Folder}\b")))
             .ShouldBeEmpty("name it in the row of its project in docs/architecture.md, after the folders that it uses");
     }
 
@@ -67,8 +67,8 @@ public partial class LayerTests
     }
 
     // A subfolder counts as part of its top-level folder.
-    private static bool IsBetweenFolders(string circle) =>
-        Steps().Matches(circle).SelectMany(step => (string[])[step.Groups[1].Value, step.Groups[2].Value]).Distinct().Count() > 1;
+    private static bool IsBetweenFolders(string cycle) =>
+        Steps().Matches(cycle).SelectMany(step => (string[])[step.Groups[1].Value, step.Groups[2].Value]).Distinct().Count() > 1;
 
     [GeneratedRegex(@"^(\w+)[\w.]* -> (\w+)[\w.]*\r?$", RegexOptions.Multiline)]
     private static partial Regex Steps();

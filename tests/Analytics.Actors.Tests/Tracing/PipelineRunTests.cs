@@ -16,7 +16,7 @@ public sealed class PipelineRunTests : IDisposable
     private readonly string file = Path.GetTempFileName();
 
     [Fact]
-    public async Task Inputs_results_and_uploads_are_those_of_a_node()
+    public async Task Inputs_results_and_uploads_match_those_of_a_node()
     {
         var run = await RunAsync("");
         run.InputsOf("sum").Select(input => input.Station).ShouldBe(["S1", "S1", "S1", "S2"], ignoreOrder: true);
@@ -26,7 +26,7 @@ public sealed class PipelineRunTests : IDisposable
     }
 
     [Fact]
-    public async Task Only_the_topics_that_it_names_call_a_module_and_open_its_batches()
+    public async Task Only_the_trigger_topics_call_a_module_and_open_its_batches()
     {
         var run = await RunAsync(""", "trigger": { "event": ["B"] }""");
         run.InputsOf("sum").Select(input => input.Station).ShouldBe(["S1", "S2"], ignoreOrder: true);
@@ -40,7 +40,7 @@ public sealed class PipelineRunTests : IDisposable
     [Theory]
     [InlineData("at")]
     [InlineData("reading.meter.at")]
-    public async Task A_time_orders_items_and_chooses_their_batch_wherever_it_stands_in_them(string path)
+    public async Task A_time_field_orders_items_and_selects_their_batch_at_any_nesting_depth(string path)
     {
         await File.WriteAllTextAsync(file, $$"""
             {
@@ -56,7 +56,7 @@ public sealed class PipelineRunTests : IDisposable
     }
 
     [Fact]
-    public async Task A_wrong_pipeline_or_record_is_told()
+    public async Task An_invalid_pipeline_or_record_is_reported()
     {
         (await Should.ThrowAsync<BadArgumentsException>(() => RunAsync(""", "triger": 1"""))).Message.ShouldContain("did you mean \"trigger\"?");
         await File.WriteAllTextAsync(file, """{ "topics": { "A": {} }, "modules": {} }""");

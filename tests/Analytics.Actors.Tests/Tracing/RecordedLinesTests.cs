@@ -27,7 +27,7 @@ public class RecordedLinesTests
     [InlineData("""{"topic": "T", "value": 5, "raw": "AA=="}""")]
     [InlineData("""[{"topic": "T", "value": 5}]""")]
     [InlineData("""{"sleep": 5}""")]
-    public void A_value_that_only_looks_like_one_is_no_recorded_record(string value)
+    public void A_value_that_only_resembles_a_recorded_record_is_read_as_a_plain_value(string value)
     {
         var record = Read(value).ShouldHaveSingleItem();
         Encoding.UTF8.GetString(record.Value!).ShouldBe(value);
@@ -35,7 +35,7 @@ public class RecordedLinesTests
     }
 
     [Fact]
-    public void Recorded_records_are_taken_apart()
+    public void Recorded_records_are_parsed_into_their_fields()
     {
         var records = Read("""
             {"topic": "A", "partition": 3, "offset": 9, "timestamp": -1, "key": "S1", "value": {"x":  1.0}}
@@ -53,7 +53,7 @@ public class RecordedLinesTests
     }
 
     [Fact]
-    public void Values_stand_one_a_line_or_over_many_and_are_not_changed()
+    public void Values_may_span_lines_and_are_read_unchanged()
     {
         const string pretty = "{\n  \"stationId\": \"充电站\",\n  \"n\": 1e2\n}";
         var records = Read($"\uFEFF{{\"a\":1}}\r\n\n{pretty}\n[1,\n2] 7\n\"text\"");
@@ -64,7 +64,7 @@ public class RecordedLinesTests
     }
 
     [Fact]
-    public void Lines_are_sent_whatever_they_are()
+    public void The_lines_format_accepts_any_content()
     {
         Values(Read("{\"a\": NaN}\r\n\nnot json\n{\"topic\":\"X\",\"value\":1}", form: RecordedForm.Lines))
             .ShouldBe(["{\"a\": NaN}", "not json", "{\"topic\":\"X\",\"value\":1}"]);
@@ -72,7 +72,7 @@ public class RecordedLinesTests
     }
 
     [Fact]
-    public void An_option_forces_either_reading()
+    public void An_option_overrides_the_format_detection()
     {
         const string line = """{"topic":"T","value":1}""";
         Values(Read(line, form: RecordedForm.Values)).ShouldBe([line]);
@@ -82,7 +82,7 @@ public class RecordedLinesTests
     }
 
     [Fact]
-    public void What_could_be_meant_both_ways_is_refused()
+    public void Ambiguous_input_is_rejected()
     {
         Refusal("""{"topic":"meter","value":1}""").ShouldStartWith("in:1: this line looks like a recorded record of topic meter, but TOPIC is T");
         Refusal("{\"a\":1}\n{\"topic\":\"T\",\"value\":1}").ShouldStartWith("in:2: this line is a recorded record, but earlier lines are plain values");
@@ -90,7 +90,7 @@ public class RecordedLinesTests
     }
 
     [Fact]
-    public void A_mistake_is_told_with_its_line_and_what_to_do()
+    public void An_error_reports_its_line_and_a_remedy()
     {
         Refusal("{\"a\":1}\n{\"a\":NaN}")
             .ShouldSatisfyAllConditions(message => message.ShouldStartWith("in:2: invalid JSON (column 6: "), message => message.ShouldContain("--as lines"));
@@ -116,7 +116,7 @@ public class RecordedLinesTests
         """[{ "Value": TEXT, "Offset": 5, "Key": "k:1", "Partition": 1, "Headers": {}, "Timestamp": "2025-11-05T00:00:00.000Z" }]""");
 
     [Theory, MemberData(nameof(Saved))]
-    public void A_record_is_the_same_whoever_has_saved_it(string form)
+    public void A_record_is_read_identically_from_the_format_of_every_tool(string form)
     {
         var line = form.Replace("VALUE", Value, StringComparison.Ordinal)
             .Replace("TEXT", $"\"{Value.Replace("\"", "\\\"", StringComparison.Ordinal)}\"", StringComparison.Ordinal);
@@ -137,7 +137,7 @@ public class RecordedLinesTests
     [InlineData("""{"topic":"T","origin":"o","headers":["tenant","a"],"value":1}""")]
     [InlineData("""{"topic":"T","offset":5,"headers":["aa-origin","o","tenant","a"],"payload":"1"}""")]
     [InlineData("""{"Value":"1","Offset":5,"Partition":1,"Headers":{"aa-origin":["o"],"tenant":["a"]},"Timestamp":1762300800000}""")]
-    public void Its_headers_are_read_whoever_has_saved_it(string line)
+    public void Headers_are_read_from_the_format_of_every_tool(string line)
     {
         var record = Read(line).ShouldHaveSingleItem();
         record.Origin.ShouldBe("o");
@@ -146,7 +146,7 @@ public class RecordedLinesTests
     }
 
     [Fact]
-    public void A_record_without_a_value_has_none_whoever_has_saved_it()
+    public void A_tombstone_is_recognized_in_the_format_of_every_tool()
     {
         Read("""{"topic": "T", "key": "k", "value": null}""").ShouldHaveSingleItem().Value.ShouldBeNull();
         Read("""{"topic": "T", "partition": 0, "offset": 1, "key": "k", "payload": null}""").ShouldHaveSingleItem().Value.ShouldBeNull();
@@ -154,7 +154,7 @@ public class RecordedLinesTests
     }
 
     [Fact]
-    public void What_of_a_console_line_is_not_certain_is_refused()
+    public void An_ambiguous_console_consumer_line_is_rejected()
     {
         Refusal($"CreateTime:5\tk:1\t{Value}").ShouldBe($"in:1: {ConsoleLine.Uncertain}");
         Refusal($"CreateTime:5\tk\t{Value}\nnot one").ShouldStartWith("in:2: invalid JSON");
@@ -163,7 +163,7 @@ public class RecordedLinesTests
     }
 
     [Fact]
-    public void A_web_consoles_list_begins_with_the_newest() =>
+    public void A_newest_first_list_from_a_web_console_is_read_oldest_first() =>
         new RecordedLines("in").Read(new MemoryStream("""
             [
               {"Value": "2", "Offset": 6, "Partition": 0, "Timestamp": 1762300800001},

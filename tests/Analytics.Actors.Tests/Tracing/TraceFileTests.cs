@@ -50,7 +50,7 @@ public class TraceFileTests
     }
 
     [Fact]
-    public void Every_effect_is_a_line_of_its_kind()
+    public void Every_effect_is_written_as_a_line_with_its_event_type()
     {
         var lines = Events(Run(EveryKind, "after", _ => throw new InvalidOperationException("broken")));
         lines.Select(line => (string)line["event"]!).Distinct().Order().ShouldBe(["applied", "call", "dead-letter", "timer", "upload"]);
@@ -80,7 +80,7 @@ public class TraceFileTests
     }
 
     [Fact]
-    public void A_line_may_answer_a_call_and_what_is_not_answered_times_its_batch_out()
+    public void A_line_can_supply_a_call_outcome_and_a_missing_outcome_times_the_batch_out()
     {
         var text = Run(Lines(
             Record(Meters, 0, 1_000, Values(1, "S1", "S2", "S3", "S4")),
@@ -103,7 +103,7 @@ public class TraceFileTests
     }
 
     [Fact]
-    public void What_is_written_for_no_number_is_no_value_as_for_a_node()
+    public void NaN_and_infinity_are_read_as_null_as_on_a_node()
     {
         foreach (var word in (string[])["NaN", "-Infinity", "nan", "inf"])
             Run(Record(Meters, 0, 1_000, $$"""[{"stationId":"S1","value":{{word}},"name":"NaN \" inf"}]"""))
@@ -111,14 +111,14 @@ public class TraceFileTests
     }
 
     [Fact]
-    public void Modules_that_are_not_there_answer_with_an_empty_object()
+    public void An_empty_result_is_uploaded_with_only_its_station_id()
     {
         var upload = Events(Run(Record(Meters, 0, 1_000, Values(1, "S1")), pipeline: OneModule())).Single(line => Is(line, "upload"));
         upload["value"]!["stations"]!.ToJsonString().ShouldBe("""[{"station_id":"S1"}]""");
     }
 
     [Fact]
-    public void A_module_that_throws_or_returns_nonsense_has_answered_with_an_error()
+    public void An_exception_or_an_invalid_result_gives_an_error_outcome()
     {
         foreach (var call in new Func<ModuleInput, ModuleResult>[]
         {
@@ -127,18 +127,18 @@ public class TraceFileTests
             _ => ModuleResult.FromJson("{\"a\":1}{"u8.ToArray()),
             _ => ModuleResult.FromJson("{\"\\ud800\":1}"u8.ToArray()),
             _ => ModuleResult.FromJson("{\"a\":\"\\udc00\"}"u8.ToArray()),
-            _ => ModuleResult.FromJson("{'\u00ff':1}".Replace('\'', '"').Select(letter => (byte)letter).ToArray()),
+            _ => ModuleResult.FromJson("{'\u00ff':1}".Replace('\'', '"').Select(character => (byte)character).ToArray()),
         })
         {
             var text = Run(Lines(Record(Meters, 0, 1_000, Values(1, "S1")), """{"advance":10000}"""), "m", call,
                 OneModule("\"batch\": \"none\", \"retries\": 0"));
-            var letter = Events(text).Single(line => Is(line, "dead-letter"));
-            ((string)letter["reason"]!).ShouldBe("call-failed");
+            var deadLetter = Events(text).Single(line => Is(line, "dead-letter"));
+            ((string)deadLetter["reason"]!).ShouldBe("call-failed");
         }
     }
 
     [Fact]
-    public void Ours_and_texts_of_any_script_come_out_as_they_went_in()
+    public void Text_in_any_script_is_written_unescaped_and_lines_end_with_a_line_feed()
     {
         var text = Run(Record(Meters, 0, 1_000, """[{"stationId":"站点","value":"<é>"}]"""), pipeline: OneModule());
         text.ShouldContain("\"station\":\"站点\"");
@@ -166,7 +166,7 @@ public class TraceFileTests
     [InlineData("""{"answer":{"module":"m","station":"S1","result":[1]}}""", "records.jsonl:2: \"result\" must be an object or null")]
     [InlineData("""{"answer":{"module":"m","station":"S1","result":{"\ud800":1}}}""", "records.jsonl:2: the module result contains a string with an unpaired surrogate")]
     [InlineData("""{"answer":{"module":"m","station":"S9","result":{}}}""", "records.jsonl:2: module m has no pending call for station S9")]
-    public void A_bad_line_says_what_is_wrong(string line, string message)
+    public void An_invalid_line_is_reported_with_its_location_and_cause(string line, string message)
     {
         var failure = Should.Throw<TraceInputException>(() => Run(Lines(Record(Meters, 0, 1_000, Values(1, "S1")), line), pipeline: OneModule()));
         failure.Message.ShouldStartWith(message);
@@ -175,7 +175,7 @@ public class TraceFileTests
     [Theory]
     [InlineData("""{"stationId":"S1","value":5}""", "METERS")]
     [InlineData("""[{"stationId":"S1","capacity":5},{"stationId":"S2"}]""", "PARAMS")]
-    public void Values_belong_to_the_topic_that_fits_without_doubt(string value, string topic)
+    public void The_topic_of_plain_values_is_inferred_if_it_is_unambiguous(string value, string topic)
     {
         var lines = Events(Run($"{value}\n{value}\n{{\"advance\":10}}\n"));
         lines.Where(line => Is(line, "applied")).Select(line => (string)line["topic"]!).Distinct().ShouldBe([topic]);
@@ -183,7 +183,7 @@ public class TraceFileTests
     }
 
     [Fact]
-    public void Where_no_topic_fits_without_doubt_it_has_to_be_named()
+    public void An_ambiguous_topic_must_be_specified()
     {
         const string value = """{"stationId":"S1","value":5,"capacity":5}""";
         Should.Throw<TraceInputException>(() => Run($"\n{value}")).Message.ShouldStartWith("records.jsonl:2: the record has no topic");
@@ -193,7 +193,7 @@ public class TraceFileTests
     }
 
     [Fact]
-    public void A_record_that_says_no_time_is_of_its_own_time()
+    public void A_record_without_a_timestamp_uses_its_event_time()
     {
         const string row = """{"stationId":"S1","value":5,"at":"2031-05-04 10:00:00"}""";
         var pipeline = Build("""
@@ -204,14 +204,14 @@ public class TraceFileTests
     }
 
     [Fact]
-    public void Empty_lines_are_no_lines_and_an_empty_file_gives_nothing()
+    public void Blank_lines_and_an_empty_file_produce_no_output()
     {
         Run("\n  \n", pipeline: OneModule()).ShouldBe("");
         Run("", pipeline: OneModule()).ShouldBe("");
     }
 
     [Fact]
-    public void Time_stands_at_the_first_record_and_never_goes_back()
+    public void Virtual_time_starts_at_the_first_record_and_never_goes_back()
     {
         var lines = Events(Run(Lines(
             Record(Orders, 0, 10_000, Order("S1", 1)),
@@ -221,7 +221,7 @@ public class TraceFileTests
     }
 
     [Fact]
-    public void A_topic_keyed_by_station_is_read_by_the_shards_and_comes_to_the_same()
+    public void A_topic_keyed_by_station_produces_the_same_effects_as_an_unkeyed_topic()
     {
         const string modules = """ "m": { "topics": ["METERS"] } """;
         var records = Lines(
@@ -238,7 +238,7 @@ public class TraceFileTests
     }
 
     [Fact]
-    public void A_module_without_code_answers_nothing()
+    public void A_module_without_code_returns_no_result()
     {
         using var output = new StringWriter();
         TraceFile.Run(PipelineFiles.Valid(With(Modules)), new Dictionary<string, IModule>(), "records.jsonl", EveryKind, output);

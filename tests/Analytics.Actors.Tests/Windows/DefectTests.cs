@@ -29,7 +29,7 @@ public class DefectTests
     }
 
     [Fact]
-    public void Defect15_what_cannot_be_shaped_is_rejected_when_it_arrives_where_that_can_be_told()
+    public void Defect15_data_that_cannot_be_shaped_is_rejected_on_arrival_if_detectable()
     {
         foreach (var (topic, item) in new[]
         {
@@ -83,7 +83,7 @@ public class DefectTests
     }
 
     [Fact]
-    public void Defect21_linear_takes_nulls_and_text_and_moves_no_known_value()
+    public void Defect21_linear_fill_accepts_nulls_and_text_and_moves_no_known_value()
     {
         Pad("[1,null,3]", 5).ShouldBe("[1,1,1,2,3]");
         Pad("[1,2,null]", 4).ShouldBe("[1,1,2,2]");

@@ -44,7 +44,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void Without_selected_fields_all_members_become_lists()
+    public void Without_selected_fields_all_fields_become_lists()
     {
         var window = DefaultTopics.Window(Meter with { Fields = [], Window = 2 });
         window.Apply(DefaultTopics.Items("""{"a":1}""", """{"b":2,"a":3}"""), NowMs, NowMs);
@@ -60,21 +60,21 @@ public class EntryWindowTests
     [InlineData("""{"connectorId":1,"status":"Faulted","errorCode":"Other","info":"x","vendorErrorCode":"17"}""", """{"connectorId":1,"status":"Available","errorCode":"NoError"}""", null)]
     [InlineData("""{"event":"started","idTag":"a","meterStart":7}""", """{"event":"stopped","meterStop":9}""", null)]
     [InlineData("""{"power":12.5,"energy":100.25,"soc":80}""", """{"power":0,"energy":101}""", null)]
-    public void An_item_that_seems_to_say_only_what_changed_is_told_of(string before, string item, string? gone)
+    public void An_item_that_looks_like_a_partial_update_raises_a_warning(string before, string item, string? gone)
     {
         var append = Meter with { Fields = [], Absent = AbsentFields.Omit };
         foreach (var (topic, device) in new[] { (append, ""), (DefaultTopics.OfReference(DefaultTopics.Storage), ",\"storageCode\":\"B1\"") })
         {
             var window = DefaultTopics.Window(topic);
             foreach (var one in new[] { before, item }) window.Apply(DefaultTopics.Items(one[..^1] + device + "}"), NowMs, NowMs);
-            var notice = window.Context.Times.TakeWarnings();
-            notice.LostFields.ShouldBe(gone);
-            if (gone is not null) notice.Describe("S1").Single().What.ShouldContain("merge");
+            var warnings = window.Context.Times.TakeWarnings();
+            warnings.LostFields.ShouldBe(gone);
+            if (gone is not null) warnings.Describe("S1").Single().What.ShouldContain("merge");
         }
     }
 
     [Fact]
-    public void Absent_members_are_omitted_or_null()
+    public void Absent_fields_are_omitted_or_null()
     {
         var window = DefaultTopics.Window(DefaultTopics.Param);
         window.Apply(DefaultTopics.Items("""{"stationId":"S1","gunNum":null,"gridCapacity":630.0,"x":1}"""), NowMs, NowMs);
@@ -109,7 +109,7 @@ public class EntryWindowTests
     [InlineData(FieldType.Boolean, "false", "0")]
     [InlineData(FieldType.List, "[]", "{}")]
     [InlineData(FieldType.Object, "{}", "[]")]
-    internal void Every_type_takes_its_own_kind(FieldType type, string right, string wrong)
+    internal void Every_field_type_accepts_only_values_of_that_type(FieldType type, string right, string wrong)
     {
         var window = DefaultTopics.Window(Meter with { Fields = [new("v", "v") { Type = type }] });
         window.Apply([DefaultTopics.Bytes($$"""{"v":{{right}}}""")], NowMs, NowMs).Rejected.ShouldBeEmpty();
@@ -117,7 +117,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void Entries_expire_each_by_its_time_and_the_future_counts_as_now()
+    public void Entries_expire_individually_and_future_timestamps_count_as_now()
     {
         var window = DefaultTopics.Window(Meter with { Window = 3, TtlMs = 1000 });
         window.Apply([Power(1)], NowMs - 900, NowMs);
@@ -135,7 +135,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void In_mode_replace_a_parts_items_are_the_new_window()
+    public void In_replace_mode_the_items_of_an_event_become_the_new_window()
     {
         var window = DefaultTopics.Window(Meter with { Mode = UpdateMode.Replace, Window = 5, Absent = AbsentFields.Omit });
         window.Apply([Power(1), Power(2)], NowMs, NowMs);
@@ -156,7 +156,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void Guns_are_aligned_and_holes_take_the_nearest_earlier_value_else_the_later_else_the_default()
+    public void Guns_are_aligned_and_missing_values_use_the_earlier_then_the_later_then_the_default_value()
     {
         var window = DefaultTopics.Window(DefaultTopics.All[DefaultTopics.Gun] with { Mode = UpdateMode.Append, Window = 3, TtlMs = null });
         window.Apply(DefaultTopics.Items(
@@ -168,7 +168,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void Guns_that_are_told_one_at_a_time_merge_each_by_its_own_newest_values()
+    public void Guns_that_are_reported_separately_merge_by_their_own_newest_values()
     {
         var window = DefaultTopics.Window(DefaultTopics.Gun);
         Apply("""{"sendTime":"2025-11-13 10:10:00","gunNo":["02","01"],"hostCode":["H1","H1"],"status":["idle","busy"]}""").ShouldBeTrue();
@@ -208,7 +208,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void An_entry_has_its_own_time_or_the_records()
+    public void An_entry_uses_its_own_time_or_else_the_record_timestamp()
     {
         var window = DefaultTopics.Window(DefaultTopics.All[DefaultTopics.Gun] with { Mode = UpdateMode.Append, TtlMs = null });
         window.Apply(DefaultTopics.Items("""{"sendTime":"2025-11-04 01:00:00","gunNo":[]}"""), NowMs, NowMs);
@@ -219,7 +219,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void A_calendars_bad_days_are_left_out_singly()
+    public void Invalid_calendar_days_are_rejected_individually()
     {
         var window = DefaultTopics.Window(DefaultTopics.Calendar);
         var change = window.Apply(
@@ -237,7 +237,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void Devices_come_in_order_of_their_code_as_text_each_with_its_own_ttl()
+    public void Devices_are_sorted_by_their_code_as_text_and_expire_individually()
     {
         var window = DefaultTopics.Window(DefaultTopics.Acdc);
         window.Apply(DefaultTopics.Items("""{"hostCode":"H9","acPower":9}""", """{"hostCode":10,"acPower":10.0}"""), NowMs, NowMs);
@@ -269,7 +269,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void A_shape_is_made_once_for_each_version()
+    public void A_shape_is_cached_per_window_version()
     {
         var window = DefaultTopics.Window(Meter);
         window.Apply([Power(1)], NowMs, NowMs);
@@ -284,7 +284,7 @@ public class EntryWindowTests
     }
 
     [Fact]
-    public void What_cannot_be_shaped_says_so()
+    public void Shaping_invalid_data_throws_ShapeException()
     {
         // The items of a topic without declared types are not validated, so invalid JSON is detected only during shaping.
         var window = DefaultTopics.Window(DefaultTopics.Weather);

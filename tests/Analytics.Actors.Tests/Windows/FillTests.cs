@@ -22,10 +22,10 @@ public class FillTests
     [InlineData(FillStrategy.Linear, "[1,null,true]", "[1,1,true]")]
     [InlineData(FillStrategy.Linear, "[null,null]", "[null,null]")]
     [InlineData(FillStrategy.Linear, "[]", "[]")]
-    internal void Holes_are_filled(FillStrategy strategy, string sequence, string expected) => Filled(sequence, [], strategy).ShouldBe(expected);
+    internal void Missing_values_are_filled(FillStrategy strategy, string sequence, string expected) => Filled(sequence, [], strategy).ShouldBe(expected);
 
     [Fact]
-    public void Linear_goes_by_time_where_times_are_known()
+    public void Linear_fill_interpolates_by_time_if_times_are_known()
     {
         Filled("[0,null,10]", [0, 1_000, 10_000], FillStrategy.Linear).ShouldBe("[0,1,10]");
         // Times that do not ascend are ignored.
@@ -78,9 +78,9 @@ public class FillTests
     public void An_interpolated_value_lies_between_its_neighbours()
     {
         var number = Gen.Choose(-1_000_000, 1_000_000).Select(value => value / 997.0);
-        Prop.ForAll(number.ToArbitrary(), number.ToArbitrary(), Gen.Choose(1, 9).ToArbitrary(), (first, last, holes) =>
+        Prop.ForAll(number.ToArbitrary(), number.ToArbitrary(), Gen.Choose(1, 9).ToArbitrary(), (first, last, gaps) =>
         {
-            var values = new double[holes + 2];
+            var values = new double[gaps + 2];
             Array.Fill(values, double.NaN);
             (values[0], values[^1]) = (first, last);
             var filled = GridColumn.Of(values, 1, null).Filled(FillStrategy.Linear).Values;
@@ -91,15 +91,15 @@ public class FillTests
     }
 
     [Fact]
-    public void A_column_without_holes_is_not_copied()
+    public void A_column_without_missing_values_is_not_copied()
     {
         double[] values = [1.0 / 3, Math.PI, 3];
         GridColumn.Of(values, 1, null).Filled(FillStrategy.Linear).Values.ShouldBeSameAs(values);
         values = [1.0 / 3, double.NaN];
-        var holes = GridColumn.Of(values, 1, null);
-        holes.Filled(FillStrategy.Missing).Values.ShouldBeSameAs(values);
-        holes.Filled(FillStrategy.Zero).Values.ShouldBe([1.0 / 3, 0]);
-        holes[1].ShouldBe(double.NaN);
+        var sparse = GridColumn.Of(values, 1, null);
+        sparse.Filled(FillStrategy.Missing).Values.ShouldBeSameAs(values);
+        sparse.Filled(FillStrategy.Zero).Values.ShouldBe([1.0 / 3, 0]);
+        sparse[1].ShouldBe(double.NaN);
     }
 
     private static string Filled(string sequence, long[] times, FillStrategy strategy)

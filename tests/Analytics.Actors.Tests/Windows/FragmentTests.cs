@@ -39,10 +39,10 @@ public class FragmentTests
     [InlineData("[[1],null]")]
     [InlineData("[[[1]]]")]
     [InlineData("[1,{}]")]
-    public void Anything_else_is_no_series(string json) => Fragment(json).TryGetSeries("m", out _).ShouldBeFalse();
+    public void Other_JSON_values_are_not_series(string json) => Fragment(json).TryGetSeries("m", out _).ShouldBeFalse();
 
     [Fact]
-    public void A_member_that_is_not_there_is_empty()
+    public void An_absent_field_is_empty()
     {
         var fragment = Fragment("1");
         fragment.GetJson("other").IsEmpty.ShouldBeTrue();
@@ -50,7 +50,7 @@ public class FragmentTests
     }
 
     [Fact]
-    public void A_fragment_comes_back_from_its_json()
+    public void A_fragment_round_trips_through_JSON()
     {
         const string json = """{"a":1.50,"站":"x\"y","quo\"te\n":[1, 2],"n":null}""";
         var fragment = JsonFragment.Parse(DefaultTopics.Bytes(json));
@@ -61,7 +61,7 @@ public class FragmentTests
     }
 
     [Fact]
-    public void Of_a_member_written_twice_the_last_one_counts()
+    public void The_last_value_of_a_duplicate_field_wins()
     {
         JsonFragment.Parse(DefaultTopics.Bytes("""{"a":1,"b":2,"a":3}""")).ToJsonObject().ShouldBe("""{"a":3,"b":2}"""u8.ToArray());
         var many = string.Join(',', Enumerable.Range(0, 100).Select(i => $"\"m{i % 50}\":{i}"));
@@ -76,10 +76,10 @@ public class FragmentTests
     [InlineData("{\"a\":1")]
     [InlineData("{\"a\":1}x")]
     [InlineData("{\"\\ud800\":1}")]
-    public void What_is_no_object_is_refused(string json) => Should.Throw<FormatException>(() => JsonFragment.Parse(DefaultTopics.Bytes(json)));
+    public void JSON_that_is_not_a_valid_object_is_rejected(string json) => Should.Throw<FormatException>(() => JsonFragment.Parse(DefaultTopics.Bytes(json)));
 
     [Fact]
-    public void A_grids_json_is_made_once_and_is_the_same_for_all_who_ask()
+    public void The_JSON_of_a_grid_is_built_once_and_shared_by_concurrent_readers()
     {
         var window = DefaultTopics.Window(DefaultTopics.All[DefaultTopics.Realtime] with { TtlMs = null });
         window.Apply([DefaultTopics.Bytes(Records.SampleRecords.Item(DefaultTopics.Realtime))], 0, 1_800_000_000_000);

@@ -35,10 +35,10 @@ internal static class Golden
     /// <summary>Removes the fields that the index excludes from the comparison, and the fields that the reference implementation lacks.</summary>
     public static JsonNode? Compared(JsonNode? input)
     {
-        if (input is not JsonObject members) return input;
-        members.Remove("normalCap");
-        members.Remove("errorHost");
-        if (members["_data_quality"] is not JsonObject quality) return input;
+        if (input is not JsonObject fields) return input;
+        fields.Remove("normalCap");
+        fields.Remove("errorHost");
+        if (fields["_data_quality"] is not JsonObject quality) return input;
         foreach (var added in new[] { "stale_topics", "failed_topics", "age_seconds", "filled_periods", "overwritten" }) quality.Remove(added);
         return input;
     }

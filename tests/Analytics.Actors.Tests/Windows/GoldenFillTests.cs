@@ -40,12 +40,12 @@ public class GoldenFillTests
     };
 
     [SharedDataFact("golden")]
-    public void Vectors_that_do_not_differ_hold() =>
+    public void Unflagged_vectors_match_the_reference() =>
         Golden.AllHold(Golden.Cases(File).Where(vector => !Golden.Differs(vector))
             .Select(vector => (Golden.Name(vector), Golden.Difference(vector["expected"]!["output"], Pad(vector)))));
 
     [SharedDataFact("golden")]
-    public void Vectors_that_differ_do_as_the_rules_say() =>
+    public void Vectors_flagged_as_differing_follow_the_specified_rules() =>
         Golden.AllHold(Golden.Cases(File).Where(Golden.Differs)
             .Select(vector => (Golden.Name(vector), Golden.Difference(JsonNode.Parse(Rules[Golden.Name(vector)]), Pad(vector)))));
 

@@ -51,7 +51,7 @@ public class GoldenShapeTests
     };
 
     [SharedDataFact("golden")]
-    public void Vectors_that_do_not_differ_hold() =>
+    public void Unflagged_vectors_match_the_reference() =>
         Golden.AllHold(Golden.Cases(File).Where(vector => !Golden.Differs(vector)).Select(vector =>
         {
             // Without devices, the reference returned an empty list instead of fields, which adds nothing to the input.
@@ -60,7 +60,7 @@ public class GoldenShapeTests
         }));
 
     [SharedDataFact("golden")]
-    public void Vectors_that_differ_do_as_the_rules_say() =>
+    public void Vectors_flagged_as_differing_follow_the_specified_rules() =>
         Golden.AllHold(Golden.Cases(File).Where(Golden.Differs).Select(vector =>
         {
             var expected = Rules[Golden.Name(vector)](vector["expected"]!["output"]?.DeepClone());
@@ -72,9 +72,9 @@ public class GoldenShapeTests
 
     private static JsonNode? AsTheReference(JsonNode? output) => output;
 
-    private static Func<JsonNode?, JsonNode?> With(params string[] members) => output =>
+    private static Func<JsonNode?, JsonNode?> With(params string[] fields) => output =>
     {
-        for (var i = 0; i < members.Length; i += 2) output![members[i]] = JsonNode.Parse(members[i + 1]);
+        for (var i = 0; i < fields.Length; i += 2) output![fields[i]] = JsonNode.Parse(fields[i + 1]);
         return output;
     };
 

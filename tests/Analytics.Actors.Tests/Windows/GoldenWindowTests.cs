@@ -117,7 +117,7 @@ public class GoldenWindowTests
     };
 
     [SharedDataFact("golden")]
-    public void Vectors_that_do_not_differ_hold() =>
+    public void Unflagged_vectors_match_the_reference() =>
         Golden.AllHold(Golden.Cases(File).Where(vector => !Golden.Differs(vector)).Select(vector => (Golden.Name(vector), Failure(vector, (_, run) =>
         {
             Triggers(vector, run);
@@ -126,7 +126,7 @@ public class GoldenWindowTests
         }))));
 
     [SharedDataFact("golden")]
-    public void Vectors_that_differ_do_as_the_rules_say() =>
+    public void Vectors_flagged_as_differing_follow_the_specified_rules() =>
         Golden.AllHold(Golden.Cases(File).Where(Golden.Differs).Select(vector => (Golden.Name(vector), Failure(vector, Rules[Golden.Name(vector)]))));
 
     [SharedDataFact("golden")]

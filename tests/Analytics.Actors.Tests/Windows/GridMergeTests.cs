@@ -19,7 +19,7 @@ public class GridMergeTests
     private static readonly long StartMs = DateTimeOffset.Parse("2025-11-04T00:00:00+08:00", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
 
     [Fact]
-    public void One_row_an_hour_makes_a_day()
+    public void Hourly_rows_accumulate_to_a_full_day()
     {
         var window = DefaultTopics.Window(Realtime with { Window = 24 });
         for (var hour = 0; hour < 30; hour++) Apply(window, hour * Hour, Row(hour, 0, ("01", hour), ("02", 1))).Changed.ShouldBeTrue();
@@ -27,7 +27,7 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void What_a_record_does_not_say_stays()
+    public void Values_that_a_record_omits_are_kept()
     {
         var window = DefaultTopics.Window(Realtime);
         Apply(window, 0, Row(0, 0, ("01", 1), ("02", 2))[..^1] + ",\"outputPowerPerStationAvg\":3}", Row(1, 0, ("01", 3), ("02", 4)));
@@ -46,7 +46,7 @@ public class GridMergeTests
     [Theory]
     [InlineData(0, 12)]
     [InlineData(12, 24)]
-    public void A_series_that_only_some_hours_have_is_left_out_where_the_guns_say_otherwise(int from, int to)
+    public void A_partial_station_series_is_omitted_if_it_contradicts_the_gun_values(int from, int to)
     {
         var window = DefaultTopics.Window(Realtime with { Window = 24 });
         for (var hour = 0; hour < 24; hour++)
@@ -55,7 +55,7 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void Guns_that_are_not_heard_keep_what_is_known_of_them()
+    public void A_row_with_an_empty_gun_list_keeps_the_existing_gun_values()
     {
         foreach (var mode in new[] { UpdateMode.Merge, UpdateMode.Replace })
         {
@@ -69,7 +69,7 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void Who_leaves_out_what_is_zero_has_idle_hours()
+    public void Rows_that_omit_zero_values_give_idle_hours()
     {
         var window = DefaultTopics.Window(Realtime);
         Apply(window, 0, """{"stationId":"S1","sendTime":"2025-11-04 00:00:00","outputPowerPerStationAvg":50}""",
@@ -84,7 +84,7 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void A_row_that_says_nothing_of_its_guns_is_not_called_older()
+    public void A_row_without_guns_is_reported_as_empty_instead_of_outdated()
     {
         foreach (var mode in new[] { UpdateMode.Merge, UpdateMode.Replace })
         {
@@ -92,8 +92,8 @@ public class GridMergeTests
             Apply(window, 0, Row(0, 0, ("01", 50)));
             Apply(window, Hour, """{"stationId":"S1","sendTime":"2025-11-04 00:00:00"}""").Changed.ShouldBeFalse();
             window.Context.Times.SkipReason.ShouldBe("the record has no gunPower.gunNo and no values");
-            var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
-            WindowWarnings.Format(notice.Count, notice.What).ShouldBe("1 record with no gunPower.gunNo and no values was skipped.");
+            var warning = window.Context.Times.TakeWarnings().Describe("S1").Single();
+            WindowWarnings.Format(warning.Count, warning.What).ShouldBe("1 record with no gunPower.gunNo and no values was skipped.");
         }
     }
 
@@ -101,24 +101,24 @@ public class GridMergeTests
     [InlineData("at", "Set \"time\": \"at\" to use the field at.", "Set \"time\": \"at\" to use the timestamp of each row")]
     [InlineData("hour", "No other field looks like a timestamp. Each row of a record must have its own timestamp.",
         "Each row must have its own timestamp field")]
-    public void Many_rows_of_a_record_are_not_advised_to_have_its_time(string member, string ofLetter, string ofNotice)
+    public void The_Kafka_timestamp_is_not_suggested_for_a_record_with_several_rows(string field, string deadLetterHint, string warningHint)
     {
-        string[] rows = [.. Enumerable.Range(0, 4).Select(hour => Row(hour, 0, ("1", hour)).Replace("sendTime", member, StringComparison.Ordinal))];
-        if (member == "hour") rows = [.. rows.Select((row, hour) => row.Replace($"2025-11-04 0{hour}:00:00", $"h{hour}", StringComparison.Ordinal))];
-        Apply(DefaultTopics.Window(Realtime), 0, rows).Rejected[0].Reason.Detail.ShouldBe($"The row has no field sendTime. {ofLetter}");
+        string[] rows = [.. Enumerable.Range(0, 4).Select(hour => Row(hour, 0, ("1", hour)).Replace("sendTime", field, StringComparison.Ordinal))];
+        if (field == "hour") rows = [.. rows.Select((row, hour) => row.Replace($"2025-11-04 0{hour}:00:00", $"h{hour}", StringComparison.Ordinal))];
+        Apply(DefaultTopics.Window(Realtime), 0, rows).Rejected[0].Reason.Detail.ShouldBe($"The row has no field sendTime. {deadLetterHint}");
         // If the topic uses the record timestamp anyway, the warning is about the timestamp instead of the keys.
         var window = DefaultTopics.Window(Realtime with { TimeField = null });
         Apply(window, 0, rows);
-        var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
-        notice.Count.ShouldBe(3);
-        notice.What.ShouldEndWith($"). With \"time\": \"record\", all rows of a record have the same timestamp. {ofNotice}");
+        var warning = window.Context.Times.TakeWarnings().Describe("S1").Single();
+        warning.Count.ShouldBe(3);
+        warning.What.ShouldEndWith($"). With \"time\": \"record\", all rows of a record have the same timestamp. {warningHint}");
         // The Kafka timestamp is suggested for a single row.
         Apply(DefaultTopics.Window(Realtime), 0, """{"gunPower":{"gunNo":["1"],"outputPowerPerGunAvg":[1]}}""").Rejected[0].Reason.Detail
             .ShouldEndWith("Set \"time\": \"record\" to use the Kafka timestamp.");
     }
 
     [Fact]
-    public void A_text_that_is_none_beside_keys_that_come_twice_does_no_harm()
+    public void An_invalid_string_beside_duplicate_keys_does_not_cause_a_failure()
     {
         var window = DefaultTopics.Window(Realtime);
         Apply(window, 0, Row(0, 0, ("1", 30), ("1", 40))[..^1] + ",\"host\":\"\\ud800\"}").Changed.ShouldBeTrue();
@@ -126,7 +126,7 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void Keys_of_several_members_tell_guns_of_one_number_apart()
+    public void Composite_keys_distinguish_guns_with_the_same_number()
     {
         var topic = Realtime with { Window = 1, Grid = Realtime.Grid! with { KeyParts = ["hostCode"] } };
         var window = DefaultTopics.Window(topic);
@@ -162,7 +162,7 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void Rows_that_come_faster_than_periods_have_a_word_for_it()
+    public void Rows_that_are_more_frequent_than_the_period_raise_a_warning()
     {
         var (together, each) = (DefaultTopics.Window(Realtime), DefaultTopics.Window(Realtime));
         string[] rows = [.. Enumerable.Range(0, 8).Select(quarter => Row(quarter / 4, quarter % 4 * 15, ("1", quarter)))];
@@ -170,10 +170,10 @@ public class GridMergeTests
         foreach (var row in rows) Apply(each, 0, row);
         foreach (var window in new[] { together, each })
         {
-            var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
-            notice.Count.ShouldBe(7);
-            notice.What.ShouldContain("Set \"kind\": \"gauge\"");
-            notice.What.ShouldNotContain("\"period\"");
+            var warning = window.Context.Times.TakeWarnings().Describe("S1").Single();
+            warning.Count.ShouldBe(7);
+            warning.What.ShouldContain("Set \"kind\": \"gauge\"");
+            warning.What.ShouldNotContain("\"period\"");
         }
 
         // Repeated updates of the current hour raise no warning.
@@ -183,12 +183,12 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void An_hour_that_comes_twice_is_named()
+    public void A_duplicate_hour_is_named_in_a_warning()
     {
         var window = DefaultTopics.Window(Realtime);
         Apply(window, 0, Row(17, 0, ("1", 30)), Row(17, 0, ("1", 40)), Row(19, 0, ("1", 40)));
-        var notice = window.Context.Times.TakeWarnings().Describe("S1").Single();
-        WindowWarnings.Format(notice.Count, notice.What).ShouldBe("1 record was dropped in favor of another record with the same timestamp "
+        var warning = window.Context.Times.TakeWarnings().Describe("S1").Single();
+        WindowWarnings.Format(warning.Count, warning.What).ShouldBe("1 record was dropped in favor of another record with the same timestamp "
             + "(S1 2025-11-04 17:00). The next period has no row, so one of these rows may belong to it.");
         WindowWarnings.Format(1, "were the first").ShouldBe("1 record was the first.");
         // Early on a Sunday, the cause may be daylight saving time.
@@ -199,7 +199,7 @@ public class GridMergeTests
     /// <summary>Compares the window with a model table, in which each record first deletes the cells from its first hour to its last.</summary>
     [Fact]
     [Trait("Tier", "Full")]
-    public void Rows_that_replace_take_the_place_of_what_lay_between_them()
+    public void In_replace_mode_a_record_replaces_all_rows_in_its_time_range()
     {
         var row = from hour in Gen.Choose(0, 9)
                   from guns in Gen.Elements("01", "02", "03").ArrayOf()
@@ -229,7 +229,7 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void A_week_that_comes_behind_a_later_one_replaces_nothing_of_it()
+    public void A_late_record_does_not_replace_the_rows_of_a_newer_record()
     {
         var window = DefaultTopics.Window(Realtime with { Mode = UpdateMode.Replace });
         Apply(window, 3 * Hour, Row(1, 0, ("1", 1)), Row(2, 0, ("1", 2)), Row(3, 0, ("1", 3)));
@@ -244,7 +244,7 @@ public class GridMergeTests
     [InlineData(0, -2, 0, 0)]
     [InlineData(-1, 1, -1, 1)]
     [InlineData(0, -30, -30, 0)]
-    public void Rows_seconds_before_the_hour_are_of_that_hour(params int[] seconds)
+    public void Rows_a_few_seconds_before_the_hour_belong_to_that_hour(params int[] seconds)
     {
         var rows = seconds.Select((second, hour) => Row(hour, 0, ("1", hour + 1))).ToArray();
         for (var hour = 0; hour < rows.Length; hour++)
@@ -260,7 +260,7 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void Hours_named_by_their_end_stand_at_their_beginning()
+    public void Hours_labeled_by_their_end_are_shown_with_their_start()
     {
         string[] rows = [.. Enumerable.Range(21, 4).Select(hour => $$"""{"sendTime":"2025-11-04 {{hour}}:00:00","outputPowerPerStationAvg":{{hour}}}""")];
         var window = DefaultTopics.Window(Realtime);
@@ -278,7 +278,7 @@ public class GridMergeTests
     }
 
     [Fact]
-    public void Numbers_that_cannot_be_are_holes()
+    public void Sentinels_and_out_of_range_numbers_become_missing_values()
     {
         var rules = new NumberRules(0, 500, [65535], 0.001);
         var series = Realtime.Grid!.RowSeries[0] with { Numbers = rules };
@@ -292,31 +292,31 @@ public class GridMergeTests
     [Theory]
     [InlineData(50_000, true)]
     [InlineData(500, false)]
-    public void Power_that_jumps_to_a_thousand_times_what_it_was_is_told(int power, bool isTold)
+    public void A_thousandfold_jump_in_power_raises_a_unit_warning(int power, bool warns)
     {
         var window = DefaultTopics.Window(Realtime);
         Apply(window, 0, Row(0, 0, ("1", 50)), Row(1, 0, ("1", 0)));
         Apply(window, 0, Row(2, 0, ("1", power)));
-        window.Context.Times.TakeWarnings().Describe("S1").Any(notice => notice.Kind == "other-unit").ShouldBe(isTold);
+        window.Context.Times.TakeWarnings().Describe("S1").Any(warning => warning.Kind == "other-unit").ShouldBe(warns);
     }
 
     [Theory]
     [InlineData(50, 50_000, true)]
     // The other stations were nearly idle.
     [InlineData(1, 600, false)]
-    public void A_first_push_of_a_thousand_times_what_other_stations_have_is_told(int others, int power, bool isTold)
+    public void A_first_record_with_a_thousand_times_the_power_of_other_stations_raises_a_unit_warning(int others, int power, bool warns)
     {
         var contexts = new WindowContexts(DefaultTopics.Zone, long.MaxValue);
         Apply(TopicWindows.Create(contexts.Of(Realtime)), 0, Row(0, 0, ("1", others)));
         var window = TopicWindows.Create(contexts.Of(Realtime));
         Apply(window, 0, Row(0, 0, ("1", power)), Row(1, 0, ("1", power)));
-        var notices = window.Context.Times.TakeWarnings();
-        notices.Describe("S2").Any(notice => notice.Kind == "other-unit").ShouldBe(isTold);
-        notices.UnitHint.ShouldBe(isTold ? "50000, but other stations reached at most 50" : null);
+        var warnings = window.Context.Times.TakeWarnings();
+        warnings.Describe("S2").Any(warning => warning.Kind == "other-unit").ShouldBe(warns);
+        warnings.UnitHint.ShouldBe(warns ? "50000, but other stations reached at most 50" : null);
     }
 
     [Fact]
-    public void An_older_statement_takes_no_newer_ones_place()
+    public void An_older_value_does_not_replace_a_newer_value()
     {
         var window = DefaultTopics.Window(Realtime);
         Apply(window, 3 * Hour, Row(2, 40, ("01", 5)), Row(3, 0, ("01", 6)));
@@ -336,30 +336,30 @@ public class GridMergeTests
     /// </summary>
     [Fact]
     [Trait("Tier", "Full")]
-    public void The_window_holds_the_newest_statement_about_every_cell()
+    public void The_window_holds_the_newest_value_of_every_cell()
     {
         var row = from hour in Gen.Choose(0, 9)
                   from minute in Gen.Elements(0, 0, 0, 15, 30)
                   from guns in Gen.Elements("01", "02", "03").ArrayOf()
                   from values in Gen.Choose(-1, 300).ArrayOf(4)
                   select new TestRow(hour, minute, [.. guns.Distinct()], values);
-        var record = from saidHour in Gen.Choose(0, 12) from rows in row.NonEmptyListOf() select (saidHour, rows: rows.Take(6).ToList());
+        var record = from sentHour in Gen.Choose(0, 12) from rows in row.NonEmptyListOf() select (sentHour, rows: rows.Take(6).ToList());
         Prop.ForAll(record.ListOf().ToArbitrary(), records =>
         {
             var topic = Realtime with { Grid = Realtime.Grid! with { KeyedSeries = [Realtime.Grid.KeyedSeries[0]], RowSeries = [Realtime.Grid.RowSeries[0]] } };
             var (window, crashed, backwards) = (DefaultTopics.Window(topic), DefaultTopics.Window(topic), DefaultTopics.Window(topic));
             // All records have distinct timestamps, so that their order in the log does not matter.
-            var said = records.Select((one, index) => (SaidMs: one.saidHour * Hour + index, Rows: one.rows.Select(each => each.Json()).ToArray())).ToList();
+            var sent = records.Select((one, index) => (SentMs: one.sentHour * Hour + index, Rows: one.rows.Select(each => each.Json()).ToArray())).ToList();
             var cells = new Dictionary<(int Hour, string Gun), (long, long, int Value)>();
-            foreach (var ((saidMs, rows), index) in said.Select((one, index) => (one, index)))
+            foreach (var ((sentMs, rows), index) in sent.Select((one, index) => (one, index)))
             {
-                Apply(window, saidMs, rows);
-                Apply(crashed, saidMs, rows);
+                Apply(window, sentMs, rows);
+                Apply(crashed, sentMs, rows);
                 crashed = TopicWindows.Load(topic, DefaultTopics.Zone, crashed.Save());
-                foreach (var each in records[index].rows) each.Say(cells, saidMs);
+                foreach (var each in records[index].rows) each.ApplyTo(cells, sentMs);
             }
 
-            foreach (var (saidMs, rows) in Enumerable.Reverse(said)) Apply(backwards, saidMs, rows);
+            foreach (var (sentMs, rows) in Enumerable.Reverse(sent)) Apply(backwards, sentMs, rows);
             crashed.Save().ShouldBe(window.Save());
             var newest = records.SelectMany(one => one.rows).Where(each => each.Guns.Length > 0 || each.Values[3] >= 0).Select(each => each.Hour).DefaultIfEmpty().Max();
             var expected = cells.Where(cell => cell.Key.Hour > newest - topic.Window).ToDictionary(cell => cell.Key, cell => cell.Value.Value);
@@ -373,16 +373,16 @@ public class GridMergeTests
         public string Json() => Row(Hour, Minute, [.. Guns.Select((gun, index) => (gun, Value(index)))])[..^1]
             + $",\"outputPowerPerStationAvg\":{Value(3)?.ToString(CultureInfo.InvariantCulture) ?? "null"}}}";
 
-        public void Say(Dictionary<(int Hour, string Gun), (long, long, int Value)> cells, long saidMs)
+        public void ApplyTo(Dictionary<(int Hour, string Gun), (long, long, int Value)> cells, long sentMs)
         {
-            for (var index = 0; index < Guns.Length; index++) Say(Guns[index], Value(index));
-            Say("station", Value(3));
+            for (var index = 0; index < Guns.Length; index++) SetCell(Guns[index], Value(index));
+            SetCell("station", Value(3));
 
-            void Say(string gun, int? value)
+            void SetCell(string gun, int? value)
             {
                 if (Guns.Length == 0 && Value(3) is null || value is null) return;
-                var (minute, said, _) = cells.GetValueOrDefault((Hour, gun), (-1, 0, 0));
-                if ((Minute, saidMs).CompareTo(((int)minute, said)) >= 0) cells[(Hour, gun)] = (Minute, saidMs, value.Value);
+                var (minute, storedMs, _) = cells.GetValueOrDefault((Hour, gun), (-1, 0, 0));
+                if ((Minute, sentMs).CompareTo(((int)minute, storedMs)) >= 0) cells[(Hour, gun)] = (Minute, sentMs, value.Value);
             }
         }
 
@@ -404,8 +404,8 @@ public class GridMergeTests
         return cells;
     }
 
-    private static WindowChange Apply(TopicWindow window, long saidMs, params string[] rows) =>
-        window.Apply(DefaultTopics.Items(rows), StartMs + saidMs, StartMs + 40 * Hour);
+    private static WindowChange Apply(TopicWindow window, long sentMs, params string[] rows) =>
+        window.Apply(DefaultTopics.Items(rows), StartMs + sentMs, StartMs + 40 * Hour);
 
     private static string Row(int hour, int minute, params (string Gun, int? Value)[] guns)
     {
@@ -414,5 +414,5 @@ public class GridMergeTests
             ',', guns.Select(gun => gun.Value?.ToString(CultureInfo.InvariantCulture) ?? "null"))}}}]}}""";
     }
 
-    private static string Text(TopicWindow window, string member) => System.Text.Encoding.UTF8.GetString(window.Shape()!.GetJson(member).Span);
+    private static string Text(TopicWindow window, string field) => System.Text.Encoding.UTF8.GetString(window.Shape()!.GetJson(field).Span);
 }

@@ -30,7 +30,7 @@ public class GridReadingTests
         ArbMap.Default.GeneratorFor<double>().Where(double.IsFinite).Select(value => value.ToString("R", CultureInfo.InvariantCulture)));
 
     [Fact]
-    public void A_number_read_quickly_is_the_number()
+    public void The_fast_number_parser_agrees_with_the_general_parser()
     {
         var noise = Gen.Elements("", "0", "-", "+", ".", "e5", "E", "x", ",", " ", "00", ".5");
         var texts = from before in noise from number in Numbers from after in noise select before + number + after;
@@ -49,7 +49,7 @@ public class GridReadingTests
     }
 
     [Fact]
-    public void Integers_in_a_column_give_the_doubles_again_that_were_put_in()
+    public void A_column_stored_as_integers_returns_the_original_doubles()
     {
         var value = Gen.Frequency((6, Gen.Choose(-3_000_000, 3_000_000).Select(number => number / 1000.0)), (1, Gen.Constant(double.NaN)),
             (1, Numbers.Select(text => double.Parse(text, CultureInfo.InvariantCulture)).Where(double.IsFinite)),
@@ -85,7 +85,7 @@ public class GridReadingTests
     /// <summary>Generates typical rows of one record, with occasional irregular rows.</summary>
     [Fact]
     [Trait("Tier", "Full")]
-    public void Rows_read_by_the_layout_of_the_last_one_are_the_rows()
+    public void Reading_rows_with_a_cached_layout_gives_the_same_rows_as_reading_them_alone()
     {
         var row = from hour in Gen.Choose(0, 15)
                   from guns in Gen.Frequency((8, Gen.Constant(3)), (1, Gen.Choose(0, 4)))
@@ -130,7 +130,7 @@ public class GridReadingTests
 
     /// <summary>Gun numbers may also be a series. In that case, the cached layout must not treat them as constant text before a value.</summary>
     [Fact]
-    public void Keys_that_are_a_series_as_well_are_those_of_their_own_row()
+    public void Keys_that_are_also_a_series_are_read_from_their_own_row()
     {
         var grid = Realtime.Grid!;
         var series = grid.KeyedSeries[0] with { Name = "numbers", Source = grid.Keys! };

@@ -60,7 +60,7 @@ public class GridWindowTests
     }
 
     [Fact]
-    public void A_series_of_the_station_is_absent_where_no_row_carries_it_and_aligned_where_one_does()
+    public void A_station_series_is_aligned_if_any_row_has_it_and_absent_otherwise()
     {
         Shape(Realtime, Row("03:00:00", 1)).Names.ShouldNotContain("outputPowerPerStationAvg");
         Shape(Realtime,
@@ -71,7 +71,7 @@ public class GridWindowTests
     }
 
     [Fact]
-    public void Rows_that_say_nothing_of_guns_take_none_away()
+    public void Rows_without_gun_data_keep_the_existing_guns()
     {
         var window = DefaultTopics.Window(Realtime);
         window.Apply(DefaultTopics.Items(Gun("03:00:00", """["01","02"]""", "[9007199254740993,4]")), NowMs, NowMs);
@@ -103,7 +103,7 @@ public class GridWindowTests
     }
 
     [Fact]
-    public void Numbers_that_a_double_does_not_hold_keep_their_digits_also_where_they_fill_a_hole()
+    public void Numbers_beyond_double_precision_keep_their_digits_also_as_fill_values()
     {
         var topic = Realtime with { Fill = FillStrategy.Forward };
         var window = DefaultTopics.Window(topic);
@@ -115,7 +115,7 @@ public class GridWindowTests
     }
 
     [Fact]
-    public void A_number_beyond_the_range_of_doubles_fails_nothing()
+    public void A_number_beyond_the_range_of_doubles_is_kept()
     {
         foreach (var fill in Enum.GetValues<FillStrategy>())
             Text(Shape(Realtime with { Fill = fill }, Row("01:00:00", "1e400"), Row("03:00:00", "-1e400")), "outputPowerPerGunAvg").ShouldContain("1e400");
@@ -145,7 +145,7 @@ public class GridWindowTests
     [InlineData("""{"sendTime":"2025-11-04 01:00:00","outputPowerPerStationMax":[1]}""", "wrong-type")]
     [InlineData("""[]""", "item-not-object")]
     [InlineData("""{"sendTime":""", "not-json")]
-    public void A_bad_row_is_rejected_singly(string bad, string code)
+    public void An_invalid_row_is_rejected_individually(string bad, string code)
     {
         var window = DefaultTopics.Window(Realtime);
         var change = window.Apply(DefaultTopics.Items(Row("02:00:00", 1), bad, Row("03:00:00", 2)), NowMs, NowMs);
@@ -170,7 +170,7 @@ public class GridWindowTests
     }
 
     [Fact]
-    public void An_appending_grid_keeps_the_rows_that_are_there()
+    public void A_merging_grid_keeps_its_existing_rows()
     {
         var window = DefaultTopics.Window(Realtime with { Mode = UpdateMode.Merge });
         foreach (var row in new[] { Row("01:00:00", 1), Row("03:00:00", 3), Row("02:30:00", 2), Row("05:00:00", 5) })
@@ -195,7 +195,7 @@ public class GridWindowTests
     }
 
     [Fact]
-    public void A_row_of_the_future_counts_as_now()
+    public void A_row_with_a_future_time_counts_as_now()
     {
         var window = DefaultTopics.Window(Realtime with { TtlMs = Hour });
         window.Apply(DefaultTopics.Items(Row("23:00:00", 1)), NowMs, NowMs);
@@ -204,7 +204,7 @@ public class GridWindowTests
     }
 
     [Fact]
-    public void Numbers_are_handed_out_without_a_copy_for_each_who_asks()
+    public void Series_values_are_shared_between_readers_without_copying()
     {
         var window = (GridWindow)DefaultTopics.Window(Realtime with { Fill = FillStrategy.Missing });
         window.Apply(DefaultTopics.Items(Row("02:00:00", 1), Row("03:00:00", 2)), NowMs, NowMs);
@@ -252,7 +252,7 @@ public class GridWindowTests
     }
 
     [Fact]
-    public void The_order_of_rows_in_a_part_does_not_matter()
+    public void The_order_of_rows_in_an_event_does_not_matter()
     {
         var hours = Gen.Choose(0, 30).ArrayOf();
         Prop.ForAll(hours.ToArbitrary(), chosen =>

@@ -40,7 +40,7 @@ public class GridWritingTests
             .Select(list => list.ToArray()));
 
     [Fact]
-    public void A_column_is_written_as_its_doubles_are()
+    public void A_decimal_column_is_written_like_its_doubles()
     {
         var column = from width in Gen.Choose(0, 70)
                      from rows in Gen.Choose(0, 12)
@@ -73,7 +73,7 @@ public class GridWritingTests
     }
 
     [Fact]
-    public void Numbers_that_are_written_differ_by_nothing_from_their_doubles()
+    public void Scaled_integers_are_written_exactly_like_their_doubles()
     {
         for (var decimals = 0; decimals <= GridNumber.DecimalsMax; decimals++)
         {
@@ -91,15 +91,15 @@ public class GridWritingTests
 
     /// <summary>Compares the JSON of a whole input with its fields by name, with its numeric series and with a plain serialization.</summary>
     [Fact]
-    public void An_input_with_a_grid_is_written_as_its_members_are()
+    public void An_input_with_a_grid_is_written_like_its_individual_fields()
     {
         var number = Gen.Frequency((8, Decimals), (1, Odd.Where(double.IsFinite))).Select(Text);
         var texts = Gen.Frequency((20, number), (1, Gen.Elements("null", "9007199254740993", "0.10000000000000000555", "1.50", "1e400", "-0", "1E2")));
         var row = from hour in Gen.Choose(0, 13) from guns in Gen.Choose(0, 3) from numbers in texts.ListOf(8) select Row(hour, guns, [.. numbers]);
         Prop.ForAll(row.ListOf(10).ToArbitrary(), Gen.Elements(Enum.GetValues<FillStrategy>()).ToArbitrary(), Gen.Elements(null, "under").ToArbitrary(),
-            (rows, fill, member) =>
+            (rows, fill, field) =>
         {
-            var window = DefaultTopics.Window(DefaultTopics.All[DefaultTopics.Realtime] with { Window = 12, Fill = fill, ShapeField = member });
+            var window = DefaultTopics.Window(DefaultTopics.All[DefaultTopics.Realtime] with { Window = 12, Fill = fill, ShapeField = field });
             window.Apply(DefaultTopics.Items([.. rows]), NowMs, NowMs);
             if (window.Shape() is not { } fragment) return;
             var quality =
@@ -127,7 +127,7 @@ public class GridWritingTests
     }
 
     [Fact]
-    public void Times_one_after_the_other_are_written_as_each_alone()
+    public void Consecutive_times_are_formatted_like_individual_times()
     {
         Span<byte> text = stackalloc byte[19];
         var day = -1L;

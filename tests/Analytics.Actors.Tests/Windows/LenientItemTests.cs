@@ -30,14 +30,14 @@ public class LenientItemTests
     [InlineData("\"N/A\"", "null")]
     [InlineData("\"NaN\"", "null")]
     [InlineData("NaN", "null")]
-    public void A_number_is_a_number_however_it_is_written(string written, string expected)
+    public void A_number_field_accepts_numbers_in_any_common_notation(string written, string expected)
     {
         var window = Applied(DefaultTopics.All[DefaultTopics.Meter], $$"""{"meterId":"12","meterPower":{{written}}}""");
         Json(window).ShouldBe($$"""{"meterId":"12","meterPower":{{expected}},"rmeterLimitPower":null}""");
     }
 
     [Fact]
-    public void What_has_no_declared_type_stays_as_it_was_sent() =>
+    public void A_field_without_a_declared_type_stays_as_it_was_sent() =>
         Json(Applied(DefaultTopics.All[DefaultTopics.Weather], """{"stationId":"S1","seasonTomorrow":"3,5","weatherSituationTomorrow":"--"}"""))
             .ShouldBe("""{"stationId":"S1","seasonTomorrow":"3,5","weatherSituationTomorrow":"--"}""");
 
@@ -61,7 +61,7 @@ public class LenientItemTests
     [InlineData("""{"gunNo":"[\"01\",\"02\"]","outputPowerPerGunAvg":"[30,41.5]"}""")]
     [InlineData("""[{"gunNo":["01","02"],"outputPowerPerGunAvg":[30,41.5]}]""")]
     [InlineData("""[{"gunNo":"01","outputPowerPerGunAvg":30,"state":"on"},{"outputPowerPerGunAvg":"41,5","gunNo":"02"}]""")]
-    public void A_row_is_read_for_what_it_means(string gunPower)
+    public void Variant_encodings_of_a_row_are_normalized(string gunPower)
     {
         foreach (var name in new[] { "gunPower", "GunPower", "gunpower " })
         {
@@ -88,7 +88,7 @@ public class LenientItemTests
     [InlineData("{}")]
     [InlineData("5")]
     [InlineData("""{"gunNo":["01"],"power":[1]}""")]
-    public void A_row_that_says_nothing_leaves_the_window_that_was_there(string gunPower)
+    public void A_row_without_values_leaves_the_window_unchanged(string gunPower)
     {
         var window = Applied(Realtime, $$"""{{{Time}},"gunPower":{"gunNo":["01"],"outputPowerPerGunAvg":[30]} }""");
         var (before, version) = (window.Save(), window.Version);
@@ -105,7 +105,7 @@ public class LenientItemTests
     }
 
     [Fact]
-    public void A_tariff_without_any_fee_leaves_the_one_that_was_there()
+    public void A_tariff_without_any_fee_keeps_the_existing_tariff()
     {
         var window = Applied(DefaultTopics.All[DefaultTopics.Price], """{"stationId":"S1","feeNo1":"01"}""");
         var before = window.Save();
@@ -116,7 +116,7 @@ public class LenientItemTests
     }
 
     [Fact]
-    public void Fields_that_lie_in_an_object_are_found_in_its_text()
+    public void Nested_fields_are_found_in_an_object_that_is_encoded_as_a_string()
     {
         var topic = DefaultTopics.All[DefaultTopics.Weather] with { Fields = [new("head.temperature", "temperature"), new("note", "note")] };
         foreach (var head in new[] { """{"temperature":"5"}""", """ "{\"temperature\":\"5\"}" """, """{"Temperature":"5"}""" })
@@ -125,7 +125,7 @@ public class LenientItemTests
     }
 
     [Fact]
-    public void Devices_and_days_are_read_for_what_they_mean()
+    public void Variant_encodings_of_devices_and_calendar_days_are_normalized()
     {
         Json(Applied(DefaultTopics.All[DefaultTopics.Acdc], """{"HostCode":"H1","acPower":"1,5"}"""))
             .ShouldBe("""{"device_host_acdc":[{"hostCode":"H1","acPower":1.5}]}""");

@@ -19,7 +19,7 @@ public class MergeWindowTests
     private static readonly TopicConfiguration Price = DefaultTopics.All[DefaultTopics.Price] with { Mode = UpdateMode.Merge };
 
     [Fact]
-    public void An_update_holds_only_what_changed()
+    public void A_partial_update_keeps_the_other_fields()
     {
         var window = DefaultTopics.Window(Param);
         Apply(window, NowMs, """{"stationId":"S1","gridCapacity":200,"gunNum":8}""");
@@ -30,7 +30,7 @@ public class MergeWindowTests
     }
 
     [Fact]
-    public void A_number_that_cannot_be_is_left_out_and_noticed()
+    public void An_out_of_range_number_is_dropped_with_a_warning()
     {
         var window = DefaultTopics.Window(Param with
         {
@@ -44,7 +44,7 @@ public class MergeWindowTests
     }
 
     [Fact]
-    public void Each_device_keeps_what_it_said_and_goes_whole()
+    public void Each_device_keeps_its_earlier_fields_and_expires_as_a_whole()
     {
         var window = DefaultTopics.Window(Storage with { TtlMs = 600_000 });
         Apply(window, NowMs, """{"storageCode":"B1","soc":80,"soh":97}""", """{"storageCode":"B2","soc":10,"soh":90}""");
@@ -55,7 +55,7 @@ public class MergeWindowTests
     }
 
     [Fact]
-    public void A_tariff_counts_from_the_day_on_that_it_names()
+    public void A_tariff_applies_from_its_start_date()
     {
         var window = DefaultTopics.Window(Price);
         Apply(window, NowMs, """{"startTime":"2025-01-01 00:00:00","endTime":"2025-11-30 23:59:59","peakElectricFee":0.6,"feeNo1":"01"}""");
@@ -77,7 +77,7 @@ public class MergeWindowTests
     }
 
     [Fact]
-    public void A_tariff_without_numbered_members_has_its_fields_alone()
+    public void A_tariff_without_numbered_fields_contains_only_its_selected_fields()
     {
         var topic = PipelineFiles.Valid(PipelineFiles.WithTopic(
             """
@@ -92,7 +92,7 @@ public class MergeWindowTests
     }
 
     [Fact]
-    public void Before_the_first_tariff_counts_there_is_only_the_next_one()
+    public void Before_the_first_tariff_applies_there_is_only_the_next_tariff()
     {
         var window = DefaultTopics.Window(Price);
         Apply(window, NowMs, """{"startTime":"2025-12-01","peakElectricFee":1.2}""");
@@ -100,7 +100,7 @@ public class MergeWindowTests
     }
 
     [Fact]
-    public void A_tariff_of_some_days_gives_way_to_the_usual_one()
+    public void A_temporary_tariff_reverts_to_the_regular_tariff()
     {
         var window = DefaultTopics.Window(Price);
         Apply(window, NowMs, """{"startTime":"2025-01-01","peakElectricFee":0.6}""");
@@ -113,7 +113,7 @@ public class MergeWindowTests
     }
 
     [Fact]
-    public void A_tariff_without_a_date_counts_at_once()
+    public void A_tariff_without_a_date_applies_immediately()
     {
         var window = DefaultTopics.Window(Price with { Mode = UpdateMode.Append });
         Apply(window, NowMs, """{"startTime":"00:00","endTime":"24:00","peakElectricFee":0.6,"feeNo1":"01"}""");
@@ -125,7 +125,7 @@ public class MergeWindowTests
     /// <summary>Applies items in any order, and also reloads a second window after each item.</summary>
     [Fact]
     [Trait("Tier", "Full")]
-    public void The_newest_item_that_names_a_member_says_what_it_is()
+    public void Each_field_has_the_value_of_the_newest_item_that_contains_it()
     {
         var item = from time in Gen.Choose(0, 30) from members in Gen.Choose(0, 9).NonEmptyListOf() select (time, members: members.Distinct().Take(5).ToList());
         Prop.ForAll(item.ListOf().ToArbitrary(), items =>
@@ -135,17 +135,17 @@ public class MergeWindowTests
             var expected = new Dictionary<int, (int Time, int Number)>();
             foreach (var ((time, members), number) in items.Select((one, index) => (one, index)))
             {
-                var text = $"{{\"at\":{NowMs + time},{string.Join(',', members.Select(member => $"\"m{member}\":{number}"))}}}";
+                var text = $"{{\"at\":{NowMs + time},{string.Join(',', members.Select(field => $"\"m{field}\":{number}"))}}}";
                 Apply(window, NowMs, text);
                 Apply(crashed, NowMs, text);
                 crashed = TopicWindows.Load(topic, DefaultTopics.Zone, crashed.Save());
-                foreach (var member in members)
-                    if (expected.GetValueOrDefault(member, (-1, 0)).Item1 <= time) expected[member] = (time, number);
+                foreach (var field in members)
+                    if (expected.GetValueOrDefault(field, (-1, 0)).Item1 <= time) expected[field] = (time, number);
             }
 
             crashed.Save().ShouldBe(window.Save());
-            foreach (var (member, (_, number)) in expected)
-                Encoding.UTF8.GetString(window.Shape()!.GetJson($"m{member}").Span).ShouldBe(number.ToString(CultureInfo.InvariantCulture));
+            foreach (var (field, (_, number)) in expected)
+                Encoding.UTF8.GetString(window.Shape()!.GetJson($"m{field}").Span).ShouldBe(number.ToString(CultureInfo.InvariantCulture));
         }).Check(TestSeed.Config.WithMaxTest(500));
     }
 

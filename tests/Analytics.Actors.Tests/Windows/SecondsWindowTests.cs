@@ -31,7 +31,7 @@ public class SecondsWindowTests
     }
 
     [Fact]
-    public void A_second_of_silence_closes_the_open_one()
+    public void The_open_second_closes_after_one_idle_second()
     {
         var window = Create();
         window.DueMs.ShouldBe(DueTimes.Never);
@@ -129,7 +129,7 @@ public class SecondsWindowTests
     }
 
     [Fact]
-    public void The_state_survives()
+    public void The_state_survives_saving_and_loading()
     {
         var window = Create();
         Add(window, 0, "a");

@@ -36,7 +36,7 @@ public class SharedBytesTests
         select new Step(station, topic, items, length, later, act);
 
     [Fact]
-    public void What_was_captured_or_saved_stays_as_it_was() =>
+    public void Captured_and_saved_data_never_changes_afterwards() =>
         Prop.ForAll(Steps.ArrayOf().ToArbitrary(), steps =>
         {
             var contexts = new WindowContexts(DefaultTopics.Zone, long.MaxValue);
@@ -80,7 +80,7 @@ public class SharedBytesTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void Windows_that_share_a_pool_hold_what_windows_alone_hold() =>
+    public void Windows_with_a_shared_pool_hold_the_same_data_as_separate_windows() =>
         Prop.ForAll(Steps.ArrayOf().ToArbitrary(), steps => Run(steps, shares: true).ShouldBe(Run(steps, shares: false)))
         .Check(TestSeed.Config.WithMaxTest(300));
 
@@ -94,7 +94,7 @@ public class SharedBytesTests
     [InlineData(2049)]
     [InlineData(16 * 1024)]
     [InlineData(16 * 1024 + 1)]
-    public void An_array_that_was_given_back_is_rented_again_and_to_one_only(int length)
+    public void A_returned_array_is_rented_again_to_only_one_caller(int length)
     {
         var pool = new ItemPool();
         var first = pool.Rent(length);
@@ -106,7 +106,7 @@ public class SharedBytesTests
     }
 
     [Fact]
-    public void Lengths_of_one_class_are_as_long_as_they_must_be()
+    public void Rented_arrays_are_long_enough_and_waste_little_space()
     {
         var pool = new ItemPool();
         for (var length = 1; length <= 16 * 1024; length++)

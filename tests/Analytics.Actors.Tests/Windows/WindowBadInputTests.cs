@@ -44,14 +44,14 @@ public class WindowBadInputTests
     [InlineData(DefaultTopics.Realtime, "gunPower.gunNo", "[\"01\"]")]
     [InlineData(DefaultTopics.Realtime, "gunPower.outputPowerPerGunAvg", "[1]")]
     [InlineData(DefaultTopics.Realtime, "outputPowerPerStationAvg", "{}")]
-    public void What_a_shape_cannot_hold_is_of_the_wrong_type(string name, string path, string value)
+    public void A_value_that_a_shape_cannot_hold_is_rejected_with_the_reason_wrong_type(string name, string path, string value)
     {
         Outcome(name, With(SampleRecords.Item(name), path.Split('.'), value)).ShouldBe("wrong-type");
         Outcome(name, SampleRecords.Item(name)).ShouldBe("applied");
     }
 
     [Fact]
-    public void A_day_that_could_be_several_is_told_and_the_others_stay()
+    public void An_ambiguous_date_is_rejected_and_the_other_days_are_kept()
     {
         var window = DefaultTopics.Window(DefaultTopics.Calendar);
         var change = window.Apply(DefaultTopics.Items("""
@@ -91,7 +91,7 @@ public class WindowBadInputTests
 
     [Theory]
     [MemberData(nameof(Topics))]
-    public void Nesting_that_the_splitter_would_refuse_is_refused_by_windows_that_look_into_items(string name)
+    public void Excessive_nesting_is_accepted_unparsed_or_rejected_without_a_crash(string name)
     {
         var deep = new string('[', 1000) + new string(']', 1000);
         var item = SampleRecords.Item(name).Replace("\"S1\"", $"\"S1\",\"deep\":{deep}");
@@ -117,7 +117,7 @@ public class WindowBadInputTests
         var change = window.Apply(split.ItemsOf(split.Events.Single()).ToArray(), NowMs, NowMs);
         if (window is SecondsWindow seconds) seconds.CloseDue(NowMs + 1_000).ShouldNotBeNull();
         if (window.Shape() is { } shape)
-            foreach (var member in shape.Names) Should.NotThrow(() => JsonNode.Parse(shape.GetJson(member).Span), member);
+            foreach (var field in shape.Names) Should.NotThrow(() => JsonNode.Parse(shape.GetJson(field).Span), field);
         TopicWindows.Load(topic, DefaultTopics.Zone, window.Save()).Save().ShouldBe(window.Save());
         return change.Rejected.Count > 0 ? change.Rejected.Single().Reason.Code : "applied";
     }
@@ -135,7 +135,7 @@ public class WindowBadInputTests
     /// <summary>Returns the item with one field replaced. A null value removes the field.</summary>
     private static string With(string item, string[] path, string? value)
     {
-        const string mark = "\"<here>\"";
+        const string placeholder = "\"<here>\"";
         var root = JsonNode.Parse(item)!.AsObject();
         var owner = path[..^1].Aggregate(root, (node, name) => node[name]!.AsObject());
         if (value is null)
@@ -146,6 +146,6 @@ public class WindowBadInputTests
 
         owner[path[^1]] = "<here>";
         return root.ToJsonString(new System.Text.Json.JsonSerializerOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping })
-            .Replace(mark, value);
+            .Replace(placeholder, value);
     }
 }

@@ -61,7 +61,7 @@ public class WindowPropertyTests
         Prop.ForAll(Steps.ArrayOf().ToArbitrary(), steps => Run(steps).State().SequenceEqual(Run(steps).State())).Check(TestSeed.Config);
 
     [Fact]
-    public void What_is_saved_is_what_the_generated_code_writes() =>
+    public void The_saved_state_matches_the_generated_protobuf_serializer() =>
         Prop.ForAll(Steps.ArrayOf().ToArbitrary(), steps =>
         {
             foreach (var window in Run(steps).Windows)

@@ -41,7 +41,7 @@ public class WindowStateTests
 
     [Theory]
     [MemberData(nameof(Topics))]
-    public void Every_window_comes_back_as_it_was(string name)
+    public void Every_window_is_restored_unchanged(string name)
     {
         var window = WindowWith(name);
         var loaded = TopicWindows.Load(DefaultTopics.All[name], DefaultTopics.Zone, window.Save());
@@ -54,7 +54,7 @@ public class WindowStateTests
 
     [Theory]
     [MemberData(nameof(Topics))]
-    public void An_empty_window_comes_back_empty(string name)
+    public void An_empty_window_is_restored_empty(string name)
     {
         TopicWindows.Load(DefaultTopics.All[name], DefaultTopics.Zone, []).IsEmpty.ShouldBeTrue();
         TopicWindows.Load(DefaultTopics.All[name], DefaultTopics.Zone, DefaultTopics.Window(name).Save()).IsEmpty.ShouldBeTrue();
@@ -130,7 +130,7 @@ public class WindowStateTests
     }
 
     [Fact]
-    public void Devices_named_by_another_member_now_are_taken_over_by_it()
+    public void Devices_are_rekeyed_when_the_device_field_changes()
     {
         var storage = DefaultTopics.All[DefaultTopics.Storage];
         var window = DefaultTopics.Window(storage);

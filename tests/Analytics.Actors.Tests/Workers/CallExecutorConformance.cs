@@ -17,9 +17,9 @@ namespace Analytics.Actors.Tests.Workers;
 public abstract class CallExecutorConformance : IAsyncLifetime
 {
     /// <summary>The number of calls that the executor runs concurrently.</summary>
-    protected const int Room = 2;
+    protected const int Capacity = 2;
 
-    private readonly EventLog<NodeMessage> answers = new();
+    private readonly EventLog<NodeMessage> messages = new();
     private readonly List<(string Module, CallOutcomeKind Outcome)> finished = [];
     private ModulePool? pool;
     private int next;
@@ -30,10 +30,10 @@ public abstract class CallExecutorConformance : IAsyncLifetime
     private protected EventLog<string> Begun { get; } = new();
 
     /// <summary>The stations whose call was asked to cancel.</summary>
-    private protected EventLog<string> Asked { get; } = new();
+    private protected EventLog<string> Cancelled { get; } = new();
 
     private ModulePool Pool => pool ??= new ModulePool(
-        new Dictionary<string, IModule> { ["m"] = Module() }, new Dictionary<string, int> { ["default"] = Room }, message => answers.Add(message),
+        new Dictionary<string, IModule> { ["m"] = Module() }, new Dictionary<string, int> { ["default"] = Capacity }, message => messages.Add(message),
         (module, _, outcome) =>
         {
             lock (finished) finished.Add((module, outcome));
@@ -48,7 +48,7 @@ public abstract class CallExecutorConformance : IAsyncLifetime
     private protected abstract void Raise(string station, string reason);
 
     [Fact]
-    public async Task Each_call_is_answered_once_with_what_its_code_returned_or_raised()
+    public async Task Each_call_gets_one_outcome_with_its_result_or_exception()
     {
         Begin("a", "b");
         await Begun.WaitUntil(begun => begun.Count == 2);
@@ -59,9 +59,9 @@ public abstract class CallExecutorConformance : IAsyncLifetime
         await Begun.WaitUntil(begun => begun.Count == 4);
         Return("c", null);
         Return("d", "[]");
-        var all = (await answers.WaitUntil(all => all.Count == 4)).Cast<CallReturned>().OrderBy(answer => answer.Call.Trigger).ToList();
-        all.ShouldAllBe(answer => answer.Releases);
-        all.Select(answer => answer.Outcome.Kind).ShouldBe([CallOutcomeKind.Result, CallOutcomeKind.Error, CallOutcomeKind.Nothing, CallOutcomeKind.Error]);
+        var all = (await messages.WaitUntil(all => all.Count == 4)).Cast<CallReturned>().OrderBy(returned => returned.Call.Trigger).ToList();
+        all.ShouldAllBe(returned => returned.Releases);
+        all.Select(returned => returned.Outcome.Kind).ShouldBe([CallOutcomeKind.Result, CallOutcomeKind.Error, CallOutcomeKind.Nothing, CallOutcomeKind.Error]);
         Encoding.UTF8.GetString(all[0].Outcome.Json.Span).ShouldBe("""{"n":1}""");
         all[0].Outcome.DurationMs.ShouldBe(20);
         all[1].Outcome.Reason.ShouldContain("it is broken");
@@ -69,10 +69,10 @@ public abstract class CallExecutorConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task As_many_calls_run_as_there_is_room_for_and_the_others_follow_in_order()
+    public async Task Calls_run_up_to_the_concurrency_limit_and_the_others_follow_in_order()
     {
         Begin("a", "b", "c", "d");
-        await Begun.WaitUntil(begun => begun.Count == Room);
+        await Begun.WaitUntil(begun => begun.Count == Capacity);
         Pool.Load["m"].ShouldBe((2, 2));
         Pool.RunningCount.ShouldBe(2);
         Time.Advance(TimeSpan.FromMilliseconds(20));
@@ -82,67 +82,67 @@ public abstract class CallExecutorConformance : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_call_past_its_time_is_answered_and_asked_to_end_and_is_stuck_until_its_code_returns()
+    public async Task A_timed_out_call_is_reported_and_cancelled_and_counts_as_stuck_until_it_returns()
     {
         Begin("a");
         await Begun.WaitUntil(begun => begun.Count == 1);
         Time.Advance(CallTimeout - TimeSpan.FromMilliseconds(1));
-        answers.All.ShouldBeEmpty();
+        messages.All.ShouldBeEmpty();
         Time.Advance(TimeSpan.FromMilliseconds(500));
-        var answer = answers.All.ShouldHaveSingleItem().ShouldBeOfType<CallReturned>();
-        answer.Releases.ShouldBeFalse();
-        answer.Outcome.ShouldBe(new CallOutcome(CallOutcomeKind.Timeout, default, "timed out after 30000 ms") { DurationMs = 30_000 });
-        await Asked.WaitUntil(asked => asked.SequenceEqual(["a"]));
+        var returned = messages.All.ShouldHaveSingleItem().ShouldBeOfType<CallReturned>();
+        returned.Releases.ShouldBeFalse();
+        returned.Outcome.ShouldBe(new CallOutcome(CallOutcomeKind.Timeout, default, "timed out after 30000 ms") { DurationMs = 30_000 });
+        await Cancelled.WaitUntil(cancelled => cancelled.SequenceEqual(["a"]));
         Pool.Stuck.ShouldBe([("m", "a", 30.499)]);
         Pool.RunningCount.ShouldBe(1);
 
         Return("a", "{}");
-        (await answers.WaitUntil(all => all.Count == 2))[1].ShouldBe(new CallReleased(answer.Call));
+        (await messages.WaitUntil(all => all.Count == 2))[1].ShouldBe(new CallReleased(returned.Call));
         Pool.Stuck.ShouldBeEmpty();
         Pool.RunningCount.ShouldBe(0);
         finished.ShouldBe([("m", CallOutcomeKind.Timeout)]);
     }
 
     [Fact]
-    public async Task The_time_of_a_call_begins_with_its_code()
+    public async Task The_timeout_of_a_call_starts_when_its_code_starts()
     {
         Begin("a", "b", "c");
-        await Begun.WaitUntil(begun => begun.Count == Room);
+        await Begun.WaitUntil(begun => begun.Count == Capacity);
         Time.Advance(CallTimeout);
-        answers.All.Cast<CallReturned>().Select(answer => answer.Call.Trigger).Order().ShouldBe([0L, 1L]);
+        messages.All.Cast<CallReturned>().Select(returned => returned.Call.Trigger).Order().ShouldBe([0L, 1L]);
         Return("a", "{}");
         await Begun.WaitUntil(begun => begun.Contains("c"));
         Return("c", "{}");
-        (await answers.WaitUntil(all => all.Count == 4)).OfType<CallReturned>().Last().Outcome.ShouldSatisfyAllConditions(
+        (await messages.WaitUntil(all => all.Count == 4)).OfType<CallReturned>().Last().Outcome.ShouldSatisfyAllConditions(
             outcome => outcome.Kind.ShouldBe(CallOutcomeKind.Result), outcome => outcome.DurationMs.ShouldBe(0));
     }
 
     [Fact]
-    public async Task Calls_of_a_shard_that_is_given_up_are_not_begun_and_those_that_run_are_asked_to_end()
+    public async Task Cancelling_a_shard_drops_its_queued_calls_and_cancels_its_running_calls()
     {
         Begin("a", "b", "c");
         Begin(new Epoch(2), "d");
-        await Begun.WaitUntil(begun => begun.Count == Room);
+        await Begun.WaitUntil(begun => begun.Count == Capacity);
         Pool.Cancel(new ShardId(0), new Epoch(1));
-        (await Asked.WaitUntil(asked => asked.Count == 2)).Order().ShouldBe(["a", "b"]);
+        (await Cancelled.WaitUntil(cancelled => cancelled.Count == 2)).Order().ShouldBe(["a", "b"]);
         Pool.Load["m"].ShouldBe((2, 1));
         Return("a", "{}");
         (await Begun.WaitUntil(begun => begun.Count == 3))[2].ShouldBe("d");
     }
 
     [Fact]
-    public async Task Calls_of_a_module_that_is_replaced_go_on_and_count()
+    public async Task Running_calls_of_a_replaced_module_continue_and_are_counted()
     {
         Begin("a");
         await Begun.WaitUntil(begun => begun.Count == 1);
         Pool.Use(new Dictionary<string, IModule> { ["m"] = new FunctionModule("m", _ => ModuleResult.Nothing) });
         Pool.RunningCount.ShouldBe(1);
         Pool.Cancel(new ShardId(0), new Epoch(1));
-        await Asked.WaitUntil(asked => asked.SequenceEqual(["a"]));
+        await Cancelled.WaitUntil(cancelled => cancelled.SequenceEqual(["a"]));
         Return("a", "{}");
-        await answers.WaitUntil(all => all.Count == 1);
+        await messages.WaitUntil(all => all.Count == 1);
         Begin("b");
-        (await answers.WaitUntil(all => all.Count == 2)).Cast<CallReturned>().Last().Outcome.Kind.ShouldBe(CallOutcomeKind.Nothing);
+        (await messages.WaitUntil(all => all.Count == 2)).Cast<CallReturned>().Last().Outcome.Kind.ShouldBe(CallOutcomeKind.Nothing);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;

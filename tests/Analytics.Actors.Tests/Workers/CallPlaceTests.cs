@@ -17,7 +17,7 @@ public abstract class ThreadExecutorTests(bool blocks) : CallExecutorConformance
 {
     private readonly ConcurrentDictionary<string, TaskCompletionSource<ModuleResult>> calls = new(StringComparer.Ordinal);
 
-    private protected override IModule Module() => new SteeredModule(this, blocks);
+    private protected override IModule Module() => new ControlledModule(this, blocks);
 
     private protected override void Return(string station, string? json) =>
         calls[station].SetResult(json is null ? ModuleResult.Nothing : ModuleResult.FromJson(Encoding.UTF8.GetBytes(json)));
@@ -30,14 +30,14 @@ public abstract class ThreadExecutorTests(bool blocks) : CallExecutorConformance
         foreach (var call in calls.Values) call.TrySetResult(ModuleResult.Nothing);
     }
 
-    private sealed class SteeredModule(ThreadExecutorTests test, bool blocks) : IModule
+    private sealed class ControlledModule(ThreadExecutorTests test, bool blocks) : IModule
     {
         public string Name => "m";
 
         public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation)
         {
             var call = test.calls[input.Station] = new TaskCompletionSource<ModuleResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-            cancellation.Register(() => test.Asked.Add(input.Station));
+            cancellation.Register(() => test.Cancelled.Add(input.Station));
             test.Begun.Add(input.Station);
             return blocks ? ValueTask.FromResult(call.Task.GetAwaiter().GetResult()) : new ValueTask<ModuleResult>(call.Task);
         }
@@ -53,16 +53,16 @@ public sealed class ProcessExecutorTests : CallExecutorConformance
     private protected override IModule Module()
     {
         group = new WorkerGroup(
-            new WorkerLimits(1, Room),
+            new WorkerLimits(1, Capacity),
             listener =>
             {
-                workers.Add(new FakeWorker(listener, Time) { OnStarted = station => Begun.Add(station), OnCancel = station => Asked.Add(station) });
+                workers.Add(new FakeWorker(listener, Time) { OnStarted = station => Begun.Add(station), OnCancel = station => Cancelled.Add(station) });
                 return workers[^1];
             },
             new WorkerLog("m", NullLogger.Instance, _ => { }, Time), Time, () => null);
         _ = group.LoadAsync();
         workers[0].Ready();
-        return new PlacedModule(group);
+        return new ExecutorModule(group);
     }
 
     private protected override void Return(string station, string? json) => workers[^1].Complete(station, json);
@@ -78,10 +78,10 @@ public sealed class ProcessExecutorTests : CallExecutorConformance
         await disposing;
     }
 
-    private sealed class PlacedModule(ICallExecutor place) : IExecutorModule
+    private sealed class ExecutorModule(ICallExecutor executor) : IExecutorModule
     {
         public string Name => "m";
-        public ICallExecutor Executor => place;
+        public ICallExecutor Executor => executor;
 
         public ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation) =>
             throw new InvalidOperationException("its calls run in its place");

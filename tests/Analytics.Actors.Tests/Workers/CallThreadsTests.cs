@@ -13,20 +13,20 @@ namespace Analytics.Actors.Tests.Workers;
 public class CallThreadsTests
 {
     [Fact]
-    public async Task Short_calls_run_on_as_many_threads_as_there_is_room_for()
+    public async Task Short_calls_use_no_more_threads_than_the_concurrency_limit()
     {
-        const int Calls = 5_000, Room = 2;
+        const int Calls = 5_000, Capacity = 2;
         var threads = new ConcurrentDictionary<int, byte>();
-        var answers = new EventLog<CallReport>();
+        var reports = new EventLog<CallReport>();
         var module = new FunctionModule("m", _ =>
         {
             threads[Environment.CurrentManagedThreadId] = 0;
             return ModuleResult.FromJson("{}"u8.ToArray());
         });
-        using var place = new CallThreads("default", Room, _ => module, new ManualTime());
-        for (var number = 0; number < Calls; number++) place.Enqueue([Call(number)], (_, answer) => answers.Add(answer));
-        await answers.WaitUntil(all => all.Count == Calls);
-        threads.Count.ShouldBeInRange(1, Room);
+        using var executor = new CallThreads("default", Capacity, _ => module, new ManualTime());
+        for (var number = 0; number < Calls; number++) executor.Enqueue([Call(number)], (_, report) => reports.Add(report));
+        await reports.WaitUntil(all => all.Count == Calls);
+        threads.Count.ShouldBeInRange(1, Capacity);
     }
 
     public static TheoryData<string, Func<ModuleInput, ModuleResult>> Mistakes => new()
@@ -37,14 +37,14 @@ public class CallThreadsTests
     };
 
     [Theory, MemberData(nameof(Mistakes))]
-    public async Task What_code_raises_is_answered_with_the_line_that_its_writer_can_change(string reason, Func<ModuleInput, ModuleResult> code)
+    public async Task An_exception_is_reported_with_the_line_in_the_module_code(string reason, Func<ModuleInput, ModuleResult> code)
     {
-        var answers = new EventLog<CallReport>();
-        using var place = new CallThreads("default", 1, _ => new FunctionModule("m", code), new ManualTime());
-        place.Enqueue([Call(0)], (_, answer) => answers.Add(answer));
-        var told = (await answers.WaitUntil(all => all.Count == 1))[0].Outcome!.Value.Reason;
-        told.ShouldStartWith(reason);
-        told.ShouldMatch(@" \(CallThreadsTests\.cs:\d+\)$");
+        var reports = new EventLog<CallReport>();
+        using var executor = new CallThreads("default", 1, _ => new FunctionModule("m", code), new ManualTime());
+        executor.Enqueue([Call(0)], (_, report) => reports.Add(report));
+        var reported = (await reports.WaitUntil(all => all.Count == 1))[0].Outcome!.Value.Reason;
+        reported.ShouldStartWith(reason);
+        reported.ShouldMatch(@" \(CallThreadsTests\.cs:\d+\)$");
     }
 
     private static ModuleCall Call(int number)

@@ -85,6 +85,6 @@ internal sealed class FakeWorker(IWorkerListener listener, TimeProvider time) : 
         return (call.Number, time.GetElapsedTime(call.BegunAt));
     }
 
-    private void Reply(WorkerReply word, (uint Number, TimeSpan Ran) call, string text) =>
-        Busy = listener.OnMessages(this, [new WorkerMessage(word, call.Number, Encoding.UTF8.GetBytes(text), call.Ran)]);
+    private void Reply(WorkerReply kind, (uint Number, TimeSpan Ran) call, string text) =>
+        Busy = listener.OnMessages(this, [new WorkerMessage(kind, call.Number, Encoding.UTF8.GetBytes(text), call.Ran)]);
 }

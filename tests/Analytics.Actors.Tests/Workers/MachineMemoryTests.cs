@@ -11,7 +11,7 @@ public sealed class MachineMemoryTests : IDisposable
     public void Dispose() => root.Delete(recursive: true);
 
     [Fact]
-    public void A_machine_with_memory_left_sets_no_limit_and_one_without_an_equal_share_for_each_worker_and_the_node()
+    public void Memory_is_unlimited_until_it_runs_low_and_is_then_shared_equally_by_workers_and_node()
     {
         Machine(totalKb: 8 << 20, availableKb: 1 << 20);
         new MachineMemory(root.FullName).ShareOf(3).ShouldBeNull();
@@ -20,7 +20,7 @@ public sealed class MachineMemoryTests : IDisposable
     }
 
     [Fact]
-    public void A_group_counts_where_less_is_left_of_it_and_files_that_nobody_reads_are_free()
+    public void A_cgroup_limit_applies_if_it_is_tighter_and_inactive_file_cache_counts_as_free()
     {
         Machine(totalKb: 64 << 20, availableKb: 32 << 20);
         Write("proc/self/cgroup", "0::/system.slice/analytics.service");
@@ -36,7 +36,7 @@ public sealed class MachineMemoryTests : IDisposable
     }
 
     [Fact]
-    public void Groups_of_the_first_version_are_understood_too()
+    public void Cgroup_v1_is_supported()
     {
         Machine(totalKb: 64 << 20, availableKb: 32 << 20);
         // In a container, the path is the host's path, and the container's own cgroup is at the root.
@@ -48,7 +48,7 @@ public sealed class MachineMemoryTests : IDisposable
     }
 
     [Fact]
-    public void A_system_that_tells_nothing_sets_no_limit()
+    public void A_system_without_memory_information_sets_no_limit()
     {
         var memory = new MachineMemory(root.FullName);
         memory.ShareOf(1).ShouldBeNull();

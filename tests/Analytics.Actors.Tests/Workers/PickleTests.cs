@@ -28,7 +28,7 @@ public class PickleTests
     private readonly Random random = TestSeed.Random(28);
 
     [Fact]
-    public async Task Every_value_is_what_Python_reads_from_its_JSON()
+    public async Task Every_pickled_value_equals_what_Python_parses_from_its_JSON()
     {
         string[] edges =
         [
@@ -57,7 +57,7 @@ public class PickleTests
     [InlineData("\"\\ud800\"")]
     [InlineData("[NaN]")]
     [InlineData("[-Infinity]")]
-    public void What_Python_reads_and_JSON_has_not_is_left_to_it(string json) => Pickled(Encoding.UTF8.GetBytes(json)).ShouldBeNull();
+    public void Nonstandard_JSON_that_Python_accepts_is_not_pickled(string json) => Pickled(Encoding.UTF8.GetBytes(json)).ShouldBeNull();
 
     private static string? Pickled(byte[] json)
     {

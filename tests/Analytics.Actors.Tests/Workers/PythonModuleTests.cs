@@ -39,7 +39,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
         + "decimal.Decimal\n    return R(datetime.date(2025, 5, 1), decimal.Decimal('0.25'))", """{"at":"2025-05-01","price":0.25}""")]
     [InlineData("module_input['mine'] = station_id\n    return {'keys': sorted(module_input), 'mine': module_input['mine']}",
         """{"keys":["_data_quality","mine","stationId"],"mine":"S1"}""")]
-    public async Task What_a_function_returns_becomes_json(string body, string expected)
+    public async Task The_return_value_of_a_function_becomes_JSON(string body, string expected)
     {
         var result = await CallAsync(Load($"def f(station_id, module_input):\n    {body}\n"));
         JsonNode.DeepEquals(JsonNode.Parse(result!), JsonNode.Parse(expected)).ShouldBeTrue(result);
@@ -58,7 +58,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Where_memory_runs_out_the_system_ends_a_worker_and_not_its_node()
+    public async Task A_worker_has_a_higher_OOM_score_than_its_node()
     {
         var own = int.Parse(await File.ReadAllTextAsync("/proc/self/oom_score_adj"), System.Globalization.CultureInfo.InvariantCulture);
         (await CallAsync(Load("def f(station_id, module_input):\n    return {'score': int(open('/proc/self/oom_score_adj').read())}\n")))
@@ -70,7 +70,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     // A user's own wrapper script must run for each process, because it may prepare the environment.
     [InlineData("bin", 3)]
     [Trait("Tier", "Full")]
-    public async Task A_version_managers_script_is_run_once_and_what_is_behind_it_from_then_on(string place, int expected)
+    public async Task A_version_manager_shim_runs_once_and_its_interpreter_is_then_started_directly(string place, int expected)
     {
         var script = Path.Combine(Directory.CreateDirectory(Path.Combine(folder, place)).FullName, "python3");
         var runs = Path.Combine(folder, "runs");
@@ -89,11 +89,11 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [Theory]
     [InlineData("tariff_tabel", "tariff_tabel.py was not found in", "Did you mean tariff_table.py?")]
     [InlineData("tensorflow_of_nobody", "install the package for", "code.pythons")]
-    public async Task A_file_beside_the_module_that_is_called_almost_so_is_named(string import, string said, string named)
+    public async Task A_failed_import_suggests_a_similar_file_or_a_package_installation(string import, string expected, string named)
     {
         await File.WriteAllTextAsync(Path.Combine(folder, "tariff_table.py"), "");
         var failure = await LoadAsync($"import {import}\ndef f(station_id, module_input):\n    pass\n");
-        failure.ShouldNotBeNull().ShouldContain(said);
+        failure.ShouldNotBeNull().ShouldContain(expected);
         failure.ShouldContain(named);
     }
 
@@ -111,7 +111,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("a = []; a.append(a); return {'a': a}", "ValueError: a is nested more than 64 levels deep")]
     [InlineData("import sys; sys.setrecursionlimit(10 ** 7); a = {}; a['a'] = a; return a", "ValueError: a is nested more than 64 levels deep")]
     [Trait("Tier", "Full")]
-    public async Task What_goes_wrong_in_a_call_is_one_line_with_the_users_own_place(string body, string expected)
+    public async Task A_failed_call_is_reported_in_one_line_with_its_location_in_the_module_code(string body, string expected)
     {
         var module = Load($"def f(station_id, module_input):\n    {body}\n");
         (await Should.ThrowAsync<ModuleCallException>(() => CallAsync(module))).Message.ShouldBe(expected);
@@ -128,11 +128,11 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("def f(a): pass", "cannot be called with (station_id, module_input)")]
     [InlineData("import os\nos._exit(7)", "the process exited with code 7")]
     [Trait("Tier", "Full")]
-    public async Task What_cannot_be_loaded_is_told_with_the_reason(string code, string expected) =>
+    public async Task A_load_failure_is_reported_with_its_reason(string code, string expected) =>
         (await LoadAsync(code)).ShouldNotBeNull().ShouldContain(expected);
 
     [Fact]
-    public async Task Code_that_does_not_load_anew_leaves_what_runs_and_warns_of_nothing()
+    public async Task A_failed_reload_keeps_the_running_code_and_raises_no_warning()
     {
         await using var module = Load("def f(station_id, module_input):\n    return {'is': 1}\n");
         (await CallAsync(module)).ShouldBe("""{"is":1}""");
@@ -143,14 +143,14 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_function_is_one_that_the_file_itself_has()
+    public async Task A_function_of_an_imported_module_is_rejected()
     {
         await File.WriteAllTextAsync(Path.Combine(folder, "m.py"), "import os\n");
         (await Make("python:m:os.getenv").Workers.LoadAsync().WaitAsync(Limit)).ShouldNotBeNull().ShouldContain("os is an imported module");
     }
 
     [Fact]
-    public async Task Settings_are_those_that_the_module_declares()
+    public async Task Settings_are_validated_against_the_declaration_of_the_module()
     {
         const string Code =
             "import dataclasses\nfrom typing import Optional\n@dataclasses.dataclass\nclass S:\n    hours: int\n    price: float = 0.5\n    name: "
@@ -166,7 +166,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Settings_are_found_beside_annotations_for_type_checkers_and_no_message_tells_their_values()
+    public async Task Settings_tolerate_annotations_for_type_checkers_and_errors_never_reveal_their_values()
     {
         const string Code =
             "from __future__ import annotations\nimport dataclasses, enum\nclass M(enum.Enum):\n    A = 'a'\n@dataclasses.dataclass\nclass S:\n    mode: "
@@ -187,7 +187,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_process_of_a_module_ends_when_it_is_told_to_at_once()
+    public async Task A_child_process_of_a_module_terminates_immediately_on_SIGTERM()
     {
         var module = Load("""
             import os, signal, time
@@ -205,7 +205,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Async_functions_wait_side_by_side_and_are_cancelled_when_their_time_is_up()
+    public async Task Async_functions_run_concurrently_and_are_cancelled_on_timeout()
     {
         var module = Load("""
             import asyncio
@@ -235,7 +235,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_call_that_never_ends_costs_its_process_and_those_beside_it_are_answered()
+    public async Task A_hung_call_gets_its_process_killed_and_the_other_calls_still_complete()
     {
         var module = Load("""
             import pathlib, time
@@ -261,7 +261,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_it_prints_goes_to_the_log_and_forks_do_no_harm()
+    public async Task Printed_output_goes_to_the_log_and_forks_do_no_harm()
     {
         var module = Load("""
             import os, subprocess, sys
@@ -288,11 +288,11 @@ public sealed class PythonModuleTests : IAsyncLifetime
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task Killed_processes_lose_no_call_and_double_none()
+    public async Task Killing_processes_neither_loses_nor_duplicates_calls()
     {
         var module = Load("def f(station_id, module_input): return {'id': station_id}\n", threads: 4, processes: 2);
         await module.Workers.LoadAsync().WaitAsync(Limit);
-        var answered = new ConcurrentDictionary<int, int>();
+        var completed = new ConcurrentDictionary<int, int>();
         var (next, killed) = (0, 0);
         using var done = new CancellationTokenSource();
         var callers = Enumerable.Range(0, 16).Select(_ => Task.Run(async () =>
@@ -301,7 +301,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
             {
                 var number = Interlocked.Increment(ref next);
                 (await CallAsync(module, $"{number}")).ShouldBe($$"""{"id":"{{number}}"}""");
-                answered.AddOrUpdate(number, 1, (_, times) => times + 1);
+                completed.AddOrUpdate(number, 1, (_, times) => times + 1);
                 if (number % 10 == 0) happened.Release();
             }
         })).ToList();
@@ -327,8 +327,8 @@ public sealed class PythonModuleTests : IAsyncLifetime
         });
         await done.CancelAsync();
         await Task.WhenAll(callers);
-        answered.Count.ShouldBe(next);
-        answered.Values.ShouldAllBe(times => times == 1);
+        completed.Count.ShouldBe(next);
+        completed.Values.ShouldAllBe(times => times == 1);
     }
 
     [Fact]
@@ -405,9 +405,9 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     // Checks the condition again after each log entry, warning or other signal.
-    private async Task EventuallyAsync(Func<bool> isSo)
+    private async Task EventuallyAsync(Func<bool> condition)
     {
-        while (!isSo()) (await happened.WaitAsync(Limit)).ShouldBeTrue($"nothing happened within {Limit.TotalSeconds} s");
+        while (!condition()) (await happened.WaitAsync(Limit)).ShouldBeTrue($"nothing happened within {Limit.TotalSeconds} s");
     }
 
     private void Warn(string warning)

@@ -17,14 +17,14 @@ public sealed class WorkerGroupTests : IAsyncLifetime
 
     private readonly ManualTime time = new();
     private readonly List<FakeWorker> workers = [];
-    private readonly List<string> answers = [];
+    private readonly List<string> outcomes = [];
     private readonly List<string> warnings = [];
     private WorkerGroup? group;
     private int threads;
     private long? shareOfMemory;
 
     [Fact]
-    public void A_process_begins_with_the_first_call_and_gets_as_many_as_it_has_threads()
+    public void A_process_starts_with_the_first_call_and_gets_one_call_per_thread()
     {
         Start(processes: 1, threads: 2);
         workers.ShouldBeEmpty();
@@ -34,11 +34,11 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[0].Calls.ShouldBe(["a", "b"]);
         workers[0].Complete("a");
         workers[0].Calls.ShouldBe(["b", "c"]);
-        answers.ShouldBe(["a: Result"]);
+        outcomes.ShouldBe(["a: Result"]);
     }
 
     [Fact]
-    public void Short_calls_travel_together_and_so_do_those_that_come_meanwhile()
+    public void Short_calls_are_sent_in_groups_including_those_that_arrive_meanwhile()
     {
         Start(processes: 1, threads: 1);
         Call("first", "a", "b", "c");
@@ -56,7 +56,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Answers_of_short_calls_may_be_heard_together_and_that_of_the_last_one_at_once()
+    public void Replies_to_short_calls_may_be_read_together_but_the_last_reply_is_read_immediately()
     {
         Start(processes: 1, threads: 1);
         Call("first", "a", "b", "c");
@@ -72,7 +72,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Calls_behind_one_that_takes_long_go_to_another_process()
+    public void Calls_queued_behind_a_slow_call_move_to_another_process()
     {
         Start(processes: 2, threads: 1);
         Call("first", "slow", "b", "c");
@@ -87,11 +87,11 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[1].Calls.ShouldContain("b");
         workers[1].Complete("b");
         workers[1].Complete("c");
-        answers.ShouldBe(["first: Result", "b: Result", "c: Result"]);
+        outcomes.ShouldBe(["first: Result", "b: Result", "c: Result"]);
     }
 
     [Fact]
-    public void Another_process_begins_only_for_a_wait_that_lasts()
+    public void Another_process_starts_only_if_calls_keep_waiting()
     {
         Start(processes: 3, threads: 1);
         Call("a", "b");
@@ -103,7 +103,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
     }
 
     [Fact]
-    public void A_call_past_its_time_is_answered_cancelled_and_then_its_process_is_ended_and_the_others_are_repeated()
+    public void A_timed_out_call_is_cancelled_and_then_its_process_is_killed_and_other_calls_are_retried()
     {
         Start(processes: 1, threads: 2);
         Call("hangs", "beside");
@@ -112,19 +112,19 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[0].Complete("beside");
         Call("late");
         Pass(TimeSpan.FromSeconds(1.1));
-        answers.ShouldBe(["beside: Result", "hangs: Timeout, still runs"]);
+        outcomes.ShouldBe(["beside: Result", "hangs: Timeout, still runs"]);
         workers[0].Cancelled.ShouldBe(["hangs"]);
         Pass(TimeSpan.FromSeconds(1.1));
         workers[0].IsKilled.ShouldBeTrue();
         warnings.ShouldHaveSingleItem().ShouldContain("station hangs");
         workers[0].End("killed");
-        answers[^1].ShouldBe("hangs: has returned");
+        outcomes[^1].ShouldBe("hangs: has returned");
         workers[1].Ready();
         workers[1].Calls.ShouldBe(["late"]);
     }
 
     [Fact]
-    public void A_call_that_ends_when_it_is_cancelled_leaves_its_process_alone()
+    public void A_call_that_ends_on_cancellation_does_not_get_its_process_killed()
     {
         Start(processes: 1, threads: 1);
         Call("slow");
@@ -133,23 +133,23 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[0].Complete("slow");
         Pass(TimeSpan.FromSeconds(5));
         workers[0].IsKilled.ShouldBeFalse();
-        answers.ShouldBe(["slow: Timeout, still runs", "slow: has returned"]);
+        outcomes.ShouldBe(["slow: Timeout, still runs", "slow: has returned"]);
     }
 
     [Fact]
-    public void Calls_of_a_process_that_died_are_repeated_one_by_one_and_only_one_that_dies_alone_has_failed()
+    public void Calls_of_a_crashed_process_are_retried_alone_and_only_the_call_that_crashes_again_fails()
     {
         Start(processes: 1, threads: 3);
         Call("a", "poison", "c", "later");
         workers[0].Ready();
         workers[0].End("signal 11");
-        answers.ShouldBeEmpty();
+        outcomes.ShouldBeEmpty();
         workers[1].Ready();
         workers[1].Calls.ShouldBe(["a"]);
         workers[1].Complete("a");
         workers[1].Calls.ShouldBe(["poison"]);
         workers[1].End("signal 11");
-        answers.ShouldBe(["a: Result", "poison: Error the worker process died: signal 11"]);
+        outcomes.ShouldBe(["a: Result", "poison: Error the worker process died: signal 11"]);
         workers[2].Ready();
         workers[2].Calls.ShouldBe(["c"]);
         workers[2].Complete("c");
@@ -170,18 +170,18 @@ public sealed class WorkerGroupTests : IAsyncLifetime
 
         workers[^1].Ready();
         workers[^1].Complete("a");
-        answers.ShouldBe(["a: Result"]);
+        outcomes.ShouldBe(["a: Result"]);
     }
 
     [Fact]
-    public void A_module_that_does_not_load_answers_with_the_reason_and_is_tried_again_more_and_more_seldom()
+    public void A_module_that_does_not_load_fails_calls_with_the_reason_and_is_retried_with_backoff()
     {
         Start(processes: 1, threads: 1);
         Call("a");
         workers[0].Fail("ModuleNotFoundError: No module named 'pandas'\ntraceback");
-        answers.ShouldBe(["a: Error ModuleNotFoundError: No module named 'pandas'"]);
+        outcomes.ShouldBe(["a: Error ModuleNotFoundError: No module named 'pandas'"]);
         Call("b");
-        answers.Count.ShouldBe(2);
+        outcomes.Count.ShouldBe(2);
         group!.Status.Failure.ShouldBe("ModuleNotFoundError: No module named 'pandas'");
         Pass(TimeSpan.FromSeconds(1.1));
         Call("c");
@@ -195,7 +195,7 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[2].Ready();
         workers[2].Complete("e");
         group.Status.Failure.ShouldBeNull();
-        answers[^1].ShouldBe("e: Result");
+        outcomes[^1].ShouldBe("e: Result");
     }
 
     [Fact]
@@ -209,23 +209,23 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         group!.Status.Failure.ShouldBeNull();
         warnings.ShouldHaveSingleItem().ShouldContain("cannot start another worker process");
         foreach (var station in (string[])["a", "b", "c"]) workers[0].Complete(station);
-        answers.ShouldBe(["a: Result", "b: Result", "c: Result"]);
+        outcomes.ShouldBe(["a: Result", "b: Result", "c: Result"]);
         workers.Count.ShouldBe(2);
     }
 
     [Fact]
-    public void A_module_that_never_gets_ready_is_ended()
+    public void A_process_that_never_becomes_ready_is_killed()
     {
         Start(processes: 1, threads: 1);
         Call("a");
         Pass(WorkerGroup.StartLimit + TimeSpan.FromMilliseconds(100));
         workers[0].IsKilled.ShouldBeTrue();
         workers[0].End("killed");
-        answers.ShouldBe(["a: Error the module did not load within 60 s"]);
+        outcomes.ShouldBe(["a: Error the module did not load within 60 s"]);
     }
 
     [Fact]
-    public void Processes_that_die_one_after_the_other_are_not_begun_for_ever()
+    public void Processes_that_keep_crashing_are_not_restarted_forever()
     {
         Start(processes: 1, threads: 1);
         Call([.. Enumerable.Range(0, 20).Select(number => $"{number}")]);
@@ -236,12 +236,12 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         }
 
         workers.Count.ShouldBe(5);
-        answers.Count.ShouldBe(20);
-        answers[^1].ShouldEndWith("keep crashing: signal 11");
+        outcomes.Count.ShouldBe(20);
+        outcomes[^1].ShouldEndWith("keep crashing: signal 11");
     }
 
     [Fact]
-    public void A_process_that_holds_too_much_is_replaced_when_it_has_answered()
+    public void A_process_over_the_memory_limit_is_replaced_after_its_call_completes()
     {
         Start(processes: 1, threads: 1, memoryBytes: 100);
         Call("a", "b");
@@ -254,12 +254,12 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[0].End("the process exited with code 0");
         workers[^1].Ready();
         workers[^1].Complete("b");
-        answers.ShouldBe(["a: Result", "b: Result"]);
+        outcomes.ShouldBe(["a: Result", "b: Result"]);
         warnings.ShouldHaveSingleItem().ShouldContain("is being replaced");
     }
 
     [Fact]
-    public void Without_a_limit_a_process_may_hold_anything_until_memory_is_short()
+    public void Without_a_limit_a_process_may_use_any_memory_until_memory_runs_low()
     {
         Start(processes: 1, threads: 1);
         Call("greedy", "b");
@@ -271,19 +271,19 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         Pass(TimeSpan.FromSeconds(1.1));
         workers[0].IsKilled.ShouldBeTrue();
         workers[0].End("signal 9");
-        answers.ShouldBe(["greedy: Error the worker process ran out of memory: signal 9"]);
+        outcomes.ShouldBe(["greedy: Error the worker process ran out of memory: signal 9"]);
         workers[1].Ready();
         workers[1].Calls.ShouldBe(["b"]);
     }
 
     [Fact]
-    public void A_call_that_ran_alone_when_memory_ran_out_has_failed_and_of_several_the_one_that_does_it_again()
+    public void An_out_of_memory_exit_fails_only_a_call_that_ran_alone()
     {
         Start(processes: 1, threads: 2);
         Call("greedy");
         workers[0].Ready();
         workers[0].End("signal 9", WorkerExit.Memory);
-        answers.ShouldBe(["greedy: Error the worker process ran out of memory: signal 9"]);
+        outcomes.ShouldBe(["greedy: Error the worker process ran out of memory: signal 9"]);
         Call("beside", "greedy");
         workers[1].Ready();
         workers[1].End("signal 9", WorkerExit.Memory);
@@ -291,11 +291,11 @@ public sealed class WorkerGroupTests : IAsyncLifetime
         workers[2].Calls.ShouldBe(["beside"]);
         workers[2].Complete("beside");
         workers[2].End("signal 9", WorkerExit.Memory);
-        answers[1..].ShouldBe(["beside: Result", "greedy: Error the worker process ran out of memory: signal 9"]);
+        outcomes[1..].ShouldBe(["beside: Result", "greedy: Error the worker process ran out of memory: signal 9"]);
     }
 
     [Fact]
-    public void A_retired_group_answers_what_it_has_and_ends()
+    public void A_retired_group_completes_its_calls_and_then_stops()
     {
         Start(processes: 1, threads: 1);
         Call("a", "b");
@@ -308,13 +308,13 @@ public sealed class WorkerGroupTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Whatever_happens_each_call_is_answered_once()
+    public void Each_call_gets_exactly_one_outcome_under_random_failures()
     {
         for (var seed = 0; seed < 300; seed++)
         {
             var random = TestSeed.Random(seed);
             workers.Clear();
-            answers.Clear();
+            outcomes.Clear();
             Start(processes: random.Next(1, 4), threads: random.Next(1, 4));
             var calls = 0;
             void Step(bool isHealing)
@@ -331,8 +331,8 @@ public sealed class WorkerGroupTests : IAsyncLifetime
             }
 
             for (var step = 0; step < 200; step++) Step(false);
-            for (var step = 0; step < 5_000 && answers.Count < calls; step++) Step(true);
-            answers.Select(answer => answer.Split(':')[0]).Order(StringComparer.Ordinal)
+            for (var step = 0; step < 5_000 && outcomes.Count < calls; step++) Step(true);
+            outcomes.Select(entry => entry.Split(':')[0]).Order(StringComparer.Ordinal)
                 .ShouldBe(Enumerable.Range(0, calls).Select(call => $"{call}").Order(StringComparer.Ordinal), $"seed {seed}");
         }
     }
@@ -365,8 +365,8 @@ public sealed class WorkerGroupTests : IAsyncLifetime
     {
         foreach (var station in stations)
         {
-            group!.Enqueue([NewCall(station)], (_, answer) => answers.Add(answer.Outcome is { } outcome
-                ? $"{station}: {outcome.Kind}{(outcome.Kind == CallOutcomeKind.Error ? " " + outcome.Reason : "")}{(answer.IsReleased ? "" : ", still runs")}"
+            group!.Enqueue([NewCall(station)], (_, report) => outcomes.Add(report.Outcome is { } outcome
+                ? $"{station}: {outcome.Kind}{(outcome.Kind == CallOutcomeKind.Error ? " " + outcome.Reason : "")}{(report.IsReleased ? "" : ", still runs")}"
                 : $"{station}: has returned"));
         }
     }

@@ -54,14 +54,14 @@ internal static class Compression
             if (method == Wrapping.Snappy) CheckFrames(value.Span);
             using var compressed = new MemoryStream(value.ToArray(), writable: false);
             using var plain = Open(method, compressed, bytesMax);
-            var (undone, buffer) = (new MemoryStream(), new byte[16 * 1024]);
+            var (decompressed, buffer) = (new MemoryStream(), new byte[16 * 1024]);
             for (var read = plain.Read(buffer); read > 0; read = plain.Read(buffer))
             {
-                undone.Write(buffer, 0, read);
-                if (undone.Length > bytesMax) return null;
+                decompressed.Write(buffer, 0, read);
+                if (decompressed.Length > bytesMax) return null;
             }
 
-            return undone.ToArray();
+            return decompressed.ToArray();
         }
         catch (Exception broken) when (RecordFault.IsDeterministic(broken))
         {
@@ -130,16 +130,16 @@ internal static class Compression
 
     private static byte[]? DecompressBlocks(ReadOnlySpan<byte> blocks, int bytesMax)
     {
-        using var undone = new MemoryStream();
+        using var decompressed = new MemoryStream();
         while (blocks.Length > 0)
         {
             var length = blocks.Length < sizeof(int) ? -1 : BinaryPrimitives.ReadInt32BigEndian(blocks);
             if (length <= 0 || length > blocks.Length - sizeof(int)) throw new InvalidDataException("A block does not have its declared length.");
-            if (DecompressBlock(blocks.Slice(sizeof(int), length), bytesMax - (int)undone.Length) is not { } block) return null;
-            undone.Write(block);
+            if (DecompressBlock(blocks.Slice(sizeof(int), length), bytesMax - (int)decompressed.Length) is not { } block) return null;
+            decompressed.Write(block);
             blocks = blocks[(sizeof(int) + length)..];
         }
 
-        return undone.ToArray();
+        return decompressed.ToArray();
     }
 }

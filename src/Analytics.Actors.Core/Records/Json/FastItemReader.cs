@@ -11,7 +11,7 @@ namespace Analytics.Actors.Core.Records.Json;
 /// </summary>
 internal sealed class FastItemReader
 {
-    private readonly FieldUse[] asked;
+    private readonly FieldUse[] uses;
     private readonly FieldNameCache names;
     private readonly JsonSlice[] found;
     private readonly bool isUsable;
@@ -22,19 +22,19 @@ internal sealed class FastItemReader
     private JsonSlice station;
     private int stationRank;
 
-    /// <param name="members">Locates the fields that are read from an item of the topic.</param>
-    public FastItemReader(TopicConfiguration topic, FieldLocator members)
+    /// <param name="locator">Locates the fields that are read from an item of the topic.</param>
+    public FastItemReader(TopicConfiguration topic, FieldLocator locator)
     {
         var envelope = EnvelopePlan.For(topic);
-        var flat = members.Flat;
+        var flat = locator.Flat;
         isUsable = envelope.AllowsFastPath;
         idCase = topic.IdCase;
         allowsZeroId = topic.AllowsZeroId;
         isLocated = flat is not null;
-        found = new JsonSlice[members.SlotCount];
-        var all = envelope.Roles.Select(role => role.Name).Concat((flat ?? []).Select(member => member.Name)).DistinctBy(Convert.ToHexString).ToList();
-        asked = [.. all.Select(name => UseOf(name, envelope, flat ?? []))];
-        names = new FieldNameCache([.. all.Select((name, place) => (name, place))]);
+        found = new JsonSlice[locator.SlotCount];
+        var all = envelope.Roles.Select(role => role.Name).Concat((flat ?? []).Select(field => field.Name)).DistinctBy(Convert.ToHexString).ToList();
+        uses = [.. all.Select(name => UseOf(name, envelope, flat ?? []))];
+        names = new FieldNameCache([.. all.Select((name, index) => (name, index))]);
     }
 
     /// <summary>Reads a record. A result of false only means that the fast path does not apply, so the record may still be valid.</summary>
@@ -120,20 +120,20 @@ internal sealed class FastItemReader
 
     private bool Capture(int slot, ReadOnlySpan<byte> json, int start, int end)
     {
-        ref readonly var member = ref asked[slot];
+        ref readonly var use = ref uses[slot];
         // The field may hold the record's items, which requires the general path.
-        if (member.IsEnvelope) return false;
+        if (use.IsEnvelope) return false;
         var slice = new JsonSlice(start, end - start, JsonScanner.Kind(json[start]));
-        if (member.Slot >= 0) found[member.Slot] = slice;
-        if (member.Station < stationRank) (stationRank, station) = (member.Station, slice);
+        if (use.Slot >= 0) found[use.Slot] = slice;
+        if (use.Station < stationRank) (stationRank, station) = (use.Station, slice);
         return true;
     }
 
-    private static FieldUse UseOf(byte[] name, EnvelopePlan envelope, IReadOnlyList<(byte[] Name, int Slot)> members)
+    private static FieldUse UseOf(byte[] name, EnvelopePlan envelope, IReadOnlyList<(byte[] Name, int Slot)> fields)
     {
         var slot = -1;
-        foreach (var member in members)
-            if (member.Name.AsSpan().SequenceEqual(name)) slot = member.Slot;
+        foreach (var field in fields)
+            if (field.Name.AsSpan().SequenceEqual(name)) slot = field.Slot;
         foreach (var role in envelope.Roles)
         {
             if (!role.Name.AsSpan().SequenceEqual(name)) continue;

@@ -76,20 +76,20 @@ internal sealed class FieldLocator
     private static int Walk(ReadOnlySpan<byte> json, int at, Node node, Span<JsonSlice> found, int levels, out string? repeat)
     {
         repeat = null;
-        List<(Node Child, int Start)>? others = null;
+        List<(Node Child, int Start)>? variants = null;
         var walk = new FieldScanner(json, at, node.Names);
         while (walk.Next() is var number && number != FieldScanner.End)
         {
             if (number == FieldScanner.Failed) return JsonScanner.Failed;
-            if (number <= FieldNameCache.VariantBase) (others ??= []).Add((node.Children[FieldNameCache.VariantBase - number], walk.At));
+            if (number <= FieldNameCache.VariantBase) (variants ??= []).Add((node.Children[FieldNameCache.VariantBase - number], walk.At));
             walk.At = number >= 0 ? Take(json, walk.At, node.Children[number], found, levels) : JsonScanner.SkipValue(json, walk.At, levels);
             if (walk.At < 0) return JsonScanner.Failed;
         }
 
         repeat = walk.Duplicate;
-        if (others is null) return walk.At;
-        foreach (var (child, start) in others)
-            if (!found[child.Slot].IsPresent && others.Count(other => other.Child == child) == 1) Take(json, start, child, found, levels);
+        if (variants is null) return walk.At;
+        foreach (var (child, start) in variants)
+            if (!found[child.Slot].IsPresent && variants.Count(other => other.Child == child) == 1) Take(json, start, child, found, levels);
         return walk.At;
     }
 
@@ -115,7 +115,7 @@ internal sealed class FieldLocator
         /// <summary>Builds the name caches. Call this method after adding all children.</summary>
         public void Finish()
         {
-            Names = new FieldNameCache([.. Children.Select((child, place) => (child.Name, place))]);
+            Names = new FieldNameCache([.. Children.Select((child, index) => (child.Name, index))]);
             foreach (var child in Children) child.Finish();
         }
 

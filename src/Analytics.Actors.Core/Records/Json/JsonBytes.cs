@@ -30,9 +30,9 @@ internal static class JsonBytes
             return to;
         }
 
-        var room = to.GetSpan(text.Length + 2);
-        room[0] = room[text.Length + 1] = (byte)'"';
-        Ascii.FromUtf16(text, room[1..], out _);
+        var span = to.GetSpan(text.Length + 2);
+        span[0] = span[text.Length + 1] = (byte)'"';
+        Ascii.FromUtf16(text, span[1..], out _);
         to.Advance(text.Length + 2);
         return to;
     }

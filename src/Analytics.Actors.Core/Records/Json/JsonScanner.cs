@@ -165,13 +165,13 @@ internal static class JsonScanner
         if (at > json.Length - Vector128<byte>.Count) return AnyNumber(json, at);
         // Most numbers are short and have no sign or exponent. The mask has one bit for each byte that is not a digit.
         var bytes = Vector128.LoadUnsafe(ref MemoryMarshal.GetReference(json), (nuint)at);
-        var others = Vector128.GreaterThan(bytes - Vector128.Create((byte)'0'), Vector128.Create((byte)9)).ExtractMostSignificantBits();
-        var length = BitOperations.TrailingZeroCount(others);
+        var nonDigits = Vector128.GreaterThan(bytes - Vector128.Create((byte)'0'), Vector128.Create((byte)9)).ExtractMostSignificantBits();
+        var length = BitOperations.TrailingZeroCount(nonDigits);
         if (length > 1 && json[at] == '0') return AnyNumber(json, at);
         if (length < Vector128<byte>.Count && json[at + length] == '.')
         {
             var whole = length;
-            length = BitOperations.TrailingZeroCount(others & (others - 1));
+            length = BitOperations.TrailingZeroCount(nonDigits & (nonDigits - 1));
             if (length == whole + 1) return Failed;
         }
 

@@ -86,13 +86,13 @@ internal static class JsonText
     {
         const int shownMax = 64;
         var shown = new StringBuilder();
-        foreach (var letter in Encoding.UTF8.GetString(written[..Math.Min(written.Length, 4 * shownMax)]).EnumerateRunes())
+        foreach (var rune in Encoding.UTF8.GetString(written[..Math.Min(written.Length, 4 * shownMax)]).EnumerateRunes())
         {
             if (shown.Length >= shownMax) return shown.Append("...").ToString();
-            var isPlain = letter.Value == ' ' || Rune.GetUnicodeCategory(letter) is not (UnicodeCategory.Control or UnicodeCategory.Format
+            var isPlain = rune.Value == ' ' || Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.Control or UnicodeCategory.Format
                 or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator or UnicodeCategory.SpaceSeparator or UnicodeCategory.OtherNotAssigned);
-            if (isPlain) shown.Append(letter.ToString());
-            else shown.Append(CultureInfo.InvariantCulture, $"\\u{letter.Value:x4}");
+            if (isPlain) shown.Append(rune.ToString());
+            else shown.Append(CultureInfo.InvariantCulture, $"\\u{rune.Value:x4}");
         }
 
         return shown.ToString();
@@ -142,13 +142,14 @@ internal static class JsonText
 
         public static SignificantDigits Of(ReadOnlySpan<byte> text)
         {
-            var mantissa = text.IndexOfAny((byte)'e', (byte)'E') is var mark && mark >= 0 ? text[..mark] : text;
+            var mantissa = text.IndexOfAny((byte)'e', (byte)'E') is var exponentAt && exponentAt >= 0 ? text[..exponentAt] : text;
             if (!mantissa.IsEmpty && mantissa[0] == (byte)'-') mantissa = mantissa[1..];
             long exponent = 0;
-            if (mark >= 0)
+            if (exponentAt >= 0)
             {
                 // An exponent that overflows a long cannot belong to a finite, nonzero double. The exponent of zero is ignored.
-                if (!long.TryParse(text[(mark + 1)..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent)) exponent = int.MaxValue;
+                if (!long.TryParse(text[(exponentAt + 1)..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent))
+                    exponent = int.MaxValue;
                 exponent = Math.Clamp(exponent, int.MinValue, int.MaxValue);
             }
 

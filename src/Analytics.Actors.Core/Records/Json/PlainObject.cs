@@ -12,8 +12,8 @@ namespace Analytics.Actors.Core.Records.Json;
 /// Caches the field names seen at one position in a topic's records, with the slots of the fields that are read. Consecutive records usually have the
 /// same fields in the same order, so a lookup takes one comparison and a duplicate check takes one bit. The cache never affects the result.
 /// </summary>
-/// <param name="asked">The slot of each field that is read.</param>
-internal sealed class FieldNameCache((byte[] Name, int Slot)[] asked)
+/// <param name="wanted">The slot of each field that is read.</param>
+internal sealed class FieldNameCache((byte[] Name, int Slot)[] wanted)
 {
     /// <summary>The slot value of a field that is not read.</summary>
     public const int NoSlot = -1;
@@ -24,7 +24,7 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] asked)
     public const int VariantBase = -4;
 
     // Objects that use data as field names have an unbounded number of names. A full table is therefore reset, rarely enough to stay cheap.
-    private const int MissesBeforeRenewal = 10_000;
+    private const int MissesBeforeReset = 10_000;
 
     private int misses;
 
@@ -37,7 +37,7 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] asked)
     {
         if (table.Count == FieldNameTable.CountMax)
         {
-            if (++misses % MissesBeforeRenewal == 0) Table = FieldNameTable.Empty;
+            if (++misses % MissesBeforeReset == 0) Table = FieldNameTable.Empty;
             return null;
         }
 
@@ -50,11 +50,11 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] asked)
     public int SlotOf(ReadOnlySpan<byte> name)
     {
         var slot = NoSlot;
-        foreach (var (declared, at) in asked)
+        foreach (var (declared, at) in wanted)
         {
-            var likeness = LenientName.Compare(name, declared);
-            if (likeness == NameMatch.Exact) return at;
-            if (likeness == NameMatch.Variant && slot == NoSlot) slot = VariantBase - at;
+            var match = LenientName.Compare(name, declared);
+            if (match == NameMatch.Exact) return at;
+            if (match == NameMatch.Variant && slot == NoSlot) slot = VariantBase - at;
         }
 
         return slot;
@@ -116,7 +116,7 @@ internal sealed class FieldNameTable
         var spelling = entry.Spelling;
         if (spelling.Length > Vector256<byte>.Count || at > json.Length - Vector256<byte>.Count) return json[at..].StartsWith(spelling) ? spelling.Length : 0;
         var equal = Vector256.Equals(Vector256.LoadUnsafe(ref MemoryMarshal.GetReference(json), (nuint)at), entry.Head).ExtractMostSignificantBits();
-        return (equal | entry.Behind) == uint.MaxValue ? spelling.Length : 0;
+        return (equal | entry.PaddingMask) == uint.MaxValue ? spelling.Length : 0;
     }
 
     /// <summary>Returns the number of the name at this position, or -1 if the name is unknown. The length includes the quotes and the colon.</summary>
@@ -157,7 +157,7 @@ internal sealed class FieldNameTable
         public readonly int Slot;
 
         // One bit for each byte of Head that lies past the end of Spelling.
-        public readonly uint Behind;
+        public readonly uint PaddingMask;
 
         /// <param name="spelling">The name, including its quotes and the colon.</param>
         public Entry(byte[] spelling, byte[] name, int slot)
@@ -168,7 +168,7 @@ internal sealed class FieldNameTable
             head.Clear();
             spelling.AsSpan(0, length).CopyTo(head);
             Head = Vector256.Create<byte>(head);
-            Behind = length == head.Length ? 0 : uint.MaxValue << length;
+            PaddingMask = length == head.Length ? 0 : uint.MaxValue << length;
         }
     }
 }
@@ -190,7 +190,7 @@ internal ref struct FieldScanner
     private bool isBegun;
 
     // All field names of the object so far. The set is created at the first name that cannot be cached, and replaces the table from then on.
-    private HashSet<string>? all;
+    private HashSet<string>? uncachedNames;
 
     /// <param name="at">The position of the object's opening brace.</param>
     public FieldScanner(ReadOnlySpan<byte> json, int at, FieldNameCache names)
@@ -272,7 +272,7 @@ internal ref struct FieldScanner
     /// <summary>Returns the number of a name and adds the name to the table if necessary. Returns -1 if the name cannot be cached.</summary>
     private int Find(ReadOnlySpan<byte> quoted)
     {
-        if (all is not null) return -1;
+        if (uncachedNames is not null) return -1;
         var number = table.Find(quoted);
         if (number >= 0) return number;
         if (names.Learn(table, quoted) is not { } larger) return -1;
@@ -282,17 +282,17 @@ internal ref struct FieldScanner
 
     private int SlotOf(ReadOnlySpan<byte> quoted)
     {
-        if (all is null)
+        if (uncachedNames is null)
         {
-            all = [];
+            uncachedNames = [];
             for (var number = 0; number < table.Count; number++)
-                if (((number < 64 ? seen : seenAbove) & (1ul << number)) != 0) all.Add(Encoding.UTF8.GetString(table.Name(number)));
+                if (((number < 64 ? seen : seenAbove) & (1ul << number)) != 0) uncachedNames.Add(Encoding.UTF8.GetString(table.Name(number)));
             table = FieldNameTable.Empty;
         }
 
         var name = JsonText.Unescape(quoted);
         var text = Encoding.UTF8.GetString(name);
-        if (!all.Add(text)) Duplicate ??= text;
+        if (!uncachedNames.Add(text)) Duplicate ??= text;
         return names.SlotOf(name);
     }
 }

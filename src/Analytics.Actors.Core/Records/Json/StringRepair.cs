@@ -16,21 +16,21 @@ internal static class StringRepair
     {
         if (quoted[0] == '"' && JsonScanner.SkipString(quoted, 0) == quoted.Length && Utf8.IsValid(quoted)) return null;
         var isPython = quoted[0] == '\'';
-        var mended = new List<byte>(quoted.Length + 16) { (byte)'"' };
+        var repaired = new List<byte>(quoted.Length + 16) { (byte)'"' };
         var inside = WithoutCutCharacter(quoted[1..^1], out var isCut);
         while (!inside.IsEmpty)
         {
             var length = 1;
-            if (inside[0] < ' ') AddUnit(mended, inside[0]);
-            else if (inside[0] == '"') mended.AddRange("\\\""u8);
-            else if (inside[0] != '\\') mended.Add(inside[0]);
-            else length = RepairEscape(mended, inside, isPython);
+            if (inside[0] < ' ') AddUnit(repaired, inside[0]);
+            else if (inside[0] == '"') repaired.AddRange("\\\""u8);
+            else if (inside[0] != '\\') repaired.Add(inside[0]);
+            else length = RepairEscape(repaired, inside, isPython);
             inside = inside[length..];
         }
 
-        if (isCut) mended.AddRange("\uFFFD"u8);
-        mended.Add((byte)'"');
-        return [.. mended];
+        if (isCut) repaired.AddRange("\uFFFD"u8);
+        repaired.Add((byte)'"');
+        return [.. repaired];
     }
 
     /// <summary>Creates the rejection for text that is not UTF-8. The detail names the probable encoding if the bytes suggest one.</summary>
@@ -53,37 +53,37 @@ internal static class StringRepair
     }
 
     /// <returns>The length of the escape sequence in bytes.</returns>
-    private static int RepairEscape(List<byte> mended, ReadOnlySpan<byte> inside, bool isPython)
+    private static int RepairEscape(List<byte> repaired, ReadOnlySpan<byte> inside, bool isPython)
     {
         var next = JsonScanner.At(inside, 1);
         if (next != 0 && "\"\\/bfnrt"u8.Contains(next))
         {
-            mended.AddRange(inside[..2]);
+            repaired.AddRange(inside[..2]);
             return 2;
         }
 
         if (next == '\'')
         {
-            mended.Add(next);
+            repaired.Add(next);
             return 2;
         }
 
         if (JsonText.TryReadUnit(inside, out var unit))
         {
             var isPair = unit is >= 0xD800 and < 0xDC00 && JsonText.TryReadUnit(inside[6..], out var low) && low is >= 0xDC00 and <= 0xDFFF;
-            if (isPair || unit is < 0xD800 or > 0xDFFF) mended.AddRange(inside[..(isPair ? 12 : 6)]);
-            else mended.AddRange("\uFFFD"u8);
+            if (isPair || unit is < 0xD800 or > 0xDFFF) repaired.AddRange(inside[..(isPair ? 12 : 6)]);
+            else repaired.AddRange("\uFFFD"u8);
             return isPair ? 12 : 6;
         }
 
         var digits = isPython && next == 'x' && inside.Length >= 4 ? inside[2..4] : default;
         if (int.TryParse(digits, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var code))
         {
-            AddUnit(mended, code);
+            AddUnit(repaired, code);
             return 4;
         }
 
-        mended.AddRange("\\\\"u8);
+        repaired.AddRange("\\\\"u8);
         return 1;
     }
 

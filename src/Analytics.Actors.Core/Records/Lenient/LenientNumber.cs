@@ -17,37 +17,37 @@ internal static class LenientNumber
     public static byte[]? Read(ReadOnlySpan<byte> text)
     {
         if (text.Length > LengthMax) return null;
-        Span<char> letters = stackalloc char[LengthMax];
+        Span<char> chars = stackalloc char[LengthMax];
         var length = 0;
         while (!text.IsEmpty)
         {
-            Rune.DecodeFromUtf8(text, out var letter, out var count);
-            if (Plain(letter) is not { } plain) return null;
-            letters[length++] = plain;
+            Rune.DecodeFromUtf8(text, out var rune, out var count);
+            if (Plain(rune) is not { } plain) return null;
+            chars[length++] = plain;
             text = text[count..];
         }
 
-        return Read(letters[..length]);
+        return Read(chars[..length]);
     }
 
-    private static char? Plain(Rune letter) => letter.Value switch
+    private static char? Plain(Rune rune) => rune.Value switch
     {
-        >= '0' and <= '9' or '.' or ',' or '+' or '-' or '\'' or ' ' or 'e' or 'E' => (char)letter.Value,
+        >= '0' and <= '9' or '.' or ',' or '+' or '-' or '\'' or ' ' or 'e' or 'E' => (char)rune.Value,
         0xFF0E => '.',
         0xFF0C => ',',
         0xFF0B => '+',
         0xFF0D or 0x2212 => '-',
         0x2019 => '\'',
         0xA0 or 0x2009 or 0x202F or 0x3000 => ' ',
-        _ => Rune.GetUnicodeCategory(letter) == UnicodeCategory.DecimalDigitNumber ? (char)('0' + (int)Rune.GetNumericValue(letter)) : null,
+        _ => Rune.GetUnicodeCategory(rune) == UnicodeCategory.DecimalDigitNumber ? (char)('0' + (int)Rune.GetNumericValue(rune)) : null,
     };
 
     private static byte[]? Read(ReadOnlySpan<char> text)
     {
         var isNegative = text.StartsWith('-');
         if (isNegative || text.StartsWith('+')) text = text[1..];
-        var exponent = text.IndexOfAny('e', 'E') is var mark && mark >= 0 ? text[mark..] : default;
-        if (mark >= 0) text = text[..mark];
+        var exponent = text.IndexOfAny('e', 'E') is var exponentAt && exponentAt >= 0 ? text[exponentAt..] : default;
+        if (exponentAt >= 0) text = text[..exponentAt];
         if (!exponent.IsEmpty && !AreDigits(exponent.Length > 2 && exponent[1] is '+' or '-' ? exponent[2..] : exponent[1..])) return null;
 
         if (!TryFindPoint(text, out var point)) return null;
@@ -66,9 +66,9 @@ internal static class LenientNumber
     {
         point = text.LastIndexOfAny('.', ',');
         if (point < 0) return true;
-        var sign = text[point];
-        var isAlone = text.IndexOf(sign) == point;
-        var hasOther = text[..point].IndexOfAny(sign == '.' ? ',' : '.', ' ', '\'') >= 0;
+        var separator = text[point];
+        var isAlone = text.IndexOf(separator) == point;
+        var hasOther = text[..point].IndexOfAny(separator == '.' ? ',' : '.', ' ', '\'') >= 0;
         if (!isAlone)
         {
             // A separator that appears twice is a thousands separator, and no other kind of separator may appear with it.
@@ -77,7 +77,7 @@ internal static class LenientNumber
         }
 
         // A single point is always a decimal point, because programs write it that way. A comma followed by three digits is ambiguous.
-        return sign == '.' || hasOther || point > 3 || point == 0 || text[0] == '0' || text.Length - point - 1 != 3;
+        return separator == '.' || hasOther || point > 3 || point == 0 || text[0] == '0' || text.Length - point - 1 != 3;
     }
 
     /// <summary>Joins groups of three digits. The first group may be shorter.</summary>

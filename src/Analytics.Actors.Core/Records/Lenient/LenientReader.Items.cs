@@ -11,9 +11,9 @@ internal ref partial struct LenientReader
     // Replaces an unreadable item. It is a valid JSON value but not a valid item.
     private static readonly byte[] Placeholder = JsonText.Zero;
 
-    private int Items(int at, ValueSchema due, int levels)
+    private int Items(int at, ValueSchema schema, int levels)
     {
-        var items = new LenientItems(due.Rank ?? 0, source);
+        var items = new LenientItems(schema.Rank ?? 0, source);
         at = JsonScanner.SkipSpace(json, at + 1);
         while (JsonScanner.At(json, at) != ']')
         {
@@ -31,33 +31,33 @@ internal ref partial struct LenientReader
                 continue;
             }
 
-            var (start, mark) = (at, edits.Count);
+            var (start, editCount) = (at, edits.Count);
             var outside = flaw;
             (fault, faultAt, flaw) = ("", at, null);
-            var end = Value(at, due.Element, levels);
+            var end = Value(at, schema.Element, levels);
             var next = end < 0 ? 0 : JsonScanner.SkipSpace(json, end);
             // If the list is truncated, an unclosed item may contain the following items.
             if (end >= 0 && (next == json.Length ? NextItem(start, UsualBeginning(start)) < 0 : json[next] is (byte)',' or (byte)']'))
             {
-                Add(items, start, end, mark, flaw);
+                Add(items, start, end, editCount, flaw);
                 if (usualBeginning.IsEmpty) usualBeginning = Beginning(start);
             }
             else
             {
                 if (end >= 0) Fail(next, "',' or ']'");
-                UndoEdits(mark);
+                UndoEdits(editCount);
                 flaw = outside;
                 end = FindItemEnd(start);
                 if (lookahead > LookaheadMax) return Failed;
-                var why = ItemFault(start);
+                var reason = ItemFault(start);
                 if (end < 0)
                 {
-                    End(items, start, why);
+                    End(items, start, reason);
                     at = json.Length;
                     break;
                 }
 
-                Add(items, start, end, mark, why);
+                Add(items, start, end, editCount, reason);
                 next = JsonScanner.SkipSpace(json, end);
             }
 
@@ -82,7 +82,7 @@ internal ref partial struct LenientReader
         edits.Add((at, at, "["u8.ToArray()));
         while (true)
         {
-            var (start, mark) = (at, edits.Count);
+            var (start, editCount) = (at, edits.Count);
             (fault, faultAt, flaw) = ("", at, null);
             var end = JsonScanner.At(json, at) == '{' ? Value(at, list.Element, RecordSplitter.DepthMax - 1) : Failed;
             if (end < 0)
@@ -92,7 +92,7 @@ internal ref partial struct LenientReader
                 flaw = ItemFault(start);
             }
 
-            Add(items, start, end, mark, flaw);
+            Add(items, start, end, editCount, flaw);
             at = JsonScanner.SkipSpace(json, end);
             if (at == json.Length || LenientText.Trim(json[at..]).IsEmpty)
             {
@@ -109,20 +109,20 @@ internal ref partial struct LenientReader
     private readonly Rejection ItemFault(int start) => JsonFaults.NotJson("item", json[start..], faultAt - start, fault.Length > 0 ? fault : "an object");
 
     /// <summary>Records an item. An unusable item is replaced by a placeholder, so that the other items can still be separated.</summary>
-    private void Add(LenientItems items, int start, int end, int mark, Rejection? wrong)
+    private void Add(LenientItems items, int start, int end, int editCount, Rejection? rejection)
     {
         if (items.Count == itemsMax) throw new TooManyItemsException(itemsMax);
-        items.Add(start, end, wrong);
-        if (wrong is null) return;
-        UndoEdits(mark);
+        items.Add(start, end, rejection);
+        if (rejection is null) return;
+        UndoEdits(editCount);
         edits.Add((start, end, Placeholder));
     }
 
     /// <summary>Rejects the rest of the input as one item and closes the list.</summary>
-    private void End(LenientItems items, int start, Rejection why)
+    private void End(LenientItems items, int start, Rejection reason)
     {
         var isFirst = items.Count == 0;
-        items.Add(start, json.Length, why);
+        items.Add(start, json.Length, reason);
         edits.Add((start, json.Length, [.. start == json.Length && !isFirst ? ","u8 : [], .. Placeholder, (byte)']']));
         isTruncated = true;
     }
@@ -139,8 +139,8 @@ internal ref partial struct LenientReader
             return next >= 0 ? next : ListEnd(start);
         }
 
-        var behind = Skip(start, isStrict: false);
-        return behind > start && JsonScanner.At(json, behind) is (byte)',' or (byte)']' ? behind : ListEnd(start);
+        var afterItem = Skip(start, isStrict: false);
+        return afterItem > start && JsonScanner.At(json, afterItem) is (byte)',' or (byte)']' ? afterItem : ListEnd(start);
     }
 
     /// <summary>Finds the closing bracket of the list, which is the bracket that a valid rest of the record follows.</summary>
@@ -180,12 +180,12 @@ internal ref partial struct LenientReader
             if (brace <= start || json[brace] != '{') continue;
             var comma = json[..brace].TrimEnd(" \t\r\n"u8).Length - 1;
             if (comma <= start || json[comma] != ',') continue;
-            var (mark, first, firstAt, firstFlaw) = (edits.Count, fault, faultAt, flaw);
+            var (editCount, first, firstAt, firstFlaw) = (edits.Count, fault, faultAt, flaw);
             (fault, faultAt) = ("", brace);
             var end = Value(brace, ValueSchema.Any, RecordSplitter.DepthMax);
             lookahead += (end < 0 ? faultAt : end) - brace;
             (fault, faultAt, flaw) = (first, firstAt, firstFlaw);
-            UndoEdits(mark);
+            UndoEdits(editCount);
             if (end >= 0 && JsonScanner.At(json, JsonScanner.SkipSpace(json, end)) is (byte)',' or (byte)']') return comma;
         }
 

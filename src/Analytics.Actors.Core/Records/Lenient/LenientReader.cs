@@ -57,25 +57,25 @@ internal ref partial struct LenientReader
     private static readonly Rejection TooDeep = new("too-deep", $"The record exceeds the maximum nesting depth of {RecordSplitter.DepthMax} levels.");
 
     /// <summary>Returns the repaired JSON, or the same memory if no repair is needed. Returns null if the text is unrepairable or unusable.</summary>
-    public static ReadOnlyMemory<byte>? Read(ReadOnlyMemory<byte> text, ValueSchema due)
+    public static ReadOnlyMemory<byte>? Read(ReadOnlyMemory<byte> text, ValueSchema schema)
     {
-        var meant = Read(text, due, out _, out var flaw);
-        return flaw is null ? meant : default(ReadOnlyMemory<byte>?);
+        var repaired = Read(text, schema, out _, out var flaw);
+        return flaw is null ? repaired : default(ReadOnlyMemory<byte>?);
     }
 
     /// <param name="items">The items of the record, if it has a list of items.</param>
     /// <param name="flaw">The reason why the whole record is unusable although it is JSON.</param>
     /// <exception cref="TooManyItemsException">A list has more than <paramref name="itemsMax"/> items.</exception>
     public static ReadOnlyMemory<byte>? Read(
-        ReadOnlyMemory<byte> text, ValueSchema due, out LenientItems? items, out Rejection? flaw, int itemsMax = int.MaxValue)
+        ReadOnlyMemory<byte> text, ValueSchema schema, out LenientItems? items, out Rejection? flaw, int itemsMax = int.MaxValue)
     {
-        foreach (var way in Enum.GetValues<Recovery>())
+        foreach (var strategy in Enum.GetValues<Recovery>())
         {
-            var reader = new LenientReader(text) { recovery = way, itemsMax = itemsMax };
-            if (reader.ReadAll(due) is { } meant)
+            var reader = new LenientReader(text) { recovery = strategy, itemsMax = itemsMax };
+            if (reader.ReadAll(schema) is { } repaired)
             {
                 (items, flaw) = (reader.found, reader.flaw);
-                return meant;
+                return repaired;
             }
 
             // Another recovery strategy helps only if the list had a malformed item.
@@ -86,17 +86,18 @@ internal ref partial struct LenientReader
         return null;
     }
 
-    private ReadOnlyMemory<byte>? ReadAll(ValueSchema due)
+    private ReadOnlyMemory<byte>? ReadAll(ValueSchema schema)
     {
         // A trailing zero byte is padding, but a leading one is a schema registry prefix or a length.
         if (JsonScanner.At(json, 0) == 0) return null;
         json.Overlaps(LenientText.Trim(json), out var start);
         if (JsonScanner.SkipSpace(json, 0) < start) edits.Add((0, start, []));
-        var end = Value(start, due, RecordSplitter.DepthMax);
-        if (end >= 0 && JsonScanner.At(json, JsonScanner.SkipSpace(json, end)) == '{' && (due.ListForm ?? (due.Rank is null ? null : due)) is { } several)
+        var end = Value(start, schema, RecordSplitter.DepthMax);
+        if (end >= 0 && JsonScanner.At(json, JsonScanner.SkipSpace(json, end)) == '{'
+            && (schema.ListForm ?? (schema.Rank is null ? null : schema)) is { } listSchema)
         {
             UndoEdits(0);
-            end = Values(start, several);
+            end = Values(start, listSchema);
         }
 
         if (end < 0 || !LenientText.Trim(json[end..]).IsEmpty) return null;
@@ -125,38 +126,39 @@ internal ref partial struct LenientReader
 
     /// <summary>Reads the value at a position. Returns the position after the value, or -1.</summary>
     /// <param name="levels">The maximum nesting depth of objects and lists. Deeper nesting is a flaw.</param>
-    private int Value(int at, ValueSchema due, int levels)
+    private int Value(int at, ValueSchema schema, int levels)
     {
         switch (JsonScanner.At(json, at))
         {
             case (byte)'"' or (byte)'\'':
-                return Text(at, due, levels);
+                return Text(at, schema, levels);
             case (byte)'{' or (byte)'[' when levels == 0:
                 flaw ??= TooDeep;
                 return Skip(at, isStrict: true);
-            case (byte)'{' when due.Kind == FieldType.List && JsonScanner.At(json, JsonScanner.SkipSpace(json, at + 1)) != '}':
-                return WrapInList(at, due, levels);
-            case (byte)'{' when due.Kind is FieldType.Number or FieldType.Text or FieldType.Boolean && Typed(at, due, levels) is var typed and >= 0:
+            case (byte)'{' when schema.Kind == FieldType.List && JsonScanner.At(json, JsonScanner.SkipSpace(json, at + 1)) != '}':
+                return WrapInList(at, schema, levels);
+            case (byte)'{' when schema.Kind is FieldType.Number or FieldType.Text or FieldType.Boolean && Typed(at, schema, levels) is var typed and >= 0:
                 return typed;
             case (byte)'{':
-                return Object(at, due.Kind == FieldType.Object ? due : ValueSchema.Any, levels - 1);
-            case (byte)'[' when due.Kind == FieldType.Object:
-                return due.ListForm is { } several ? Items(at, several, levels - 1) : OnlyElement(at, due, levels);
+                return Object(at, schema.Kind == FieldType.Object ? schema : ValueSchema.Any, levels - 1);
+            case (byte)'[' when schema.Kind == FieldType.Object:
+                return schema.ListForm is { } listSchema ? Items(at, listSchema, levels - 1) : OnlyElement(at, schema, levels);
             case (byte)'[':
-                return due.Rank is null ? List(at, due.Kind == FieldType.List ? due.Element : ValueSchema.Any, levels - 1) : Items(at, due, levels - 1);
+                return schema.Rank is null ? List(at, schema.Kind == FieldType.List ? schema.Element : ValueSchema.Any, levels - 1)
+                    : Items(at, schema, levels - 1);
             default:
-                return Scalar(at, due, levels);
+                return Scalar(at, schema, levels);
         }
     }
 
     /// <summary>Wraps a single value in a list where a list is expected.</summary>
-    private int WrapInList(int at, ValueSchema due, int levels)
+    private int WrapInList(int at, ValueSchema schema, int levels)
     {
         edits.Add((at, at, "["u8.ToArray()));
-        var end = Value(at, due.Element, levels);
+        var end = Value(at, schema.Element, levels);
         if (end < 0) return Failed;
         edits.Add((end, end, "]"u8.ToArray()));
-        if (due.Rank is not { } rank) return end;
+        if (schema.Rank is not { } rank) return end;
         var items = new LenientItems(rank, source);
         items.Add(at, end);
         Keep(items);
@@ -164,13 +166,13 @@ internal ref partial struct LenientReader
     }
 
     /// <summary>Converts a list of objects, one per gun, to an object of lists if the schema expects a list with one value per gun in every field.</summary>
-    private int Transposed(int at, ValueSchema due, int levels)
+    private int Transposed(int at, ValueSchema schema, int levels)
     {
         var end = JsonScanner.SkipValue(json, at, levels);
-        if (end < 0 || due.Fields.Count == 0 || due.Fields.Any(member => member.Value.Kind != FieldType.List)) return Failed;
+        if (end < 0 || schema.Fields.Count == 0 || schema.Fields.Any(field => field.Value.Kind != FieldType.List)) return Failed;
         var list = JsonElement.Parse(json[at..end]);
-        if (list.GetArrayLength() < 2 || Transposed(list) is not { } lists || new LenientReader(lists).ReadAll(due) is not { } meant) return Failed;
-        edits.Add((at, end, meant.ToArray()));
+        if (list.GetArrayLength() < 2 || Transposed(list) is not { } lists || new LenientReader(lists).ReadAll(schema) is not { } repaired) return Failed;
+        edits.Add((at, end, repaired.ToArray()));
         return end;
     }
 
@@ -178,17 +180,17 @@ internal ref partial struct LenientReader
     public static byte[]? Transposed(JsonElement list)
     {
         var objects = list.EnumerateArray().ToList();
-        if (objects.Exists(one => one.ValueKind != JsonValueKind.Object)) return null;
+        if (objects.Exists(element => element.ValueKind != JsonValueKind.Object)) return null;
         var lists = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(lists))
         {
             writer.WriteStartObject();
-            foreach (var name in objects.SelectMany(one => one.EnumerateObject()).Select(member => member.Name).Distinct())
+            foreach (var name in objects.SelectMany(element => element.EnumerateObject()).Select(field => field.Name).Distinct())
             {
                 writer.WriteStartArray(name);
-                foreach (var one in objects)
+                foreach (var element in objects)
                 {
-                    if (one.TryGetProperty(name, out var value)) value.WriteTo(writer);
+                    if (element.TryGetProperty(name, out var value)) value.WriteTo(writer);
                     else writer.WriteNullValue();
                 }
 
@@ -202,15 +204,15 @@ internal ref partial struct LenientReader
     }
 
     /// <summary>Handles a list where an object is expected. A list with a single object is unwrapped.</summary>
-    private int OnlyElement(int at, ValueSchema due, int levels)
+    private int OnlyElement(int at, ValueSchema schema, int levels)
     {
-        if (Transposed(at, due, levels) is var behind and >= 0) return behind;
+        if (Transposed(at, schema, levels) is var afterList and >= 0) return afterList;
         var start = JsonScanner.SkipSpace(json, at + 1);
         if (JsonScanner.At(json, start) == '{')
         {
-            var mark = edits.Count;
+            var editCount = edits.Count;
             edits.Add((at, start, []));
-            var end = Object(start, due, levels - 1);
+            var end = Object(start, schema, levels - 1);
             var close = end < 0 ? 0 : JsonScanner.SkipSpace(json, end);
             if (end >= 0 && JsonScanner.At(json, close) == ']')
             {
@@ -218,18 +220,18 @@ internal ref partial struct LenientReader
                 return close + 1;
             }
 
-            UndoEdits(mark);
+            UndoEdits(editCount);
         }
 
         return List(at, ValueSchema.Any, levels - 1);
     }
 
-    private int Scalar(int at, ValueSchema due, int levels)
+    private int Scalar(int at, ValueSchema schema, int levels)
     {
         var end = JsonScanner.SkipValue(json, at, 0);
         if (end >= 0 && IsDelimiter(end))
-            return due.Kind == FieldType.List && due.Element.Kind != FieldType.Object && json[at] is >= (byte)'0' and <= (byte)'9' or (byte)'-'
-                ? WrapInList(at, due, levels)
+            return schema.Kind == FieldType.List && schema.Element.Kind != FieldType.Object && json[at] is >= (byte)'0' and <= (byte)'9' or (byte)'-'
+                ? WrapInList(at, schema, levels)
                 : end;
         for (end = at; !IsDelimiter(end); end++)
         {
@@ -244,40 +246,40 @@ internal ref partial struct LenientReader
         (uint)at >= (uint)json.Length || json[at] is (byte)',' or (byte)']' or (byte)'}' or (byte)' ' or (byte)'\n' or (byte)'\r' or (byte)'\t';
 
     /// <summary>Unwraps a value from an object that names its type. Returns -1 if the object is not such a wrapper.</summary>
-    private int Typed(int at, ValueSchema due, int levels)
+    private int Typed(int at, ValueSchema schema, int levels)
     {
         var end = JsonScanner.SkipValue(json, at, levels);
         if (end < 0) return Failed;
         var value = TypedValue.Of(json[at..end]);
         if (value[0] == '{') return Failed;
-        edits.Add((at, end, (value[0] == '"' ? Coerce(value, due, levels) : null) ?? value.ToArray()));
+        edits.Add((at, end, (value[0] == '"' ? Coerce(value, schema, levels) : null) ?? value.ToArray()));
         return end;
     }
 
-    private int Text(int at, ValueSchema due, int levels)
+    private int Text(int at, ValueSchema schema, int levels)
     {
         var end = TextEnd(at);
         if (end < 0) return Fail(at, "a string with a closing quote");
-        var mended = RepairString(at, end);
-        if ((Coerce(mended ?? json[at..end], due, levels) ?? mended) is { } written) edits.Add((at, end, written));
+        var repaired = RepairString(at, end);
+        if ((Coerce(repaired ?? json[at..end], schema, levels) ?? repaired) is { } written) edits.Add((at, end, written));
         return end;
     }
 
     /// <summary>Returns the repaired string, or null if the string is already valid JSON.</summary>
     private byte[]? RepairString(int at, int end)
     {
-        var mended = StringRepair.Repair(json[at..end]);
-        if (mended is not null && !Utf8.IsValid(mended)) flaw ??= StringRepair.InvalidUtf8("A string", json[at..end]);
-        return mended;
+        var repaired = StringRepair.Repair(json[at..end]);
+        if (repaired is not null && !Utf8.IsValid(repaired)) flaw ??= StringRepair.InvalidUtf8("A string", json[at..end]);
+        return repaired;
     }
 
     /// <summary>Converts a string to the expected type. Returns null if the conversion is uncertain.</summary>
-    private byte[]? Coerce(ReadOnlySpan<byte> quoted, ValueSchema due, int levels)
+    private byte[]? Coerce(ReadOnlySpan<byte> quoted, ValueSchema schema, int levels)
     {
-        if (due.Kind is FieldType.Any or FieldType.Text or FieldType.Time or FieldType.LocalTime || !Utf8.IsValid(quoted)) return null;
+        if (schema.Kind is FieldType.Any or FieldType.Text or FieldType.Time or FieldType.LocalTime || !Utf8.IsValid(quoted)) return null;
         var text = LenientText.Trim(JsonText.Unescape(quoted));
         if (LenientText.IsPlaceholder(text)) return JsonText.Null;
-        switch (due.Kind)
+        switch (schema.Kind)
         {
             case FieldType.Number:
                 return LenientNumber.Read(text);
@@ -288,17 +290,18 @@ internal ref partial struct LenientReader
         if (text[0] is (byte)'{' or (byte)'[' or (byte)'"')
         {
             var inside = new LenientReader(text.ToArray()) { recovery = recovery, itemsMax = itemsMax };
-            var meant = inside.ReadAll(due);
+            var repaired = inside.ReadAll(schema);
             hasTriedRecovery |= inside.hasTriedRecovery;
             flaw ??= inside.flaw;
-            if (meant is null) return null;
+            if (repaired is null) return null;
             if (inside.found is { } items) Keep(items);
-            return meant.Value.ToArray();
+            return repaired.Value.ToArray();
         }
 
         // Wrap a single string where a list is expected, unless it contains separators and may itself be a list.
-        if (due.Kind != FieldType.List || due.Element.Kind == FieldType.Object || Encoding.UTF8.GetString(text).AsSpan().ContainsAny(Separators)) return null;
-        var element = due.Element.Kind is FieldType.Any or FieldType.Text ? quoted : Coerce(quoted, due.Element, levels);
+        if (schema.Kind != FieldType.List || schema.Element.Kind == FieldType.Object || Encoding.UTF8.GetString(text).AsSpan().ContainsAny(Separators))
+            return null;
+        var element = schema.Element.Kind is FieldType.Any or FieldType.Text ? quoted : Coerce(quoted, schema.Element, levels);
         return element.IsEmpty ? null : [(byte)'[', .. element, (byte)']'];
     }
 
@@ -318,23 +321,23 @@ internal ref partial struct LenientReader
         }
     }
 
-    private int Object(int at, ValueSchema due, int levels)
+    private int Object(int at, ValueSchema schema, int levels)
     {
-        var chosen = due.Fields.Count == 0 ? [] : MatchFields(at, due);
+        var chosen = schema.Fields.Count == 0 ? [] : MatchFields(at, schema);
         at = JsonScanner.SkipSpace(json, at + 1);
         if (JsonScanner.At(json, at) == '}') return at + 1;
         for (var number = 0; ; number++)
         {
             var end = IsQuote(at) ? TextEnd(at) : Failed;
             if (end < 0) return Fail(at, "a field name in double quotes");
-            var member = Array.IndexOf(chosen, number);
-            var name = member >= 0 && !json[(at + 1)..(end - 1)].SequenceEqual(due.Fields[member].Name)
-                ? [(byte)'"', .. System.Text.Json.JsonEncodedText.Encode(due.Fields[member].Name).EncodedUtf8Bytes, (byte)'"']
+            var field = Array.IndexOf(chosen, number);
+            var name = field >= 0 && !json[(at + 1)..(end - 1)].SequenceEqual(schema.Fields[field].Name)
+                ? [(byte)'"', .. System.Text.Json.JsonEncodedText.Encode(schema.Fields[field].Name).EncodedUtf8Bytes, (byte)'"']
                 : RepairString(at, end);
             if (name is not null) edits.Add((at, end, name));
             at = JsonScanner.SkipSpace(json, end);
             if (JsonScanner.At(json, at) != ':') return Fail(at, "':'");
-            at = Value(JsonScanner.SkipSpace(json, at + 1), member >= 0 ? due.Fields[member].Value : ValueSchema.Any, levels);
+            at = Value(JsonScanner.SkipSpace(json, at + 1), field >= 0 ? schema.Fields[field].Value : ValueSchema.Any, levels);
             if (at < 0) return Failed;
             at = JsonScanner.SkipSpace(json, at);
             var next = JsonScanner.At(json, at);
@@ -352,10 +355,10 @@ internal ref partial struct LenientReader
     }
 
     /// <summary>Returns the index of the matching field for each schema field, or -1 if no field or several fields match.</summary>
-    private int[] MatchFields(int at, ValueSchema due)
+    private int[] MatchFields(int at, ValueSchema schema)
     {
-        var chosen = new int[due.Fields.Count];
-        var others = new int[chosen.Length];
+        var chosen = new int[schema.Fields.Count];
+        var variantCounts = new int[chosen.Length];
         Array.Fill(chosen, -1);
         at = JsonScanner.SkipSpace(json, at + 1);
         for (var number = 0; IsQuote(at); number++)
@@ -364,22 +367,22 @@ internal ref partial struct LenientReader
             if (end < 0) break;
             var name = JsonText.Unescape(StringRepair.Repair(json[at..end]) ?? json[at..end]);
             var (same, first) = (-1, -1);
-            for (var member = 0; member < chosen.Length && same < 0; member++)
+            for (var field = 0; field < chosen.Length && same < 0; field++)
             {
-                var likeness = LenientName.Compare(name, due.Fields[member].Name);
-                if (likeness == NameMatch.Exact) same = member;
-                else if (likeness == NameMatch.Variant && first < 0) first = member;
+                var match = LenientName.Compare(name, schema.Fields[field].Name);
+                if (match == NameMatch.Exact) same = field;
+                else if (match == NameMatch.Variant && first < 0) first = field;
             }
 
-            if (same >= 0) (chosen[same], others[same]) = (number, int.MinValue);
-            else if (first >= 0 && others[first]++ == 0) chosen[first] = number;
+            if (same >= 0) (chosen[same], variantCounts[same]) = (number, int.MinValue);
+            else if (first >= 0 && variantCounts[first]++ == 0) chosen[first] = number;
             end = Skip(JsonScanner.SkipSpace(json, end), isStrict: false);
             if (JsonScanner.At(json, end) != ',') break;
             at = JsonScanner.SkipSpace(json, end + 1);
         }
 
-        for (var member = 0; member < chosen.Length; member++)
-            if (others[member] > 1) chosen[member] = -1;
+        for (var field = 0; field < chosen.Length; field++)
+            if (variantCounts[field] > 1) chosen[field] = -1;
         return chosen;
     }
 
@@ -435,7 +438,7 @@ internal ref partial struct LenientReader
         return isStrict ? Failed : json.Length;
     }
 
-    private void UndoEdits(int mark) => edits.RemoveRange(mark, edits.Count - mark);
+    private void UndoEdits(int editCount) => edits.RemoveRange(editCount, edits.Count - editCount);
 
     private void Keep(LenientItems items)
     {

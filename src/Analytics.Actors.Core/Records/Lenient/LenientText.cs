@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Records.Lenient;
 internal static class LenientText
 {
     // Whitespace and control characters, including the zero byte that terminates C strings.
-    private static readonly byte[] Padding = [.. Enumerable.Range(0, ' ' + 1).Select(letter => (byte)letter), 0x7F];
+    private static readonly byte[] Padding = [.. Enumerable.Range(0, ' ' + 1).Select(character => (byte)character), 0x7F];
 
     // Unicode spaces and the byte order mark.
     private static readonly byte[][] WideBlanks = [.. "\uFEFF\u00A0\u3000\u200B\u2009\u202F".Select(blank => Encoding.UTF8.GetBytes(blank.ToString()))];
@@ -38,11 +38,11 @@ internal static class LenientText
     public static bool IsPlaceholder(ReadOnlySpan<byte> text)
     {
         if (text.IsEmpty || IsNonFinite(text)) return true;
-        foreach (var nothing in Placeholders)
-            if (Ascii.EqualsIgnoreCase(text, nothing)) return true;
+        foreach (var placeholder in Placeholders)
+            if (Ascii.EqualsIgnoreCase(text, placeholder)) return true;
         // A run of dashes, such as "--" or "—", is also a placeholder.
-        foreach (var letter in Encoding.UTF8.GetString(text[..Math.Min(text.Length, 16)]))
-            if (letter is not ('-' or '\u2013' or '\u2014')) return false;
+        foreach (var character in Encoding.UTF8.GetString(text[..Math.Min(text.Length, 16)]))
+            if (character is not ('-' or '\u2013' or '\u2014')) return false;
         return text.Length <= 16;
     }
 

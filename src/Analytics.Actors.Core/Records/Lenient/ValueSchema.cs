@@ -12,7 +12,7 @@ internal sealed class ValueSchema(FieldType kind = FieldType.Any)
     /// <summary>The schema of a value without an expected type.</summary>
     public static readonly ValueSchema Any = new();
 
-    private readonly List<(byte[] Name, ValueSchema Value)> members = [];
+    private readonly List<(byte[] Name, ValueSchema Value)> fields = [];
 
     public FieldType Kind { get; private set; } = kind;
 
@@ -26,7 +26,7 @@ internal sealed class ValueSchema(FieldType kind = FieldType.Any)
     public ValueSchema? ListForm { get; init; }
 
     /// <summary>The fields of an object that the pipeline reads.</summary>
-    public IReadOnlyList<(byte[] Name, ValueSchema Value)> Fields => members;
+    public IReadOnlyList<(byte[] Name, ValueSchema Value)> Fields => fields;
 
     /// <summary>Declares the type at the end of a dotted path. The intermediate nodes become objects.</summary>
     public ValueSchema Add(string? path, FieldType kind, FieldType element = FieldType.Any)
@@ -47,9 +47,9 @@ internal sealed class ValueSchema(FieldType kind = FieldType.Any)
 
     public ValueSchema GetOrAddField(byte[] name, ValueSchema? added)
     {
-        foreach (var member in members)
-            if (member.Name.AsSpan().SequenceEqual(name)) return member.Value;
-        members.Add((name, added ?? new ValueSchema()));
-        return members[^1].Value;
+        foreach (var field in fields)
+            if (field.Name.AsSpan().SequenceEqual(name)) return field.Value;
+        fields.Add((name, added ?? new ValueSchema()));
+        return fields[^1].Value;
     }
 }

@@ -34,10 +34,10 @@ internal ref struct TimeText
     /// <param name="isDayFirst">Whether the day comes first in a date such as <c>04/11/2025</c>. Null if unknown.</param>
     public static bool TryRead(Span<char> text, bool? isDayFirst, out ParsedTime time)
     {
-        foreach (ref var letter in text)
+        foreach (ref var character in text)
         {
-            if (letter is >= '\uFF01' and <= '\uFF5E') letter -= '\uFEE0';
-            else if (char.IsWhiteSpace(letter) || letter == '\uFEFF') letter = ' ';
+            if (character is >= '\uFF01' and <= '\uFF5E') character -= '\uFEE0';
+            else if (char.IsWhiteSpace(character) || character == '\uFEFF') character = ' ';
         }
 
         ReadOnlySpan<char> trimmed = text.Trim(' ');

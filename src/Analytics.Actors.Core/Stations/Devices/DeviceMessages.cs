@@ -16,26 +16,26 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
     // An OCPP frame can expand to many items, and an event must fit into a message.
     private const int EventBytesMax = 256 * 1024;
 
-    private readonly List<RecordParts> pending = [];
+    private readonly List<RecordEvents> pending = [];
 
     // The newest event of each station. Only that event can take more items, which keeps the order of a station's items.
-    private readonly Dictionary<string, (RecordParts Record, ItemOrigin Origin, int Bytes)> newest = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (RecordEvents Record, ItemOrigin Origin, int Bytes)> newest = new(StringComparer.Ordinal);
 
     public void Add(string station, string topic, ReadOnlySpan<byte> item, in ItemOrigin origin, string? traceParent)
     {
         var ofRecord = origin with { Index = 0 };
         if (!newest.TryGetValue(station, out var open) || open.Origin != ofRecord || open.Bytes + item.Length > EventBytesMax)
         {
-            open = (new RecordParts
+            open = (new RecordEvents
             {
                 Topic = origin.Source.Topic, Incarnation = origin.Source.Incarnation, Partition = origin.Source.Partition, Offset = origin.Offset,
                 TimestampMs = origin.TimestampMs, PreviousOffset = -1, Rules = settings.ConfigurationVersion, FromDevice = true,
-                Warm = origin.IsWarm, TraceParent = traceParent ?? "", Parts = { new Part { Station = station, Index = origin.Index } },
+                Warm = origin.IsWarm, TraceParent = traceParent ?? "", Events = { new RecordEvent { Station = station, Index = origin.Index } },
             }, ofRecord, 0);
             pending.Add(open.Record);
         }
 
-        var part = open.Record.Parts[0];
+        var part = open.Record.Events[0];
         part.Items.Add(ByteString.CopyFrom(item));
         part.ItemTopics.Add(topic);
         part.ItemIndexes.Add(origin.Index);
@@ -47,8 +47,8 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
     {
         foreach (var record in pending)
         {
-            outputs.Forward(Murmur2.Partition(record.Parts[0].Station, settings.ShardCount), record);
-            newest.Remove(record.Parts[0].Station);
+            outputs.Forward(Murmur2.Partition(record.Events[0].Station, settings.ShardCount), record);
+            newest.Remove(record.Events[0].Station);
         }
 
         pending.Clear();

@@ -69,27 +69,28 @@ internal static class Fill
 
             var after = i + 1;
             while (after < sequence.Count && !sequence.IsKnown(after)) after++;
-            for (var hole = i; hole < after; hole++) FillMissing(ref sequence, times, strategy, before, hole, after);
+            for (var missing = i; missing < after; missing++) FillMissing(ref sequence, times, strategy, before, missing, after);
             i = after;
         }
     }
 
-    private static void FillMissing<T>(ref T sequence, ReadOnlySpan<long> times, FillStrategy strategy, int before, int hole, int after)
+    private static void FillMissing<T>(ref T sequence, ReadOnlySpan<long> times, FillStrategy strategy, int before, int missing, int after)
         where T : IFillSequence, allows ref struct
     {
         var hasAfter = after < sequence.Count;
-        if (strategy == FillStrategy.Zero) sequence.SetZero(hole);
-        else if (strategy == FillStrategy.Linear && before >= 0 && hasAfter) sequence.Interpolate(before, after, Weight(times, before, hole, after), hole);
-        else if (before >= 0) sequence.Copy(before, hole);
-        else if (hasAfter) sequence.Copy(after, hole);
+        if (strategy == FillStrategy.Zero) sequence.SetZero(missing);
+        else if (strategy == FillStrategy.Linear && before >= 0 && hasAfter)
+            sequence.Interpolate(before, after, Weight(times, before, missing, after), missing);
+        else if (before >= 0) sequence.Copy(before, missing);
+        else if (hasAfter) sequence.Copy(after, missing);
     }
 
     /// <summary>Returns the relative position of a missing value between its known neighbors, by time if times are given and otherwise by index.</summary>
-    private static double Weight(ReadOnlySpan<long> times, int before, int hole, int after)
+    private static double Weight(ReadOnlySpan<long> times, int before, int missing, int after)
     {
-        if (!times.IsEmpty && times[before] < times[hole] && times[hole] < times[after])
-            return ((double)times[hole] - times[before]) / ((double)times[after] - times[before]);
-        return (double)(hole - before) / (after - before);
+        if (!times.IsEmpty && times[before] < times[missing] && times[missing] < times[after])
+            return ((double)times[missing] - times[before]) / ((double)times[after] - times[before]);
+        return (double)(missing - before) / (after - before);
     }
 
     private static double Between(double before, double after, double weight)

@@ -24,14 +24,14 @@ internal static class GridAdvice
         string[] known = [.. plan.Topic.StationPaths, plan.Topic.TimeField ?? "", keys, .. plan.Series.Concat(plan.RowSeries).Select(series => series.Source)];
         var around = keys.Contains('.', StringComparison.Ordinal) ? keys[..(keys.LastIndexOf('.') + 1)] : "";
         var part = new[] { "", around }.Distinct()
-            .SelectMany(path => rows.SelectMany(row => Members(At(row, path))).Select(name => path + name).Distinct()).Except(known)
-            .OrderBy(path => At(rows[0], path) is { ValueKind: JsonValueKind.Number }).FirstOrDefault(TellsApart);
+            .SelectMany(path => rows.SelectMany(row => FieldNames(At(row, path))).Select(name => path + name).Distinct()).Except(known)
+            .OrderBy(path => At(rows[0], path) is { ValueKind: JsonValueKind.Number }).FirstOrDefault(Distinguishes);
         return part is null ? "No other field distinguishes these keys, so the producer must make them unique"
             : part.Contains("hour", StringComparison.OrdinalIgnoreCase) ? $"The field {part} is part of the time. Send the full timestamp in one field"
             : $"Set \"keys\": [\"{part}\", \"{keys}\"] to distinguish the keys";
 
         // A cabinet id repeats across keys, which rules out measurements.
-        bool TellsApart(string path)
+        bool Distinguishes(string path)
         {
             var (seen, parts) = (new HashSet<(string, string, string)>(), new List<string>());
             foreach (var row in rows)
@@ -52,23 +52,23 @@ internal static class GridAdvice
     /// <param name="other">Another row with a different time, or empty if there is none.</param>
     public static string? FindTime(WindowPlan plan, ReadOnlySpan<byte> item, ReadOnlySpan<byte> other = default)
     {
-        var members = new ItemFields(item);
-        while (members.MoveNext())
+        var fields = new ItemFields(item);
+        while (fields.MoveNext())
         {
-            var name = JsonText.Display(members.Name[1..^1]);
+            var name = JsonText.Display(fields.Name[1..^1]);
             // Only numbers with the length of Unix seconds or milliseconds are candidates. Other numbers could mean anything.
-            if (!members.Value.StartsWith("\""u8) && members.Value.Length is not (10 or 13)) continue;
-            if (plan.Topic.StationPaths.Contains(name) || !EventTime.TryRead(members.Value, out _)) continue;
-            if (other.IsEmpty || Differs(members, other)) return name;
+            if (!fields.Value.StartsWith("\""u8) && fields.Value.Length is not (10 or 13)) continue;
+            if (plan.Topic.StationPaths.Contains(name) || !EventTime.TryRead(fields.Value, out _)) continue;
+            if (other.IsEmpty || Differs(fields, other)) return name;
         }
 
         return null;
 
-        static bool Differs(in ItemFields member, ReadOnlySpan<byte> other)
+        static bool Differs(in ItemFields field, ReadOnlySpan<byte> other)
         {
-            var members = new ItemFields(other);
-            while (members.MoveNext())
-                if (members.Name.SequenceEqual(member.Name)) return !members.Value.SequenceEqual(member.Value);
+            var fields = new ItemFields(other);
+            while (fields.MoveNext())
+                if (fields.Name.SequenceEqual(field.Name)) return !fields.Value.SequenceEqual(field.Value);
             return false;
         }
     }
@@ -94,6 +94,6 @@ internal static class GridAdvice
         return row;
     }
 
-    private static IEnumerable<string> Members(JsonElement? value) =>
-        value is { ValueKind: JsonValueKind.Object } json ? json.EnumerateObject().Select(member => member.Name) : [];
+    private static IEnumerable<string> FieldNames(JsonElement? value) =>
+        value is { ValueKind: JsonValueKind.Object } json ? json.EnumerateObject().Select(property => property.Name) : [];
 }

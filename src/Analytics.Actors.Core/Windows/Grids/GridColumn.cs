@@ -65,34 +65,34 @@ internal sealed class GridColumn
 
     /// <summary>Combines the rows of two columns into a new column. Returns null if the numbers must be merged one by one.</summary>
     /// <param name="held">The existing column. Null means that all of its values are missing.</param>
-    /// <param name="part">The incoming column. Null means that all of its values are missing.</param>
-    /// <param name="from">For each row: a row index in <paramref name="held"/>, the bitwise complement of a row index in <paramref name="part"/>, or
+    /// <param name="incoming">The incoming column. Null means that all of its values are missing.</param>
+    /// <param name="from">For each row: a row index in <paramref name="held"/>, the bitwise complement of a row index in <paramref name="incoming"/>, or
     /// <see cref="NoRow"/>.</param>
-    public static GridColumn? Spliced(GridColumn? held, GridColumn? part, ReadOnlySpan<int> from, int width)
+    public static GridColumn? Spliced(GridColumn? held, GridColumn? incoming, ReadOnlySpan<int> from, int width)
     {
-        if (held?.Exact is not null || part?.Exact is not null) return null;
-        if (held?.doubles is not null || part?.doubles is not null)
+        if (held?.Exact is not null || incoming?.Exact is not null) return null;
+        if (held?.doubles is not null || incoming?.doubles is not null)
         {
             var values = new double[from.Length * width];
             Array.Fill(values, double.NaN);
             for (var row = 0; row < from.Length; row++)
                 if (from[row] != NoRow)
-                    (from[row] < 0 ? part : held)?.CopyTo((from[row] < 0 ? ~from[row] : from[row]) * width, values.AsSpan(row * width, width));
+                    (from[row] < 0 ? incoming : held)?.CopyTo((from[row] < 0 ? ~from[row] : from[row]) * width, values.AsSpan(row * width, width));
             return Of(values, width, null);
         }
 
-        var decimals = Math.Max(held?.decimals ?? 0, part?.decimals ?? 0);
-        if (Scaled(held, decimals) is not { } ofHeld || Scaled(part, decimals) is not { } ofPart) return null;
+        var decimals = Math.Max(held?.decimals ?? 0, incoming?.decimals ?? 0);
+        if (Scaled(held, decimals) is not { } ofHeld || Scaled(incoming, decimals) is not { } ofIncoming) return null;
         var integers = GC.AllocateUninitializedArray<int>(from.Length * width);
         for (int row = 0, next; row < from.Length; row = next)
         {
             // Consecutive rows are copied together.
-            var isPart = from[row] < 0;
-            for (next = row + 1; next < from.Length && from[row] != NoRow && from[next] == from[next - 1] + (isPart ? -1 : 1); next++) { }
+            var isIncoming = from[row] < 0;
+            for (next = row + 1; next < from.Length && from[row] != NoRow && from[next] == from[next - 1] + (isIncoming ? -1 : 1); next++) { }
             var to = integers.AsSpan(row * width, (next - row) * width);
-            var source = isPart ? ofPart : ofHeld;
+            var source = isIncoming ? ofIncoming : ofHeld;
             if (from[row] == NoRow || source.Length == 0) to.Fill(Missing);
-            else source.AsSpan((isPart ? ~from[row] : from[row]) * width, to.Length).CopyTo(to);
+            else source.AsSpan((isIncoming ? ~from[row] : from[row]) * width, to.Length).CopyTo(to);
         }
 
         return new GridColumn(integers, decimals, null, width, null);
@@ -188,8 +188,8 @@ internal sealed class GridColumn
         }
 
         for (; done < from.Length; done++) values[done] = from[done] / power;
-        for (var hole = hasMissing ? from.IndexOf(Missing) : -1; hole >= 0 && hole < from.Length; hole++)
-            if (from[hole] == Missing) values[hole] = double.NaN;
+        for (var missing = hasMissing ? from.IndexOf(Missing) : -1; missing >= 0 && missing < from.Length; missing++)
+            if (from[missing] == Missing) values[missing] = double.NaN;
     }
 
     /// <summary>Returns the column as doubles, with missing values filled by the strategy. Stored doubles are not copied if nothing is filled.</summary>
@@ -216,10 +216,10 @@ internal sealed class GridColumn
     public void WriteDecimals(int rows, bool keyed, FilledColumn? filled, IBufferWriter<byte> destination)
     {
         // The buffer holds one block of numbers, plus brackets and a comma.
-        const int Numbers = DecimalText.NumbersMax, Room = Numbers * DecimalText.BytesPerNumber + 8;
+        const int Numbers = DecimalText.NumbersMax, Capacity = Numbers * DecimalText.BytesPerNumber + 8;
         var text = new DecimalText(decimals);
         var (lists, width) = keyed ? (rows, Width) : (1, rows);
-        var json = destination.GetSpan(Room);
+        var json = destination.GetSpan(Capacity);
         var at = 0;
         json[at++] = (byte)'[';
         for (var list = 0; list < lists; list++)
@@ -227,7 +227,7 @@ internal sealed class GridColumn
             if (keyed) json[at++] = (byte)'[';
             for (var i = 0; i < width; i += Numbers)
             {
-                if (json.Length - at < Room) Next(destination, ref json, ref at);
+                if (json.Length - at < Capacity) Next(destination, ref json, ref at);
                 var (from, count) = (list * width + i, Math.Min(Numbers, width - i));
                 at += text.Write(integers.AsSpan(from, count), Missing, filled is null ? default : filled.Values.AsSpan(from, count), json[at..]);
             }
@@ -237,7 +237,7 @@ internal sealed class GridColumn
             if (!keyed) break;
             json[at++] = (byte)']';
             if (list + 1 < lists) json[at++] = (byte)',';
-            if (json.Length - at < Room) Next(destination, ref json, ref at);
+            if (json.Length - at < Capacity) Next(destination, ref json, ref at);
         }
 
         json[at++] = (byte)']';
@@ -246,7 +246,7 @@ internal sealed class GridColumn
         static void Next(IBufferWriter<byte> destination, ref Span<byte> json, ref int at)
         {
             destination.Advance(at);
-            json = destination.GetSpan(Room);
+            json = destination.GetSpan(Capacity);
             at = 0;
         }
     }

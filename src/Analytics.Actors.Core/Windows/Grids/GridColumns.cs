@@ -95,10 +95,10 @@ internal sealed record GridColumns
             if (rows.Rows[row].LocalMs > newest.LocalMs) newest = rows.Rows[row];
         }
 
-        var (saidMs, ranks) = GridRank.Of(rows, places, axis.PeriodMs, columnOfKey, keys.Length);
+        var (recordMs, ranks) = GridRank.Of(rows, places, axis.PeriodMs, columnOfKey, keys.Length);
         return new GridColumns
         {
-            OldestRowMs = oldest, RecordMs = saidMs, Ranks = ranks, HasEarly = places.HasEarly,
+            OldestRowMs = oldest, RecordMs = recordMs, Ranks = ranks, HasEarly = places.HasEarly,
             Axis = axis, EndLocalMs = places.EndLocalMs, AlignNewest = topic.Align == GridAlignment.Newest, WithT = newest.WithT, Count = places.Newest.Length,
             Keys = keys, RowTimes = Times(rows, places, axis.PeriodMs), Keyed = keyed, Single = single,
         };
@@ -147,21 +147,23 @@ internal sealed record GridColumns
             }
 
             var placeMs = PeriodLocalMs(row);
-            var (ownMs, saidMs) = rank is { } known && GridRank.Times(known) is var times ? (placeMs + times.Row, placeMs + times.Said) : (placeMs, RecordMs);
+            var (ownMs, recordMs) = rank is { } known && GridRank.Times(known) is var times
+                ? (placeMs + times.Row, placeMs + times.Record)
+                : (placeMs, RecordMs);
             ownMs = timeMs ?? ownMs;
-            rows.Add(new GridRows.Row(axis == Axis ? ownMs : axis.Of(Axis.UtcMs(ownMs)), saidMs, WithT,
+            rows.Add(new GridRows.Row(axis == Axis ? ownMs : axis.Of(Axis.UtcMs(ownMs)), recordMs, WithT,
                 keys.Count == ids.Length ? ids : [.. keys.Select(key => ids[key])], start));
         }
     }
 
     /// <summary>Returns the grid without the rows in a time range, for a merge. Returns null if one of those rows comes from a later record.</summary>
-    public GridColumns? Without(long fromMs, long untilMs, long saidMs)
+    public GridColumns? Without(long fromMs, long untilMs, long recordMs)
     {
         long[]? times = null;
         for (var row = 0; row < Count; row++)
         {
             if (!HasRow(row) || RowTimeMs(row) < fromMs || RowTimeMs(row) > untilMs) continue;
-            if (RecordMsOf(row) > saidMs) return null;
+            if (RecordMsOf(row) > recordMs) return null;
             times ??= RowTimes?.ToArray() ?? [.. Enumerable.Range(0, Count).Select(PeriodLocalMs)];
             times[row] = NoRow;
         }
@@ -174,7 +176,7 @@ internal sealed record GridColumns
         if (Ranks is null) return RecordMs;
         var (slots, newest) = (Ranks.Length / Count, long.MinValue);
         foreach (var rank in Ranks.AsSpan(row * slots, slots))
-            if (rank != GridRank.None) newest = Math.Max(newest, PeriodLocalMs(row) + GridRank.Times(rank).Said);
+            if (rank != GridRank.None) newest = Math.Max(newest, PeriodLocalMs(row) + GridRank.Times(rank).Record);
         return newest;
     }
 
@@ -204,9 +206,9 @@ internal sealed record GridColumns
     public GridColumns WithoutPartialSeries()
     {
         if (Keys.Length == 0 || Array.TrueForAll(Single, column => column?.HasMissing() != true)) return this;
-        return this with { Single = Array.ConvertAll(Single, column => column?.HasMissing() == true && IsPart(column) ? null : column) };
+        return this with { Single = Array.ConvertAll(Single, column => column?.HasMissing() == true && IsPartial(column) ? null : column) };
 
-        bool IsPart(GridColumn column)
+        bool IsPartial(GridColumn column)
         {
             var (first, last) = (0, Count - 1);
             while (first < Count && column.IsMissing(first)) first++;

@@ -38,8 +38,8 @@ internal sealed class GridFragment : InputFragment
         foreach (var series in configuration.KeyedSeries) names.Add(series.Name);
         for (var i = 0; i < grid.Single.Length; i++)
             if (grid.Single[i] is not null) names.Add(configuration.RowSeries[i].Name);
-        var usual = plan.LastNames;
-        return usual.SequenceEqual(names) ? usual : plan.LastNames = [.. names];
+        var lastNames = plan.LastNames;
+        return lastNames.SequenceEqual(names) ? lastNames : plan.LastNames = [.. names];
     }
 
     public override IReadOnlyList<string> Names => names;
@@ -73,15 +73,15 @@ internal sealed class GridFragment : InputFragment
     {
         times = default;
         if (names[0] != name) return false;
-        var made = GetCache();
-        if (made.Times is null)
+        var cached = GetCache();
+        if (cached.Times is null)
         {
             var starts = new DateTime[grid.Count];
             for (var row = 0; row < starts.Length; row++) starts[row] = LocalTimeOf(row);
-            made.Times = starts;
+            cached.Times = starts;
         }
 
-        times = made.Times;
+        times = cached.Times;
         return true;
     }
 
@@ -231,10 +231,10 @@ internal sealed class GridFragment : InputFragment
     }
 
     /// <summary>The values computed so far, indexed like the field names. A missing value is computed again.</summary>
-    private sealed class Cache(int members)
+    private sealed class Cache(int fieldCount)
     {
-        public FilledColumn?[] Filled { get; } = new FilledColumn?[members];
-        public byte[]?[] Json { get; } = new byte[]?[members];
+        public FilledColumn?[] Filled { get; } = new FilledColumn?[fieldCount];
+        public byte[]?[] Json { get; } = new byte[]?[fieldCount];
         public DateTime[]? Times { get; set; }
     }
 }

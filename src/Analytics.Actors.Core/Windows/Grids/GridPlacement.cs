@@ -13,7 +13,7 @@ namespace Analytics.Actors.Core.Windows.Grids;
 internal readonly struct GridPlacement
 {
     // A row is early if it precedes the next period by less than 1/60 of a period. A per-minute sample therefore never moves to the next hour.
-    private const long EarlyPart = 60;
+    private const long EarlyDivisor = 60;
 
     private GridPlacement(long endLocalMs, int[] newest, List<(int Row, int Place)>? others) => (EndLocalMs, Newest, Others) = (endLocalMs, newest, others);
 
@@ -79,10 +79,10 @@ internal readonly struct GridPlacement
     /// <summary>Returns the time range of the periods that the rows span. A period is excluded if its only row is an early first row.</summary>
     public static (long FromMs, long UntilMs) SpanOf(long firstMs, long lastMs, TopicConfiguration topic, long period) =>
         topic.Align == GridAlignment.Newest ? (firstMs - period + MinuteMs, lastMs)
-            : (LocalClock.Floor(firstMs + period / EarlyPart, period), LocalClock.Floor(lastMs, period) + period - 1);
+            : (LocalClock.Floor(firstMs + period / EarlyDivisor, period), LocalClock.Floor(lastMs, period) + period - 1);
 
     /// <param name="afterMs">The offset of the row from the start of its period.</param>
-    public static bool IsEarly(long afterMs, long period) => afterMs > period - period / EarlyPart;
+    public static bool IsEarly(long afterMs, long period) => afterMs > period - period / EarlyDivisor;
 
     /// <summary>Returns true if any of a grid's row times is early.</summary>
     public static bool HaveEarly(long[] rowTimes, long period) =>
@@ -93,9 +93,9 @@ internal readonly struct GridPlacement
         var order = Enumerable.Range(0, starts.Length).ToArray();
         Array.Sort(order, rows.Compare);
         var times = Array.ConvertAll(order, index => rows.Rows[index].LocalMs);
-        var most = period / EarlyPart;
+        var toleranceMs = period / EarlyDivisor;
         // Move runs in both directions, because only the first or last of several rows with equal times is adjacent to an on-time row.
-        var onTime = Array.ConvertAll(order, index => rows.Rows[index].LocalMs - starts[index] < most);
+        var onTime = Array.ConvertAll(order, index => rows.Rows[index].LocalMs - starts[index] < toleranceMs);
         Move(Enumerable.Range(1, Math.Max(0, order.Length - 1)), -1);
         Move(Enumerable.Range(0, Math.Max(0, order.Length - 1)).Reverse(), 1);
         return starts;
@@ -106,10 +106,10 @@ internal readonly struct GridPlacement
             {
                 var start = starts[order[i]];
                 if (onTime[i] || !IsEarly(times[i] - start, period)) continue;
-                var beside = i + neighbour;
-                var isNext = onTime[beside] && Math.Abs(times[i] - times[beside]) > period - 2 * most;
+                var adjacent = i + neighbour;
+                var isNext = onTime[adjacent] && Math.Abs(times[i] - times[adjacent]) > period - 2 * toleranceMs;
                 // Rows with equal times move together.
-                if (times[i] == times[beside] ? starts[order[beside]] == start : !isNext || IsTaken(i, start + period)) continue;
+                if (times[i] == times[adjacent] ? starts[order[adjacent]] == start : !isNext || IsTaken(i, start + period)) continue;
                 starts[order[i]] = start + period;
                 onTime[i] = true;
             }
@@ -120,7 +120,7 @@ internal readonly struct GridPlacement
             var next = Array.BinarySearch(times, i, times.Length - i, start);
             // Among equal times, BinarySearch may return any index.
             if (next < 0) next = ~next;
-            return next < times.Length && times[next] - start < period - most;
+            return next < times.Length && times[next] - start < period - toleranceMs;
         }
     }
 }

@@ -10,30 +10,30 @@ internal static class GridRank
     public const long None = long.MinValue;
 
     /// <param name="rowMs">The row's event time, on the axis of its grid.</param>
-    /// <param name="saidMs">The record timestamp, in Unix milliseconds.</param>
+    /// <param name="recordMs">The record timestamp, in Unix milliseconds.</param>
     /// <param name="placeMs">The position of the row's period on the axis.</param>
-    public static long Of(long rowMs, long saidMs, long placeMs) => Of(After(rowMs, placeMs), After(saidMs, placeMs));
+    public static long Of(long rowMs, long recordMs, long placeMs) => Of(After(rowMs, placeMs), After(recordMs, placeMs));
 
     /// <summary>Unpacks the row time and the record timestamp of a rank, both in milliseconds relative to the period.</summary>
-    public static (int Row, int Said) Times(long rank) => ((int)((rank - (int)rank) >> 32), (int)rank);
+    public static (int Row, int Record) Times(long rank) => ((int)((rank - (int)rank) >> 32), (int)rank);
 
-    public static long Of(int row, int said) => ((long)row << 32) + said;
+    public static long Of(int row, int recordDelta) => ((long)row << 32) + recordDelta;
 
     /// <summary>Returns the ranks of placed rows in the format that <see cref="GridColumns"/> stores.</summary>
-    public static (long SaidMs, long[]? Ranks) Of(GridRows rows, in GridPlacement places, long period, int[] columnOfKey, int keyCount)
+    public static (long RecordMs, long[]? Ranks) Of(GridRows rows, in GridPlacement places, long period, int[] columnOfKey, int keyCount)
     {
         var newest = places.Newest;
         var end = places.EndLocalMs;
         if (places.Others is null)
         {
-            long? saidMs = null;
-            var isOne = true;
+            long? recordMs = null;
+            var isOneRecord = true;
             foreach (var row in newest)
-                if (row >= 0) isOne &= (saidMs ??= rows.Rows[row].RecordMs) == rows.Rows[row].RecordMs;
-            if (isOne) return (saidMs ?? 0, null);
-            var ofRows = new long[newest.Length];
-            for (var place = 0; place < newest.Length; place++) ofRows[place] = newest[place] < 0 ? None : RankOf(newest[place], place);
-            return (0, ofRows);
+                if (row >= 0) isOneRecord &= (recordMs ??= rows.Rows[row].RecordMs) == rows.Rows[row].RecordMs;
+            if (isOneRecord) return (recordMs ?? 0, null);
+            var rowRanks = new long[newest.Length];
+            for (var place = 0; place < newest.Length; place++) rowRanks[place] = newest[place] < 0 ? None : RankOf(newest[place], place);
+            return (0, rowRanks);
         }
 
         var slots = keyCount + 1;
@@ -56,21 +56,21 @@ internal static class GridRank
     }
 
     // If all cells of each period came from one row, one rank per period is enough.
-    private static (long SaidMs, long[]? Ranks) Shortened(long[] ranks, int slots)
+    private static (long RecordMs, long[]? Ranks) Shortened(long[] ranks, int slots)
     {
-        var ofRows = new long[ranks.Length / slots];
-        for (var row = 0; row < ofRows.Length; row++)
+        var rowRanks = new long[ranks.Length / slots];
+        for (var row = 0; row < rowRanks.Length; row++)
         {
-            ofRows[row] = None;
+            rowRanks[row] = None;
             foreach (var rank in ranks.AsSpan(row * slots, slots))
             {
-                if (rank == None || rank == ofRows[row]) continue;
-                if (ofRows[row] != None) return (0, ranks);
-                ofRows[row] = rank;
+                if (rank == None || rank == rowRanks[row]) continue;
+                if (rowRanks[row] != None) return (0, ranks);
+                rowRanks[row] = rank;
             }
         }
 
-        return (0, ofRows);
+        return (0, rowRanks);
     }
 
     private static int After(long ms, long placeMs) => (int)Math.Clamp(ms - placeMs, int.MinValue, int.MaxValue);

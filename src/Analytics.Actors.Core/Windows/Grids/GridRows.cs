@@ -75,9 +75,9 @@ internal sealed class GridRows(WindowPlan plan)
     public Span<GridNumber> MissingBuffer(int count)
     {
         if (column.Length < count) Resize(ref column, 0, count);
-        var holes = column.AsSpan(0, count);
-        holes.Fill(new GridNumber(double.NaN));
-        return holes;
+        var buffer = column.AsSpan(0, count);
+        buffer.Fill(new GridNumber(double.NaN));
+        return buffer;
     }
 
     /// <summary>Returns the keys as an immutable array, so that stations with the same guns can share it.</summary>
@@ -121,10 +121,10 @@ internal sealed class GridRows(WindowPlan plan)
     public bool IsNewest { get; private set; }
 
     /// <summary>Records which rows are the newest of their periods.</summary>
-    public void TrackNewest(int[] newest) => IsNewest = heldFrom != int.MaxValue && Array.Exists(newest, row => row >= 0 && IsRead(row));
+    public void TrackNewest(int[] newest) => IsNewest = heldFrom != int.MaxValue && Array.Exists(newest, row => row >= 0 && IsParsed(row));
 
     // True for a newly parsed row, false for a row that the window already held.
-    private bool IsRead(int row) => row < heldFrom;
+    private bool IsParsed(int row) => row < heldFrom;
 
     /// <summary>Orders rows by event time, then by record timestamp, then by log position. The greater row takes precedence.</summary>
     public int Compare(int one, int other)
@@ -133,7 +133,7 @@ internal sealed class GridRows(WindowPlan plan)
         ref readonly var right = ref rows[other];
         var order = left.LocalMs.CompareTo(right.LocalMs);
         if (order == 0) order = left.RecordMs.CompareTo(right.RecordMs);
-        if (order == 0) order = IsRead(one).CompareTo(IsRead(other));
+        if (order == 0) order = IsParsed(one).CompareTo(IsParsed(other));
         return order == 0 ? one.CompareTo(other) : order;
     }
 
@@ -205,7 +205,7 @@ internal sealed class GridRows(WindowPlan plan)
         else
         {
             RollBack(start);
-            if (ReadGenerally(item, times, out written, out keys) is { } reason) return reason;
+            if (ReadWithFallback(item, times, out written, out keys) is { } reason) return reason;
         }
 
         if (plan.HasNumberRules && ApplyRules(start, keys.Length)) times.Warn().OutOfRange++;
@@ -238,18 +238,18 @@ internal sealed class GridRows(WindowPlan plan)
     // Returns true if any number is out of range.
     private bool ApplyRules(int start, int keyCount)
     {
-        var isAnyBeyond = false;
+        var isAnyOutOfRange = false;
         foreach (var series in plan.Series) Apply(series, keyCount);
         foreach (var series in plan.RowSeries) Apply(series, 1);
-        return isAnyBeyond;
+        return isAnyOutOfRange;
 
         void Apply(FieldPlan series, int count)
         {
             for (; count > 0; count--, start++)
             {
                 if (series.Numbers is not { } rules || numbers[start].IsMissing) continue;
-                var value = rules.Apply(numbers[start].Value, out var isBeyond);
-                isAnyBeyond |= isBeyond;
+                var value = rules.Apply(numbers[start].Value, out var isOutOfRange);
+                isAnyOutOfRange |= isOutOfRange;
                 if (value == numbers[start].Value) continue;
                 Exact?.Remove(start);
                 numbers[start] = GridNumber.Of(value);
@@ -258,21 +258,21 @@ internal sealed class GridRows(WindowPlan plan)
     }
 
     // Parses the row strictly first. If that fails, retries leniently and without the guns whose key is null.
-    private Rejection? ReadGenerally(ReadOnlySpan<byte> item, EventTimeValidator times, out ParsedTime written, out int[] keys)
+    private Rejection? ReadWithFallback(ReadOnlySpan<byte> item, EventTimeValidator times, out ParsedTime written, out int[] keys)
     {
         var start = numberCount;
         if (ReadAny(item, out written, out keys) is not { } reason) return null;
         RollBack(start);
-        var meant = LenientReader.Read(item.ToArray(), plan.Schema) is { } repaired ? repaired.Span : item;
-        var numbered = NullKeys.Remove(plan, meant);
-        if (numbered is null && meant.SequenceEqual(item)) return reason;
-        if (ReadAny(numbered ?? meant, out written, out keys) is { } stillWrong)
+        var normalized = LenientReader.Read(item.ToArray(), plan.Schema) is { } repaired ? repaired.Span : item;
+        var withoutNullKeys = NullKeys.Remove(plan, normalized);
+        if (withoutNullKeys is null && normalized.SequenceEqual(item)) return reason;
+        if (ReadAny(withoutNullKeys ?? normalized, out written, out keys) is { } retryReason)
         {
             RollBack(start);
-            return stillWrong;
+            return retryReason;
         }
 
-        if (numbered is not null) times.Warn().NullKey++;
+        if (withoutNullKeys is not null) times.Warn().NullKey++;
         return null;
     }
 
@@ -333,7 +333,7 @@ internal sealed class GridRows(WindowPlan plan)
     }
 
     private Rejection WithoutTime(ReadOnlySpan<byte> item) => new("bad-time", $"The row has no field {plan.Topic.TimeField}. "
-        + (GridAdvice.FindTime(plan, item) is { } member ? $"Set \"time\": \"{member}\" to use the field {member}."
+        + (GridAdvice.FindTime(plan, item) is { } field ? $"Set \"time\": \"{field}\" to use the field {field}."
             : HasSeenMultiRow ? "No other field looks like a timestamp. Each row of a record must have its own timestamp."
             : "Set \"time\": \"record\" to use the Kafka timestamp."));
 
@@ -341,10 +341,10 @@ internal sealed class GridRows(WindowPlan plan)
     private bool HasOnlyTime(ReadOnlySpan<byte> item)
     {
         if (plan.TimeSlot < 0) return false;
-        var members = new ItemFields(item);
-        while (members.MoveNext())
+        var fields = new ItemFields(item);
+        while (fields.MoveNext())
         {
-            var name = Encoding.UTF8.GetString(members.Name[1..^1]);
+            var name = Encoding.UTF8.GetString(fields.Name[1..^1]);
             if (name != plan.Topic.TimeField && !plan.Topic.StationPaths.Contains(name)) return false;
         }
 

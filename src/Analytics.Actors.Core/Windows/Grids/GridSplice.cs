@@ -12,27 +12,27 @@ internal static class GridSplice
 
     /// <summary>Merges the update into the window. Returns the same window if the update has nothing newer, or null if the rows must be placed again.</summary>
     [SkipLocalsInit]
-    public static GridColumns? Join(GridColumns held, GridColumns part)
+    public static GridColumns? Join(GridColumns held, GridColumns update)
     {
-        if (held.AlignNewest || held.HasEarly || part.HasEarly || held.Axis != part.Axis
-            || IsSplit(held) || IsSplit(part) || !HaveSameKeys(held, part)) return null;
+        if (held.AlignNewest || held.HasEarly || update.HasEarly || held.Axis != update.Axis
+            || IsSplit(held) || IsSplit(update) || !HaveSameKeys(held, update)) return null;
         var count = held.Count;
-        var end = Math.Max(held.EndLocalMs, part.EndLocalMs);
-        var (isPartFull, isHeldFull) = (IsFull(part, held), IsFull(held, part));
+        var end = Math.Max(held.EndLocalMs, update.EndLocalMs);
+        var (isUpdateFull, isHeldFull) = (IsFull(update, held), IsFull(held, update));
         var from = count <= RowsOnStack ? stackalloc int[count] : new int[count];
         from.Fill(GridColumn.NoRow);
         var behind = (int)Math.Min((end - held.EndLocalMs) / held.PeriodMs, count);
         for (var row = behind; row < count; row++)
             if (held.HasRow(row)) from[row - behind] = row;
-        var (taken, first) = (0, count - part.Count - (end - part.EndLocalMs) / held.PeriodMs);
-        for (var row = (int)Math.Min(part.Count, Math.Max(0, -first)); row < part.Count; row++)
+        var (taken, first) = (0, count - update.Count - (end - update.EndLocalMs) / held.PeriodMs);
+        for (var row = (int)Math.Min(update.Count, Math.Max(0, -first)); row < update.Count; row++)
         {
-            if (!part.HasRow(row)) continue;
+            if (!update.HasRow(row)) continue;
             ref var place = ref from[(int)first + row];
             if (place != GridColumn.NoRow)
             {
-                var isNewer = part.RankOf(row, 0) >= held.RankOf(place, 0);
-                if (!(isNewer ? isPartFull || Covers(part, row, held, place) : isHeldFull || Covers(held, place, part, row))) return null;
+                var isNewer = update.RankOf(row, 0) >= held.RankOf(place, 0);
+                if (!(isNewer ? isUpdateFull || Covers(update, row, held, place) : isHeldFull || Covers(held, place, update, row))) return null;
                 if (!isNewer) continue;
             }
 
@@ -41,25 +41,25 @@ internal static class GridSplice
         }
 
         if (taken == 0) return held;
-        if (taken == count && part.Count == count) return part;
-        return Spliced(held, part, from, end);
+        if (taken == count && update.Count == count) return update;
+        return Spliced(held, update, from, end);
     }
 
     [SkipLocalsInit]
-    private static GridColumns? Spliced(GridColumns held, GridColumns part, ReadOnlySpan<int> from, long end)
+    private static GridColumns? Spliced(GridColumns held, GridColumns update, ReadOnlySpan<int> from, long end)
     {
         var keyed = new GridColumn[held.Keyed.Length];
         for (var series = 0; series < keyed.Length; series++)
         {
-            if (GridColumn.Spliced(held.Keyed[series], part.Keyed[series], from, held.Keys.Length) is not { } column) return null;
+            if (GridColumn.Spliced(held.Keyed[series], update.Keyed[series], from, held.Keys.Length) is not { } column) return null;
             keyed[series] = column;
         }
 
         var single = new GridColumn?[held.Single.Length];
         for (var series = 0; series < single.Length; series++)
         {
-            if (held.Single[series] is null && part.Single[series] is null) continue;
-            if (GridColumn.Spliced(held.Single[series], part.Single[series], from, 1) is not { } column) return null;
+            if (held.Single[series] is null && update.Single[series] is null) continue;
+            if (GridColumn.Spliced(held.Single[series], update.Single[series], from, 1) is not { } column) return null;
             single[series] = column.IsEmpty ? null : column;
         }
 
@@ -69,16 +69,16 @@ internal static class GridSplice
         {
             (times[row], ranks[row]) = (GridColumns.NoRow, GridRank.None);
             if (from[row] == GridColumn.NoRow) continue;
-            var (source, at) = from[row] < 0 ? (part, ~from[row]) : (held, from[row]);
+            var (source, at) = from[row] < 0 ? (update, ~from[row]) : (held, from[row]);
             (times[row], ranks[row]) = (source.RowTimeMs(at), source.RankOf(at, 0));
             oldest = Math.Min(oldest, times[row]);
         }
 
-        var isOneRecord = held.Ranks is null && part.Ranks is null && held.RecordMs == part.RecordMs;
+        var isOneRecord = held.Ranks is null && update.Ranks is null && held.RecordMs == update.RecordMs;
         return new GridColumns
         {
             Axis = held.Axis, EndLocalMs = end, AlignNewest = false, Ends = held.Ends, Count = from.Length, OldestRowMs = oldest,
-            WithT = (part.EndLocalMs >= held.EndLocalMs ? part : held).WithT, Keys = held.Keys,
+            WithT = (update.EndLocalMs >= held.EndLocalMs ? update : held).WithT, Keys = held.Keys,
             RowTimes = GridColumns.IrregularTimes(times, end, held.PeriodMs),
             Keyed = keyed, Single = single, RecordMs = isOneRecord ? held.RecordMs : 0, Ranks = isOneRecord ? null : ranks,
         };
@@ -86,12 +86,12 @@ internal static class GridSplice
 
     private static bool IsSplit(GridColumns grid) => grid.Ranks is not null && grid.Ranks.Length > grid.Count;
 
-    private static bool HaveSameKeys(GridColumns held, GridColumns part)
+    private static bool HaveSameKeys(GridColumns held, GridColumns update)
     {
-        if (ReferenceEquals(held.Keys, part.Keys)) return true;
-        if (held.Keys.Length != part.Keys.Length) return false;
+        if (ReferenceEquals(held.Keys, update.Keys)) return true;
+        if (held.Keys.Length != update.Keys.Length) return false;
         for (var key = 0; key < held.Keys.Length; key++)
-            if (!held.Keys[key].AsSpan().SequenceEqual(part.Keys[key])) return false;
+            if (!held.Keys[key].AsSpan().SequenceEqual(update.Keys[key])) return false;
         return true;
     }
 

@@ -80,14 +80,14 @@ internal sealed class GridWindow : TopicWindow
         if (rows.Keys.Count > Plan.KeysMax) return TooManyKeys(items, rows.Keys.Count);
 
         // Keep the known values of guns while they do not report.
-        if ((Topic.Mode == UpdateMode.Merge || grid is not null) && rows.RemoveEmpty() is > 0 and var unheard) WarnEmptyRows(unheard);
+        if ((Topic.Mode == UpdateMode.Merge || grid is not null) && rows.RemoveEmpty() is > 0 and var emptyRows) WarnEmptyRows(emptyRows);
         var changed = !rows.Rows.IsEmpty;
         if (changed)
         {
             var ends = EndsOf(rows);
             if (ends != PeriodEnds.Unnamed) rows.MoveBack(axis.PeriodMs);
             if (grid is not null && ends != grid.Ends) grid = grid.WithEnds(ends);
-            var (count, lastMs, isHeard) = (rows.Rows.Length, rows.Rows[^1].LocalMs, rows.HasNumbers);
+            var (count, lastMs, hasNumbers) = (rows.Rows.Length, rows.Rows[^1].LocalMs, rows.HasNumbers);
             WarnUnitJump(rows, grid);
             if (Topic.Align != GridAlignment.Newest) ExtraSamples.Warn(Context, rows, grid);
             var next = Merge(rows, axis);
@@ -100,7 +100,7 @@ internal sealed class GridWindow : TopicWindow
             next = next.Ends == ends ? next : next with { Ends = ends };
             changed = !ReferenceEquals(next, grid);
             // A row with only a time means an idle hour, but it does not overwrite known numbers for that hour.
-            if (!changed && !isHeard) WarnEmptyRows(count);
+            if (!changed && !hasNumbers) WarnEmptyRows(count);
             else if (!changed) times.WarnOutdated(axis.UtcMs(lastMs), count);
             if (rows.Repeated > 0) WarnRepeatedTime(rows, next, items);
             if (changed && grid is not null) Context.Overwrites.CompareGrids(next, grid);
@@ -172,7 +172,7 @@ internal sealed class GridWindow : TopicWindow
     {
         if (held.Ranks is not { } ranks)
         {
-            state.Number(GridState.SaidMsFieldNumber, held.RecordMs);
+            state.Number(GridState.RecordMsFieldNumber, held.RecordMs);
             return;
         }
 
@@ -180,8 +180,8 @@ internal sealed class GridWindow : TopicWindow
         for (var at = ranks.Length - 1; at >= 0; at--)
         {
             if (!held.HasRow(at / slots)) continue;
-            var (row, said) = GridRank.Times(ranks[at]);
-            state.Signed(said);
+            var (row, recordDelta) = GridRank.Times(ranks[at]);
+            state.Signed(recordDelta);
             state.Signed(row);
         }
 
@@ -217,7 +217,7 @@ internal sealed class GridWindow : TopicWindow
         var saved = new GridColumns
         {
             Axis = axis, EndLocalMs = state.EndLocalMs, AlignNewest = state.AlignNewest, WithT = state.WithT, Ends = (PeriodEnds)state.Ends,
-            RecordMs = state.SaidMs, Ranks = RestoreRanks(state, rows, count), HasEarly = GridPlacement.HaveEarly(times, state.PeriodMs),
+            RecordMs = state.RecordMs, Ranks = RestoreRanks(state, rows, count), HasEarly = GridPlacement.HaveEarly(times, state.PeriodMs),
             Keys = Context.Rows.KeyList(state.Keys.Select(key => key.ToByteArray()).ToList()), Count = count,
             RowTimes = GridColumns.IrregularTimes(times, state.EndLocalMs, state.PeriodMs), OldestRowMs = state.RowTimesLocalMs.Min(),
             Keyed = Plan.Series.Select(series => Restore(state, series.Source, true, rows, count)
@@ -309,9 +309,9 @@ internal sealed class GridWindow : TopicWindow
                     : null;
                 if (jump is var (how, than))
                 {
-                    ref var notices = ref Context.Times.Warn();
-                    notices.OtherUnit++;
-                    notices.UnitHint = string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{largest:0.###}, but {how} at most {than:0.###}");
+                    ref var warnings = ref Context.Times.Warn();
+                    warnings.OtherUnit++;
+                    warnings.UnitHint = string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{largest:0.###}, but {how} at most {than:0.###}");
                     return;
                 }
 
@@ -333,16 +333,16 @@ internal sealed class GridWindow : TopicWindow
         {
             if (grid is null) return null;
             string? lacking = null;
-            var isHeard = false;
+            var hasNumbers = false;
             for (var series = 0; series < grid.Keyed.Length; series++)
             {
-                if (grid.Keyed[series].HasNumber(grid.Count - 1)) isHeard = true;
+                if (grid.Keyed[series].HasNumber(grid.Count - 1)) hasNumbers = true;
                 else lacking ??= Plan.Series[series].Source;
             }
 
             if (Plan.KeysSlot >= 0 && grid.Keys.Length == 0 && Array.TrueForAll(grid.Single, column => column is null))
                 return $"{Topic.Grid!.Keys} and no values";
-            return lacking is null || !isHeard ? null
+            return lacking is null || !hasNumbers ? null
                 : $"{lacking} (filled {(Topic.Fill switch { FillStrategy.Zero => "with 0", FillStrategy.Missing => "with null", _ => "per \"fill\"" })})";
         }
     }
@@ -381,20 +381,20 @@ internal sealed class GridWindow : TopicWindow
 
     private void WarnEmptyRows(int count)
     {
-        ref var notices = ref Context.Times.Warn();
-        notices.EmptyRows += count;
-        notices.AbsentField = Topic.Grid!.Keys ?? Plan.RowSeries[0].Source;
+        ref var warnings = ref Context.Times.Warn();
+        warnings.EmptyRows += count;
+        warnings.AbsentField = Topic.Grid!.Keys ?? Plan.RowSeries[0].Source;
     }
 
     private void WarnRepeatedTime(GridRows rows, GridColumns placed, ReadOnlySpan<ReadOnlyMemory<byte>> items)
     {
-        ref var notices = ref Context.Times.Warn();
-        notices.Repeated += rows.Repeated;
-        notices.RepeatedMs = placed.Axis.LocalMs(rows.RepeatedMs);
+        ref var warnings = ref Context.Times.Warn();
+        warnings.Repeated += rows.Repeated;
+        warnings.RepeatedMs = placed.Axis.LocalMs(rows.RepeatedMs);
         // Known causes: daylight saving time ends early on a Sunday, each cabinet sends its own hourly row, or a meter repeats an hour and skips the next.
-        var shown = DateTime.UnixEpoch.AddMilliseconds(notices.RepeatedMs);
+        var shown = DateTime.UnixEpoch.AddMilliseconds(warnings.RepeatedMs);
         var behind = placed.Count - (placed.EndLocalMs - LocalClock.Floor(rows.RepeatedMs, placed.PeriodMs)) / placed.PeriodMs;
-        notices.RepeatedHint = Plan.TimeSlot < 0 ? Context.KeysAdvice[1] ??= AdviseTime(items)
+        warnings.RepeatedHint = Plan.TimeSlot < 0 ? Context.KeysAdvice[1] ??= AdviseTime(items)
             : placed.Axis.Clock.IsFixed && shown is { DayOfWeek: DayOfWeek.Sunday, Hour: < 4 }
             ? "If daylight saving time ended at that time, set \"timeZone\" to an IANA time zone"
             : rows.Repeated > 1 && rows.Repeated * 2 >= rows.Rows.Length && Plan.KeysSlot >= 0 ? Context.KeysAdvice[1] ??= GridAdvice.Advise(Plan, items)
@@ -403,8 +403,8 @@ internal sealed class GridWindow : TopicWindow
     }
 
     private string AdviseTime(ReadOnlySpan<ReadOnlyMemory<byte>> items) => "With \"time\": \"record\", all rows of a record have the same timestamp. "
-        + (GridAdvice.FindTime(Plan, items[0].Span, items[^1].Span) is { } member
-            ? $"Set \"time\": \"{member}\" to use the timestamp of each row"
+        + (GridAdvice.FindTime(Plan, items[0].Span, items[^1].Span) is { } field
+            ? $"Set \"time\": \"{field}\" to use the timestamp of each row"
             : "Each row must have its own timestamp field");
 
     /// <summary>Returns a row's time in UTC, capped at the time when the window was last updated.</summary>

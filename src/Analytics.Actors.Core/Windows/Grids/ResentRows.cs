@@ -11,7 +11,7 @@ internal static class ResentRows
     {
         if (held.AlignNewest || held.RowTimes is not null || held.Ranks?.Length > held.Count || !AreRegular(rows, held.PeriodMs)) return held;
         var all = rows.Rows;
-        var (count, saidMs) = (held.Count, all[0].RecordMs);
+        var (count, recordMs) = (held.Count, all[0].RecordMs);
         var first = count - 1 - (held.EndLocalMs - all[0].LocalMs) / held.PeriodMs;
         if (held.PeriodLocalMs(0) + first * held.PeriodMs != all[0].LocalMs) return held;
         var isSame = new bool[all.Length];
@@ -25,18 +25,18 @@ internal static class ResentRows
 
         if (repeated == 0) return held;
         rows.Remove(isSame);
-        var leave = Math.Max(0, first + isSame.Length - count);
-        if (held.Ranks is null && saidMs <= held.RecordMs) return saidMs < held.RecordMs ? held : held with { };
+        var evicted = Math.Max(0, first + isSame.Length - count);
+        if (held.Ranks is null && recordMs <= held.RecordMs) return recordMs < held.RecordMs ? held : held with { };
         // All rows that remain in the window were resent.
-        if (held.Ranks is null && count - leave == repeated) return held with { RecordMs = saidMs };
+        if (held.Ranks is null && count - evicted == repeated) return held with { RecordMs = recordMs };
         var (ranks, isNewer) = (new long[count], false);
         for (var row = 0; row < count; row++)
         {
             ranks[row] = held.RankOf(row, 0);
             if (row < first || row >= first + isSame.Length || !isSame[row - first]) continue;
-            var again = GridRank.Of(held.RowTimeMs(row), saidMs, held.PeriodLocalMs(row));
-            if (again < ranks[row]) continue;
-            (ranks[row], isNewer) = (again, true);
+            var resentRank = GridRank.Of(held.RowTimeMs(row), recordMs, held.PeriodLocalMs(row));
+            if (resentRank < ranks[row]) continue;
+            (ranks[row], isNewer) = (resentRank, true);
         }
 
         return isNewer ? held with { RecordMs = 0, Ranks = ranks } : held;

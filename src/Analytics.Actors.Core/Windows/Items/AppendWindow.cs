@@ -152,11 +152,11 @@ internal sealed class AppendWindow : TopicWindow
         MarkChanged();
     }
 
-    internal override string? NewestText(FieldLocator member)
+    internal override string? NewestText(FieldLocator locator)
     {
         if (count == 0) return null;
         var item = Entries[^1].Item.Span;
-        return member.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
+        return locator.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
     }
 
     protected override InputFragment? ShapeCore()
@@ -207,9 +207,9 @@ internal sealed class AppendWindow : TopicWindow
     private bool PruneSuperseded(byte[] added, long timeMs)
     {
         var isNewest = Entries[^1].Array == added;
-        var said = AlignedShape.FindSuperseded(Plan, Entries);
-        if (said.Count > 0) Keep((entry, _) => !said.Contains(entry.Array), 0);
-        if (!said.Contains(added)) return true;
+        var superseded = AlignedShape.FindSuperseded(Plan, Entries);
+        if (superseded.Count > 0) Keep((entry, _) => !superseded.Contains(entry.Array), 0);
+        if (!superseded.Contains(added)) return true;
         if (isNewest) Context.Times.Warn().EmptyRows++;
         else Context.Times.WarnOutdated(timeMs);
         return false;

@@ -65,7 +65,7 @@ internal sealed class MergeWindow : TopicWindow
     {
         // A single item is fully read before the window changes. Otherwise the updates are saved for a rollback, and their arrays are not reused.
         if (items.Length == 1) return ApplyItems(items, recordTimeMs, nowMs);
-        foreach (ref var statement in held.AsSpan()) statement = statement with { Entry = statement.Entry with { IsShared = true } };
+        foreach (ref var update in held.AsSpan()) update = update with { Entry = update.Entry with { IsShared = true } };
         Update[] before = [.. held];
         try
         {
@@ -100,15 +100,15 @@ internal sealed class MergeWindow : TopicWindow
                     if (before.FromMs != before.ValidMs) timeMs = Math.Max(timeMs, before.FromMs);
             if (times.IsTooOld(timeMs)) continue;
             var (validMs, untilMs) = ValidityOf(item.Span);
-            var statement = new Update(Entry.Of(Math.Max(timeMs, validMs), item.Span, Context.Pool), code, validMs, untilMs);
-            if (Put(statement, isLast: IsLatestOfDevice && time is null))
+            var update = new Update(Entry.Of(Math.Max(timeMs, validMs), item.Span, Context.Pool), code, validMs, untilMs);
+            if (Put(update, isLast: IsLatestOfDevice && time is null))
             {
                 changed = true;
                 continue;
             }
 
             times.WarnOutdated(timeMs);
-            statement.Entry.Release(Context.Pool);
+            update.Entry.Release(Context.Pool);
         }
 
         if (changed) MarkChanged();
@@ -120,9 +120,9 @@ internal sealed class MergeWindow : TopicWindow
     {
         var before = asOfMs;
         asOfMs = Math.Max(asOfMs, nowMs);
-        foreach (ref readonly var statement in HasValidity ? held.AsSpan() : [])
+        foreach (ref readonly var update in HasValidity ? held.AsSpan() : [])
         {
-            if (statement.HasStartedAt(before) == statement.HasStartedAt(asOfMs) && statement.HasEndedAt(before) == statement.HasEndedAt(asOfMs)) continue;
+            if (update.HasStartedAt(before) == update.HasStartedAt(asOfMs) && update.HasEndedAt(before) == update.HasEndedAt(asOfMs)) continue;
             MarkChanged();
             break;
         }
@@ -137,7 +137,7 @@ internal sealed class MergeWindow : TopicWindow
     private bool IsAnyIdleSince(long timeMs)
     {
         var isAnyOlder = false;
-        foreach (ref readonly var statement in held.AsSpan()) isAnyOlder |= statement.FromMs < timeMs;
+        foreach (ref readonly var update in held.AsSpan()) isAnyOlder |= update.FromMs < timeMs;
         if (!isAnyOlder) return false;
         for (var end = 0; end < held.Length;)
         {
@@ -148,13 +148,13 @@ internal sealed class MergeWindow : TopicWindow
         return false;
     }
 
-    private Update[] ActiveSince(long timeMs) => Array.FindAll(held, statement => held[GroupOf(statement.Device).End - 1].FromMs >= timeMs);
+    private Update[] ActiveSince(long timeMs) => Array.FindAll(held, update => held[GroupOf(update.Device).End - 1].FromMs >= timeMs);
 
-    internal override string? NewestText(FieldLocator member)
+    internal override string? NewestText(FieldLocator locator)
     {
         if (held.Length == 0 || HasDevices) return null;
         var item = Merged(held, asOfMs).AsSpan();
-        return member.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
+        return locator.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
     }
 
     private protected override void Save(StateWriter state)
@@ -213,43 +213,43 @@ internal sealed class MergeWindow : TopicWindow
     {
         var item = Merged(held, timeMs);
         var next = long.MaxValue;
-        foreach (ref readonly var statement in held.AsSpan())
-            if (!statement.HasStartedAt(timeMs)) next = Math.Min(next, statement.FromMs);
+        foreach (ref readonly var update in held.AsSpan())
+            if (!update.HasStartedAt(timeMs)) next = Math.Min(next, update.FromMs);
         var now = item.Length == 0 ? null : AppendWindow.Shape(Plan, [new Entry(timeMs, item, item.Length, true)]);
         if (Topic.Tariff is not { } tariff || next == long.MaxValue || Shape(next) is not { } later) return now;
         return FragmentJson.With(now, tariff.Next, later.ToJsonObject());
     }
 
     /// <param name="isLast">True to treat the update as the newest, regardless of its time.</param>
-    private bool Put(in Update statement, bool isLast)
+    private bool Put(in Update update, bool isLast)
     {
-        var (start, end) = GroupOf(statement.Device);
+        var (start, end) = GroupOf(update.Device);
         var place = end;
-        while (!isLast && place > start && IsOlder(statement, held[place - 1])) place--;
+        while (!isLast && place > start && IsOlder(update, held[place - 1])) place--;
         // In the common case, the item replaces its only predecessor.
-        if (end - start == 1 && place == end && Covers(statement, held[start]))
+        if (end - start == 1 && place == end && Covers(update, held[start]))
         {
-            Context.Overwrites.CompareItems(statement.Item, held[start].Item);
+            Context.Overwrites.CompareItems(update.Item, held[start].Item);
             held[start].Entry.Release(Context.Pool);
-            held[start] = statement;
+            held[start] = update;
             return true;
         }
 
-        return Insert(statement, start, place, end);
+        return Insert(update, start, place, end);
     }
 
-    private bool Insert(Update statement, int start, int place, int end)
+    private bool Insert(Update update, int start, int place, int end)
     {
         var group = new List<Update>(end - start + 1);
         group.AddRange(held.AsSpan(start, place - start));
-        group.Add(statement);
+        group.Add(update);
         group.AddRange(held.AsSpan(place, end - place));
         for (var i = group.Count - 2; i >= 0; i--)
             if (IsCovered(group, i)) group.RemoveAt(i);
-        var counts = group.Exists(kept => ReferenceEquals(kept.Entry.Array, statement.Entry.Array));
+        var isKept = group.Exists(kept => ReferenceEquals(kept.Entry.Array, update.Entry.Array));
         if (group.Count > UpdatesMax) MergeOldest(group);
         held = [.. held.AsSpan(0, start), .. group, .. held.AsSpan(end)];
-        return counts;
+        return isKept;
     }
 
     private static bool IsOlder(in Update one, in Update other) =>
@@ -287,21 +287,21 @@ internal sealed class MergeWindow : TopicWindow
 
     // Merges the updates that have started by this time into one item. Updates that have ended have lower precedence. Returns an empty array if none has
     // started.
-    private byte[] Merged(ReadOnlySpan<Update> statements, long timeMs)
+    private byte[] Merged(ReadOnlySpan<Update> updates, long timeMs)
     {
-        if (statements.Length == 1) return statements[0].HasStartedAt(timeMs) ? statements[0].Item.ToArray() : [];
-        var counting = new List<Update>(statements.Length);
-        foreach (ref readonly var statement in statements)
-            if (statement.HasStartedAt(timeMs) && statement.HasEndedAt(timeMs)) counting.Add(statement);
-        foreach (ref readonly var statement in statements)
-            if (statement.HasStartedAt(timeMs) && !statement.HasEndedAt(timeMs)) counting.Add(statement);
-        if (counting.Count == 0) return [];
-        if (counting.Count == 1 || Topic.Mode != UpdateMode.Merge) return counting[^1].Entry.Item.ToArray();
+        if (updates.Length == 1) return updates[0].HasStartedAt(timeMs) ? updates[0].Item.ToArray() : [];
+        var started = new List<Update>(updates.Length);
+        foreach (ref readonly var update in updates)
+            if (update.HasStartedAt(timeMs) && update.HasEndedAt(timeMs)) started.Add(update);
+        foreach (ref readonly var update in updates)
+            if (update.HasStartedAt(timeMs) && !update.HasEndedAt(timeMs)) started.Add(update);
+        if (started.Count == 0) return [];
+        if (started.Count == 1 || Topic.Mode != UpdateMode.Merge) return started[^1].Entry.Item.ToArray();
         // Positions of one division of the day must not be mixed with those of another.
-        var wholeDay = Topic.Tariff is null ? -1 : counting.FindLastIndex(statement => TariffPositions.Of(Plan, statement.Item).IsWholeDay);
+        var wholeDay = Topic.Tariff is null ? -1 : started.FindLastIndex(update => TariffPositions.Of(Plan, update.Item).IsWholeDay);
         var dropsPositions = wholeDay > 0
-            && counting.Take(wholeDay).Max(older => TariffPositions.Of(Plan, older.Item).Highest) > TariffPositions.Of(Plan, counting[wholeDay].Item).Highest;
-        foreach (var update in counting) Context.Merger.Add(update.Entry.Item);
+            && started.Take(wholeDay).Max(older => TariffPositions.Of(Plan, older.Item).Highest) > TariffPositions.Of(Plan, started[wholeDay].Item).Highest;
+        foreach (var update in started) Context.Merger.Add(update.Entry.Item);
         return Context.Merger.Merge(dropsPositions ? wholeDay : 0);
     }
 

@@ -223,7 +223,7 @@ internal sealed class SpanWindow : TopicWindow
         var startMs = Context.Times.Clock.StartOfPeriod(timeMs, Configuration.LengthMs);
         var endMs = EndOf(startMs);
         var (untilMs, fromMs) = (closedUntilMs, keptFromMs);
-        Bucket? nextOver = null;
+        Bucket? nextClosed = null;
         for (var topic = -1; topic < Topic.SpanSiblings.Count; topic++)
         {
             TopicWindow? sibling = this;
@@ -240,13 +240,13 @@ internal sealed class SpanWindow : TopicWindow
                 }
 
                 endMs = Math.Min(endMs, span.StartMs);
-                if (span.ClosedMs is not null && !(nextOver?.StartMs <= span.StartMs)) nextOver = span;
+                if (span.ClosedMs is not null && !(nextClosed?.StartMs <= span.StartMs)) nextClosed = span;
             }
         }
 
         if (timeMs >= untilMs) return Add(Math.Max(startMs, untilMs), endMs);
         // The span had no entries when it closed. It closed no later than the next closed span, so it takes that span's closing time.
-        return nextOver is null || timeMs < fromMs ? null : Add(Math.Max(startMs, fromMs), Math.Min(endMs, untilMs), default, nextOver.ClosedMs);
+        return nextClosed is null || timeMs < fromMs ? null : Add(Math.Max(startMs, fromMs), Math.Min(endMs, untilMs), default, nextClosed.ClosedMs);
     }
 
     private void Evict(Bucket span)
@@ -255,15 +255,15 @@ internal sealed class SpanWindow : TopicWindow
         keptFromMs = Math.Max(keptFromMs, span.EndMs);
     }
 
-    private Bucket Add(long startMs, long endMs, ReadOnlySpan<byte> state = default, long? overMs = null)
+    private Bucket Add(long startMs, long endMs, ReadOnlySpan<byte> state = default, long? closedMs = null)
     {
         Context.SpanEntries.Times.Clock = Context.Times.Clock;
         var span = new Bucket(startMs, endMs,
-            state.IsEmpty ? TopicWindows.Create(Context.SpanEntries) : TopicWindows.Load(Context.SpanEntries, state)) { ClosedMs = overMs };
+            state.IsEmpty ? TopicWindows.Create(Context.SpanEntries) : TopicWindows.Load(Context.SpanEntries, state)) { ClosedMs = closedMs };
         var place = spans.Count;
         while (place > 0 && spans[place - 1].StartMs > startMs) place--;
         spans.Insert(place, span);
-        if (overMs is null) oldestEndMs = Math.Min(oldestEndMs, endMs);
+        if (closedMs is null) oldestEndMs = Math.Min(oldestEndMs, endMs);
         return span;
     }
 

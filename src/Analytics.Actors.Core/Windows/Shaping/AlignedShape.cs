@@ -27,41 +27,41 @@ internal static class AlignedShape
             first = entries.Length - 1;
         }
 
-        var members = new FragmentBuilder(plan, values.Length + 2);
-        members.Add(aligned.TimesName, List(times.Skip(first)));
-        members.Add(aligned.KeysName, List(order.Select(key => (ReadOnlyMemory<byte>)keys.Spelling(key))));
+        var builder = new FragmentBuilder(plan, values.Length + 2);
+        builder.Add(aligned.TimesName, List(times.Skip(first)));
+        builder.Add(aligned.KeysName, List(order.Select(key => (ReadOnlyMemory<byte>)keys.Spelling(key))));
         for (var series = 0; series < values.Length; series++)
-            members.Add(plan.Series[series].Name, Table(values[series], order, first, plan.Series[series].Default));
-        return members.ToFragment()!;
+            builder.Add(plan.Series[series].Name, Table(values[series], order, first, plan.Series[series].Default));
+        return builder.ToFragment()!;
     }
 
     /// <summary>Returns the arrays of the entries whose values are all superseded by newer entries. The entries must be in time order.</summary>
     public static HashSet<byte[]> FindSuperseded(WindowPlan plan, ReadOnlySpan<Entry> entries)
     {
         var (keys, values, _) = Read(plan, entries);
-        var isSaid = new bool[keys.Count * (values.Length + 1)];
-        var said = new HashSet<byte[]>();
+        var isSeen = new bool[keys.Count * (values.Length + 1)];
+        var superseded = new HashSet<byte[]>();
         for (var entry = entries.Length - 1; entry >= 0; entry--)
         {
-            var saysMore = false;
+            var addsData = false;
             for (var series = 0; series < values.Length; series++)
             {
                 foreach (var (key, value) in values[series][entry])
                 {
                     // The existence of a key is information too, even if its value is null.
-                    saysMore |= !isSaid[key];
-                    isSaid[key] = true;
+                    addsData |= !isSeen[key];
+                    isSeen[key] = true;
                     if (JsonText.IsNull(value.Span)) continue;
-                    ref var isValueSaid = ref isSaid[(series + 1) * keys.Count + key];
-                    saysMore |= !isValueSaid;
-                    isValueSaid = true;
+                    ref var isValueSeen = ref isSeen[(series + 1) * keys.Count + key];
+                    addsData |= !isValueSeen;
+                    isValueSeen = true;
                 }
             }
 
-            if (!saysMore) said.Add(entries[entry].Array);
+            if (!addsData) superseded.Add(entries[entry].Array);
         }
 
-        return said;
+        return superseded;
     }
 
     // Values are indexed by series, entry and key. The last level is a dictionary, because keys are discovered while the entries are read.
@@ -99,7 +99,7 @@ internal static class AlignedShape
         return plan.TimeSlot >= 0 && found[plan.TimeSlot].HasValue ? found[plan.TimeSlot].Of(item) : NoTime;
     }
 
-    private static byte[] Table(Dictionary<int, ReadOnlyMemory<byte>>[] rows, int[] order, int first, byte[]? holes)
+    private static byte[] Table(Dictionary<int, ReadOnlyMemory<byte>>[] rows, int[] order, int first, byte[]? defaultValue)
     {
         var columns = new ReadOnlyMemory<byte>[order.Length][];
         for (var key = 0; key < order.Length; key++)
@@ -116,7 +116,7 @@ internal static class AlignedShape
             foreach (var key in order)
             {
                 var value = columns[key][row].Span;
-                json.Value(JsonText.IsNull(value) && holes is not null ? holes : value);
+                json.Value(JsonText.IsNull(value) && defaultValue is not null ? defaultValue : value);
             }
 
             json.EndList();

@@ -27,9 +27,9 @@ internal static class ColumnsShape
             }
         }
 
-        var members = new FragmentBuilder(plan, columns.Length);
-        for (var field = 0; field < columns.Length; field++) members.Add(plan.Fields[field].Name, columns[field].EndList().ToArray());
-        return members.ToFragment()!;
+        var builder = new FragmentBuilder(plan, columns.Length);
+        for (var field = 0; field < columns.Length; field++) builder.Add(plan.Fields[field].Name, columns[field].EndList().ToArray());
+        return builder.ToFragment()!;
     }
 
     /// <summary>Returns the part of the item that holds the list of objects.</summary>

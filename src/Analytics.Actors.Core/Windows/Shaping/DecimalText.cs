@@ -34,9 +34,10 @@ internal readonly struct DecimalText
     }
 
     /// <summary>Writes each integer / 10^decimals followed by a comma. Returns the number of bytes written.</summary>
-    /// <param name="holes">One fill value per integer, written where the integer equals <paramref name="hole"/>. An empty span or NaN writes null.</param>
+    /// <param name="fillValues">One fill value per integer, written where the integer equals <paramref name="missing"/>. An empty span or NaN writes
+    /// null.</param>
     [SkipLocalsInit]
-    public int Write(ReadOnlySpan<int> integers, int hole, ReadOnlySpan<double> holes, Span<byte> destination)
+    public int Write(ReadOnlySpan<int> integers, int missing, ReadOnlySpan<double> fillValues, Span<byte> destination)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(destination.Length, integers.Length * BytesPerNumber);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(integers.Length, NumbersMax);
@@ -48,7 +49,7 @@ internal readonly struct DecimalText
         {
             var integer = integers[i];
             if ((uint)integer - smallest < EightDigits - smallest) at += WriteDigits(digits[i], ref Unsafe.Add(ref start, at));
-            else if (integer == hole) at += WriteDouble(holes.IsEmpty ? double.NaN : holes[i], destination[at..]);
+            else if (integer == missing) at += WriteDouble(fillValues.IsEmpty ? double.NaN : fillValues[i], destination[at..]);
             else at += WriteOther(integer, destination[at..]);
             Unsafe.Add(ref start, at++) = (byte)',';
         }

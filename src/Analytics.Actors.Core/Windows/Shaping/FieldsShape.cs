@@ -33,7 +33,7 @@ internal static class FieldsShape
     /// <summary>Returns all fields of one entry.</summary>
     public static InputFragment? ShapeFlat(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
-        if (JsonFragment.TryParseKnown(item, plan.LastNames) is { } usual) return usual;
+        if (JsonFragment.TryParseKnown(item, plan.LastNames) is { } known) return known;
         if (!JsonFragment.TryParse(item, out var fragment)) throw new ShapeException("The entry is not valid JSON.");
         plan.LastNames = [.. fragment.Names];
         return fragment.Names.Count == 0 ? null : fragment;
@@ -44,23 +44,23 @@ internal static class FieldsShape
     {
         var tariff = plan.Topic.Tariff!;
         var found = Locate(plan, item, stackalloc JsonSlice[SlotsOnStack]);
-        var members = new FragmentBuilder(plan, plan.Fields.Length + 1);
-        AddFields(plan, item, found, ref members);
-        var hasRun = false;
-        foreach (var slot in plan.TariffSlots) hasRun |= found[slot].IsPresent;
+        var builder = new FragmentBuilder(plan, plan.Fields.Length + 1);
+        AddFields(plan, item, found, ref builder);
+        var hasPositions = false;
+        foreach (var slot in plan.TariffSlots) hasPositions |= found[slot].IsPresent;
         // A payload without any tariff field contributes nothing. If only some positions are present, the others become null.
-        if (!hasRun && members.Count == 0) return null;
-        if (tariff.Count == 0) return members.ToFragment();
+        if (!hasPositions && builder.Count == 0) return null;
+        if (tariff.Count == 0) return builder.ToFragment();
         if (TariffPositions.Of(plan, item.Span) is { IsWholeDay: true, Highest: var count } && count != tariff.Count)
         {
-            members.Add(tariff.Name, TariffPositions.List(plan, item.Span, count));
-            return members.ToFragment();
+            builder.Add(tariff.Name, TariffPositions.List(plan, item.Span, count));
+            return builder.ToFragment();
         }
 
-        var run = new JsonBuilder(plan.TariffSlots.Length * 8).StartList();
-        foreach (var slot in plan.TariffSlots) run.Value(found[slot].IsPresent ? found[slot].Of(item.Span) : JsonText.Null);
-        members.Add(tariff.Name, run.EndList().ToArray());
-        return members.ToFragment();
+        var positions = new JsonBuilder(plan.TariffSlots.Length * 8).StartList();
+        foreach (var slot in plan.TariffSlots) positions.Value(found[slot].IsPresent ? found[slot].Of(item.Span) : JsonText.Null);
+        builder.Add(tariff.Name, positions.EndList().ToArray());
+        return builder.ToFragment();
     }
 
     /// <summary>Writes the selected fields of a payload as one object.</summary>
@@ -79,17 +79,17 @@ internal static class FieldsShape
 
     private static InputFragment? ShapeOne(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
-        var members = new FragmentBuilder(plan, plan.Fields.Length);
-        AddFields(plan, item, Locate(plan, item, stackalloc JsonSlice[SlotsOnStack]), ref members);
-        return members.ToFragment();
+        var builder = new FragmentBuilder(plan, plan.Fields.Length);
+        AddFields(plan, item, Locate(plan, item, stackalloc JsonSlice[SlotsOnStack]), ref builder);
+        return builder.ToFragment();
     }
 
-    private static void AddFields(WindowPlan plan, ReadOnlyMemory<byte> item, Span<JsonSlice> found, ref FragmentBuilder members)
+    private static void AddFields(WindowPlan plan, ReadOnlyMemory<byte> item, Span<JsonSlice> found, ref FragmentBuilder builder)
     {
         foreach (var field in plan.Fields)
         {
             var value = Value(plan.Topic, field, item, found);
-            if (!value.IsEmpty) members.Add(field.Name, value);
+            if (!value.IsEmpty) builder.Add(field.Name, value);
         }
     }
 
@@ -105,14 +105,14 @@ internal static class FieldsShape
         }
 
         var times = Times(entries);
-        var members = new FragmentBuilder(plan, columns.Length);
+        var builder = new FragmentBuilder(plan, columns.Length);
         for (var field = 0; field < columns.Length; field++)
         {
             if (Array.TrueForAll(columns[field], value => value.IsEmpty)) continue;
-            members.Add(plan.Fields[field].Name, List(plan.Topic, columns[field], times));
+            builder.Add(plan.Fields[field].Name, List(plan.Topic, columns[field], times));
         }
 
-        return WithPadding(plan.Topic, members.ToFragment(), entries.Length);
+        return WithPadding(plan.Topic, builder.ToFragment(), entries.Length);
     }
 
     private static InputFragment? ShapeAllFields(WindowPlan plan, ReadOnlySpan<Entry> entries)
@@ -135,9 +135,9 @@ internal static class FieldsShape
         }
 
         var times = Times(entries);
-        var members = new FragmentBuilder(plan, names.Count);
-        foreach (var name in names) members.Add(name, List(plan.Topic, columns[name], times));
-        return WithPadding(plan.Topic, members.ToFragment(), entries.Length);
+        var builder = new FragmentBuilder(plan, names.Count);
+        foreach (var name in names) builder.Add(name, List(plan.Topic, columns[name], times));
+        return WithPadding(plan.Topic, builder.ToFragment(), entries.Length);
     }
 
     private static InputFragment? WithPadding(TopicConfiguration topic, JsonFragment? lists, int entries) =>
@@ -185,12 +185,12 @@ internal static class FieldsShape
         }
 
         if (ItemValidator.Kind(value.Span) != System.Text.Json.JsonTokenType.Number) return value;
-        var (number, counting) = (JsonText.ReadNumber(value.Span, out _), 0.0);
-        counting = rules.Apply(number, out _);
-        if (counting == number) return value;
-        if (!double.IsFinite(counting)) return JsonText.Null;
+        var (number, adjusted) = (JsonText.ReadNumber(value.Span, out _), 0.0);
+        adjusted = rules.Apply(number, out _);
+        if (adjusted == number) return value;
+        if (!double.IsFinite(adjusted)) return JsonText.Null;
         Span<byte> text = stackalloc byte[32];
-        return text[..JsonText.FormatNumber(counting, text)].ToArray();
+        return text[..JsonText.FormatNumber(adjusted, text)].ToArray();
     }
 
     private static byte[] Index(int count)

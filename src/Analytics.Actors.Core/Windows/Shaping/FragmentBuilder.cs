@@ -4,7 +4,7 @@ namespace Analytics.Actors.Core.Windows.Shaping;
 /// <param name="plan">Caches the last list of names, so that fragments with the same names share one array.</param>
 internal struct FragmentBuilder(WindowPlan plan, int capacity)
 {
-    private readonly string[] usual = plan.LastNames;
+    private readonly string[] lastNames = plan.LastNames;
     private ReadOnlyMemory<byte>[] values = new ReadOnlyMemory<byte>[capacity];
 
     // Null while the added names match the plan's cached names.
@@ -14,7 +14,7 @@ internal struct FragmentBuilder(WindowPlan plan, int capacity)
 
     public void Add(string name, ReadOnlyMemory<byte> value)
     {
-        if (names is null && (Count == usual.Length || usual[Count] != name)) names = [.. usual.AsSpan(0, Count)];
+        if (names is null && (Count == lastNames.Length || lastNames[Count] != name)) names = [.. lastNames.AsSpan(0, Count)];
         names?.Add(name);
         if (Count == values.Length) Array.Resize(ref values, Math.Max(4, Count * 2));
         values[Count++] = value;
@@ -24,8 +24,8 @@ internal struct FragmentBuilder(WindowPlan plan, int capacity)
     public JsonFragment? ToFragment()
     {
         if (Count == 0) return null;
-        var list = usual;
-        if (names is not null || usual.Length != Count) plan.LastNames = list = names is null ? usual[..Count] : [.. names];
+        var list = lastNames;
+        if (names is not null || lastNames.Length != Count) plan.LastNames = list = names is null ? lastNames[..Count] : [.. names];
         if (values.Length != Count) Array.Resize(ref values, Count);
         return new JsonFragment(list, values);
     }

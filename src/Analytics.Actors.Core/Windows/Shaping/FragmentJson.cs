@@ -23,15 +23,15 @@ internal static class FragmentJson
     }
 
     /// <summary>Returns a copy of the fragment with one more field. The fragment may be null.</summary>
-    internal static JsonFragment With(this InputFragment? fragment, string member, ReadOnlyMemory<byte> json) => new(
-        [.. fragment?.Names ?? [], member], [.. fragment?.Names.Select(fragment.GetJson) ?? [], json]);
+    internal static JsonFragment With(this InputFragment? fragment, string name, ReadOnlyMemory<byte> json) => new(
+        [.. fragment?.Names ?? [], name], [.. fragment?.Names.Select(fragment.GetJson) ?? [], json]);
 
     /// <summary>Nests all fields in one object with the given name. Returns the fragment unchanged if the name is null.</summary>
-    internal static InputFragment NestUnder(this InputFragment fragment, string? member)
+    internal static InputFragment NestUnder(this InputFragment fragment, string? name)
     {
-        if (member is null) return fragment;
-        if (fragment is GridFragment grid) return new NestedGridFragment(member, grid);
-        var nested = new JsonFragment([member], [fragment.ToJsonObject()]);
+        if (name is null) return fragment;
+        if (fragment is GridFragment grid) return new NestedGridFragment(name, grid);
+        var nested = new JsonFragment([name], [fragment.ToJsonObject()]);
         return fragment.FilledPeriods is { } filled ? new FilledFragment(nested, filled, fragment.FindMeasured) : nested;
     }
 }

@@ -40,9 +40,9 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
     /// <summary>Returns the warnings since the last call, and resets them.</summary>
     public WindowWarnings TakeWarnings()
     {
-        var noticed = warnings;
+        var taken = warnings;
         (warnings, HasWarnings) = (default, false);
-        return noticed;
+        return taken;
     }
 
     /// <summary>Converts an item's time to Unix milliseconds.</summary>

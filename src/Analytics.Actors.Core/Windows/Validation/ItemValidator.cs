@@ -25,8 +25,8 @@ internal static class ItemValidator
         var reason = Check(context, ref item, index, ref rejected, out device, out time);
         if (reason is null && context.Plan.LocalTimeSlots.Length > 0) ConvertTimes(context.Plan, context.Times.Clock, ref item, ref device);
         if (reason is null) return context.Topic.Tariff is null ? null : TariffPositions.Check(context, item.Span);
-        if (NullKeys.Remove(context.Plan, item.Span) is not { } numbered) return reason;
-        item = numbered;
+        if (NullKeys.Remove(context.Plan, item.Span) is not { } withoutNullKeys) return reason;
+        item = withoutNullKeys;
         reason = Check(context, ref item, index, ref rejected, out device, out time);
         if (reason is null) context.Times.Warn().NullKey++;
         return reason;
@@ -64,9 +64,9 @@ internal static class ItemValidator
         var (written, before) = (item, rejected?.Count ?? 0);
         var reason = CheckStrict(context, ref item, index, ref rejected, out device, out time);
         if (reason is null && (rejected?.Count ?? 0) == before && !MayHoldText(context.Plan, written.Span)) return null;
-        if (LenientReader.Read(written, context.Plan.Schema) is not { } meant || meant.Equals(written)) return reason;
+        if (LenientReader.Read(written, context.Plan.Schema) is not { } normalized || normalized.Equals(written)) return reason;
         rejected?.RemoveRange(before, rejected.Count - before);
-        item = meant;
+        item = normalized;
         return CheckStrict(context, ref item, index, ref rejected, out device, out time);
     }
 
@@ -169,8 +169,8 @@ internal static class ItemValidator
         return plan.CheckHasValues(found, keyCount);
     }
 
-    public static Rejection WrongLength(string member, int found, int due) =>
-        new("wrong-type", $"The list {member} has length {found}, but length {due} is expected (one value per key).");
+    public static Rejection WrongLength(string field, int found, int expected) =>
+        new("wrong-type", $"The list {field} has length {found}, but length {expected} is expected (one value per key).");
 
     /// <summary>Rejects invalid list elements individually and removes them from the item.</summary>
     private static Rejection? CheckElements(

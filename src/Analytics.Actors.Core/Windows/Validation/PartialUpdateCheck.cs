@@ -20,43 +20,43 @@ internal static class PartialUpdateCheck
         if (newer.Length >= older.Length - older.Length / 8 || !context.Plan.ReplacesWholeItems) return false;
         // The comparison below is quadratic in the number of fields.
         if (older.Count((byte)':') > FieldsMax) return false;
-        if (FindLostFields(context.Topic, newer, older) is not { Count: > 0 } gone) return false;
-        ref var notices = ref context.Times.Warn();
-        notices.Partial++;
-        notices.LostFields = string.Join(", ", gone);
+        if (FindLostFields(context.Topic, newer, older) is not { Count: > 0 } lost) return false;
+        ref var warnings = ref context.Times.Warn();
+        warnings.Partial++;
+        warnings.LostFields = string.Join(", ", lost);
         return true;
     }
 
     private static List<string>? FindLostFields(TopicConfiguration topic, ReadOnlySpan<byte> newer, ReadOnlySpan<byte> older)
     {
-        var (gone, common, changed) = (new List<string>(), 0, 0);
-        var members = new ItemFields(older);
-        while (members.MoveNext())
+        var (lost, common, changed) = (new List<string>(), 0, 0);
+        var fields = new ItemFields(older);
+        while (fields.MoveNext())
         {
-            var name = Encoding.UTF8.GetString(members.Name[1..^1]);
-            if (!TryFind(newer, members.Name, out var value))
+            var name = Encoding.UTF8.GetString(fields.Name[1..^1]);
+            if (!TryFind(newer, fields.Name, out var value))
             {
-                if (members.HasValue && IsSelected(topic, name)) gone.Add(name);
+                if (fields.HasValue && IsSelected(topic, name)) lost.Add(name);
                 continue;
             }
 
             common++;
             if (topic.StationPaths.Contains(name) || name == topic.DeviceField || name == topic.TimeField) continue;
-            if (value.SequenceEqual(members.Value) || IsIdentifier(name)) return null;
+            if (value.SequenceEqual(fields.Value) || IsIdentifier(name)) return null;
             changed++;
         }
 
-        return changed > 0 && gone.Count >= changed && Count(newer) == common ? gone : null;
+        return changed > 0 && lost.Count >= changed && Count(newer) == common ? lost : null;
     }
 
     private static bool TryFind(ReadOnlySpan<byte> json, ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
     {
-        var members = new ItemFields(json);
+        var fields = new ItemFields(json);
         value = default;
-        while (members.MoveNext())
+        while (fields.MoveNext())
         {
-            if (!ItemFields.IsSameName(members.Name, name)) continue;
-            value = members.Value;
+            if (!ItemFields.IsSameName(fields.Name, name)) continue;
+            value = fields.Value;
             return true;
         }
 
@@ -65,9 +65,9 @@ internal static class PartialUpdateCheck
 
     private static int Count(ReadOnlySpan<byte> json)
     {
-        var members = new ItemFields(json);
+        var fields = new ItemFields(json);
         var count = 0;
-        while (members.MoveNext()) count++;
+        while (fields.MoveNext()) count++;
         return count;
     }
 

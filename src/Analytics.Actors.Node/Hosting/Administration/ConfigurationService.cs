@@ -32,7 +32,7 @@ internal sealed record NodeVersion(string Node, long Version);
 internal sealed record AppliedConfiguration(PlannedConfiguration Planned, long? Version, long? Conflict, IReadOnlyList<SourceRules> Grants);
 
 /// <summary>Plans and applies configuration versions for operators, and reports which version each node runs.</summary>
-internal sealed class ConfigurationService(NodeContext node, NodeConnections connections, ConfigurationWatcher watch, ConfigurationVersions versions)
+internal sealed class ConfigurationService(NodeContext node, NodeConnections connections, ConfigurationWatcher watcher, ConfigurationVersions versions)
 {
     private readonly OutputTopics topics = node.OutputTopics;
     private readonly CheckpointStore store = node.Dependencies.Store;
@@ -46,7 +46,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         var from = versions.Parse(current);
         var warnings = node.Modules.WithoutCode(pipeline)
             .Select(module => $"Module {module} has no code on {node.Options.NodeId} and would produce no results.").ToList();
-        warnings.AddRange(pipeline.Warnings.Select(doubt => $"{doubt.Path}: \"{doubt.Value}\" {doubt.Rule}"));
+        warnings.AddRange(pipeline.Warnings.Select(warning => $"{warning.Path}: \"{warning.Value}\" {warning.Rule}"));
         warnings.AddRange(
             pipeline.SourceTopics.Where(topic => topic.OutputOf is not null)
                 .Select(topic => $"Results are consumed again from output topic {topic.Name}: {pipeline.ConsumeReason(topic)}"));
@@ -63,8 +63,8 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         if (added.Count == 0) return [];
         try
         {
-            var there = await connections.Lookup.PartitionCountsAsync().ConfigureAwait(false);
-            return [.. added.Where(topic => !there.ContainsKey(topic))
+            var existing = await connections.Lookup.PartitionCountsAsync().ConfigureAwait(false);
+            return [.. added.Where(topic => !existing.ContainsKey(topic))
                 .Select(topic => $"Topic {topic} does not exist yet. Once it is created, it will be read from its first record.")];
         }
         catch (BrokerUnavailableException)
@@ -102,7 +102,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
         connections.Registrar.Report(
             new ClusterEvent("configuration", node.Options.NodeId, null, null, by,
                 $"version {outcome.Current} applied{(comment.Length > 0 ? $": {comment}" : "")}"));
-        watch.Refresh();
+        watcher.Refresh();
         return new AppliedConfiguration(planned, outcome.Current, null,
             change.Reroutes ? await ReroutedAsync(outcome.Current, cancellation).ConfigureAwait(false) : []);
     }
@@ -132,7 +132,7 @@ internal sealed class ConfigurationService(NodeContext node, NodeConnections con
     /// <summary>Returns the live nodes and the version that each runs. The value is current for this node, and as last registered for the others.</summary>
     public async Task<IReadOnlyList<NodeVersion>> NodesAsync(CancellationToken cancellation)
     {
-        List<NodeVersion> nodes = [new(node.Options.NodeId, watch.RunningVersion)];
+        List<NodeVersion> nodes = [new(node.Options.NodeId, watcher.RunningVersion)];
         var rows = await store.ReadNodesAsync(cancellation).ConfigureAwait(false);
         nodes.AddRange(rows.Where(row => row.Entry.Node != node.Options.NodeId && !row.IsVanished && row.Entry.State is NodeState.Starting or NodeState.Running)
             .Select(row => new NodeVersion(row.Entry.Node, row.Entry.ConfigurationVersion)));

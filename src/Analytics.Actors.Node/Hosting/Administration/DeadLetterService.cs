@@ -19,10 +19,10 @@ internal sealed record DeadLetterRequest(DeadLetterState State, IReadOnlyList<De
 /// <param name="Done">The dead letters that were closed by a committed checkpoint.</param>
 /// <param name="Refused">The dead letters that were not closed, each with the reason.</param>
 /// <param name="More">Whether the filter matched more dead letters than the limit.</param>
-internal sealed record DeadLetterReceipt(IReadOnlyList<DeadLetterId> Done, IReadOnlyList<(string Letter, string Why)> Refused, bool More);
+internal sealed record DeadLetterReceipt(IReadOnlyList<DeadLetterId> Done, IReadOnlyList<(string Id, string Why)> Refused, bool More);
 
 /// <summary>Forwards a dead-letter request to the node that owns the shards. Returns null if that node does not respond.</summary>
-internal delegate Task<DeadLetterReceipt?> DeadLetterForward(string node, DeadLetterRequest order);
+internal delegate Task<DeadLetterReceipt?> DeadLetterForward(string node, DeadLetterRequest request);
 
 /// <summary>
 /// Lists, replays and discards dead letters for operators. Queries read the store and cover all shards. A request is routed through the owning node
@@ -34,7 +34,7 @@ internal sealed class DeadLetterService : IDisposable
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     // Requests run one at a time, because each may add a chunk to an outbox.
-    private readonly SemaphoreSlim ordering = new(1);
+    private readonly SemaphoreSlim requestLock = new(1);
     private readonly string nodeId;
     private readonly int shardsEver;
     private readonly CurrentSettings settings;
@@ -64,23 +64,24 @@ internal sealed class DeadLetterService : IDisposable
         id.Shard.Value < shardsEver ? await store.FindDeadLetterAsync(id, cancellation).ConfigureAwait(false) : null;
 
     /// <summary>Returns the reason why a dead letter cannot be replayed, or null if it can.</summary>
-    public string? CheckReplay(DeadLetter letter) => DeadLetterReplay.FindObstacle(letter, settings.Value.Pipeline);
+    public string? CheckReplay(DeadLetter deadLetter) => DeadLetterReplay.FindObstacle(deadLetter, settings.Value.Pipeline);
 
     /// <param name="forward">Forwards dead letters of other nodes' shards to their owners. If null, those dead letters are rejected.</param>
-    public async Task<DeadLetterReceipt> ExecuteAsync(DeadLetterRequest order, DeadLetterForward? forward, CancellationToken cancellation)
+    public async Task<DeadLetterReceipt> ExecuteAsync(DeadLetterRequest request, DeadLetterForward? forward, CancellationToken cancellation)
     {
-        logger.DeadLettersOrdered(order.By, order.State, order.Ids is { } ids ? string.Join(", ", ids) : $"up to {order.Limit} that match {order.Filter}");
-        await ordering.WaitAsync(cancellation).ConfigureAwait(false);
+        logger.DeadLetterChangeRequested(request.By, request.State, request.Ids is { } ids ? string.Join(", ", ids)
+            : $"up to {request.Limit} that match {request.Filter}");
+        await requestLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            var run = new Execution(this, order, forward);
-            if (order.Ids is not null) await run.ByIdAsync(cancellation).ConfigureAwait(false);
+            var run = new Execution(this, request, forward);
+            if (request.Ids is not null) await run.ByIdAsync(cancellation).ConfigureAwait(false);
             else await run.ByFilterAsync(cancellation).ConfigureAwait(false);
             return run.Receipt;
         }
         finally
         {
-            ordering.Release();
+            requestLock.Release();
         }
     }
 
@@ -88,10 +89,10 @@ internal sealed class DeadLetterService : IDisposable
     // letter of a handler holds a whole batch, so fewer of them are read at once.
     private int ChunkSize => settings.Value.Pipeline.Handlers.Any() ? 10 : 100;
 
-    public void Dispose() => ordering.Dispose();
+    public void Dispose() => requestLock.Dispose();
 
     /// <summary>The execution of one replay or discard request.</summary>
-    private sealed class Execution(DeadLetterService desk, DeadLetterRequest order, DeadLetterForward? forward)
+    private sealed class Execution(DeadLetterService service, DeadLetterRequest request, DeadLetterForward? forward)
     {
         private readonly List<DeadLetterId> done = [];
         private readonly List<(string, string)> refused = [];
@@ -101,26 +102,27 @@ internal sealed class DeadLetterService : IDisposable
 
         public async Task ByIdAsync(CancellationToken cancellation)
         {
-            foreach (var shard in order.Ids!.Distinct().Order().GroupBy(id => id.Shard))
+            foreach (var shard in request.Ids!.Distinct().Order().GroupBy(id => id.Shard))
             {
-                if (shard.Key.Value >= desk.shardsEver)
+                if (shard.Key.Value >= service.shardsEver)
                 {
-                    foreach (var id in shard) refused.Add(($"{id}", $"The shard in this id does not exist. Shards are numbered 0 to {desk.shardsEver - 1}."));
+                    foreach (var id in shard)
+                        refused.Add(($"{id}", $"The shard in this id does not exist. Shards are numbered 0 to {service.shardsEver - 1}."));
                     continue;
                 }
 
-                foreach (var some in shard.Chunk(desk.ChunkSize))
+                foreach (var chunk in shard.Chunk(service.ChunkSize))
                 {
                     if (await EpochAsync(shard.Key).ConfigureAwait(false) is not { } epoch)
                     {
-                        await PassOnAsync(shard.Key, some, cancellation).ConfigureAwait(false);
+                        await ForwardAsync(shard.Key, chunk, cancellation).ConfigureAwait(false);
                         continue;
                     }
 
                     List<StoredDeadLetter> found = [];
-                    foreach (var id in some)
+                    foreach (var id in chunk)
                     {
-                        if (await desk.FindAsync(id, cancellation).ConfigureAwait(false) is { } letter) found.Add(letter);
+                        if (await service.FindAsync(id, cancellation).ConfigureAwait(false) is { } deadLetter) found.Add(deadLetter);
                         else refused.Add(($"{id}", "The dead letter does not exist or has expired."));
                     }
 
@@ -131,8 +133,8 @@ internal sealed class DeadLetterService : IDisposable
 
         public async Task ByFilterAsync(CancellationToken cancellation)
         {
-            var filter = order.Filter with { State = DeadLetterState.Open };
-            for (var number = 0; number < desk.shardsEver; number++)
+            var filter = request.Filter with { State = DeadLetterState.Open };
+            for (var number = 0; number < service.shardsEver; number++)
             {
                 var shard = new ShardId(number);
                 var above = 0L;
@@ -140,16 +142,16 @@ internal sealed class DeadLetterService : IDisposable
                 {
                     // Read the epoch first, so that the rows that are read next match the state of that epoch's owner.
                     var epoch = await EpochAsync(shard).ConfigureAwait(false);
-                    var left = order.Limit - done.Count;
-                    var size = left > 0 ? Math.Min(left, desk.ChunkSize) : desk.ChunkSize;
-                    var found = await desk.store.ReadDeadLettersAsync(shard, filter, above, size, cancellation)
+                    var left = request.Limit - done.Count;
+                    var size = left > 0 ? Math.Min(left, service.ChunkSize) : service.ChunkSize;
+                    var found = await service.store.ReadDeadLettersAsync(shard, filter, above, size, cancellation)
                         .ConfigureAwait(false);
                     if (found.Count == 0) break;
                     above = found[^1].Id.Number;
                     // Skip dead letters that this request's own replays created. Otherwise it would replay them repeatedly up to the limit.
                     var closed = done.ToHashSet();
-                    var letters = found.Where(letter => letter.Letter.ReplayOf is not { } before || !closed.Contains(before)).ToList();
-                    if (letters.Count == 0) continue;
+                    var deadLetters = found.Where(deadLetter => deadLetter.DeadLetter.ReplayOf is not { } before || !closed.Contains(before)).ToList();
+                    if (deadLetters.Count == 0) continue;
                     if (left <= 0)
                     {
                         more = true;
@@ -158,55 +160,56 @@ internal sealed class DeadLetterService : IDisposable
 
                     if (epoch is null)
                     {
-                        if (await PassOnAsync(shard, letters.Select(letter => letter.Id).ToList(), cancellation).ConfigureAwait(false)) continue;
+                        if (await ForwardAsync(shard, deadLetters.Select(deadLetter => deadLetter.Id).ToList(), cancellation).ConfigureAwait(false)) continue;
                         break;
                     }
 
-                    if (!await CloseAsync(shard, epoch.Value, letters, cancellation).ConfigureAwait(false)) break;
+                    if (!await CloseAsync(shard, epoch.Value, deadLetters, cancellation).ConfigureAwait(false)) break;
                 }
             }
         }
 
-        private ShardId CloserOf(ShardId writer) => desk.settings.Value.DeadLetterOwnerOf(writer);
+        private ShardId CloserOf(ShardId writer) => service.settings.Value.DeadLetterOwnerOf(writer);
 
         /// <summary>
         /// Closes the dead letters. Returns false if the shard did not confirm in time, because the shard's later dead letters must not overtake these.
         /// </summary>
         private async Task<bool> CloseAsync(ShardId shard, Epoch epoch, IReadOnlyList<StoredDeadLetter> found, CancellationToken cancellation)
         {
-            List<DeadLetter> letters = [];
-            foreach (var letter in found)
+            List<DeadLetter> deadLetters = [];
+            foreach (var deadLetter in found)
             {
-                var why = letter.State != DeadLetterState.Open
-                    ? $"The dead letter was already {letter.State.ToString().ToLowerInvariant()} at "
-                        + $"{DateTimeOffset.FromUnixTimeMilliseconds(letter.ChangedMs):u} by {letter.ChangedBy}."
-                    : order.State == DeadLetterState.Replayed && desk.CheckReplay(letter.Letter) is { } reason ? $"The dead letter cannot be replayed: {reason}"
+                var why = deadLetter.State != DeadLetterState.Open
+                    ? $"The dead letter was already {deadLetter.State.ToString().ToLowerInvariant()} at "
+                        + $"{DateTimeOffset.FromUnixTimeMilliseconds(deadLetter.ChangedMs):u} by {deadLetter.ChangedBy}."
+                    : request.State == DeadLetterState.Replayed
+                    && service.CheckReplay(deadLetter.DeadLetter) is { } reason ? $"The dead letter cannot be replayed: {reason}"
                     : null;
-                if (why is null) letters.Add(letter.Letter);
-                else refused.Add(($"{letter.Id}", why));
+                if (why is null) deadLetters.Add(deadLetter.DeadLetter);
+                else refused.Add(($"{deadLetter.Id}", why));
             }
 
-            if (letters.Count == 0) return true;
-            desk.shards.Post(new DeadLettersRequested(CloserOf(shard), epoch, letters, order.State, order.By));
+            if (deadLetters.Count == 0) return true;
+            service.shards.Post(new DeadLettersRequested(CloserOf(shard), epoch, deadLetters, request.State, request.By));
             // One checkpoint closes all of them, so polling one is sufficient.
-            var begun = desk.time.GetTimestamp();
-            while (await desk.store.FindDeadLetterAsync(letters[^1].Id!.Value, cancellation).ConfigureAwait(false) is { State: DeadLetterState.Open })
+            var begun = service.time.GetTimestamp();
+            while (await service.store.FindDeadLetterAsync(deadLetters[^1].Id!.Value, cancellation).ConfigureAwait(false) is { State: DeadLetterState.Open })
             {
-                if (desk.time.GetElapsedTime(begun) > CommitLimit)
+                if (service.time.GetElapsedTime(begun) > CommitLimit)
                 {
-                    foreach (var letter in letters)
-                        refused.Add(($"{letter.Id}",
+                    foreach (var deadLetter in deadLetters)
+                        refused.Add(($"{deadLetter.Id}",
                             $"The shard did not confirm the request within {CommitLimit.TotalSeconds:0} s. Retry if the dead letter is still open."));
                     return false;
                 }
 
-                await Task.Delay(PollInterval, desk.time, cancellation).ConfigureAwait(false);
+                await Task.Delay(PollInterval, service.time, cancellation).ConfigureAwait(false);
             }
 
-            foreach (var letter in letters)
+            foreach (var deadLetter in deadLetters)
             {
-                var id = letter.Id!.Value;
-                if ((await desk.store.FindDeadLetterAsync(id, cancellation).ConfigureAwait(false))?.State == order.State) done.Add(id);
+                var id = deadLetter.Id!.Value;
+                if ((await service.store.FindDeadLetterAsync(id, cancellation).ConfigureAwait(false))?.State == request.State) done.Add(id);
                 else refused.Add(($"{id}", "Another request closed the dead letter in the meantime, or it expired. Check its state."));
             }
 
@@ -217,32 +220,32 @@ internal sealed class DeadLetterService : IDisposable
         private async Task<Epoch?> EpochAsync(ShardId writer)
         {
             var shard = CloserOf(writer);
-            var begun = desk.time.GetTimestamp();
+            var begun = service.time.GetTimestamp();
             while (true)
             {
-                var found = await desk.shards.AskActiveShard(shard, active => active is null ? ((Epoch, bool)?)null : (active.Epoch, active.IsFull))
+                var found = await service.shards.AskActiveShard(shard, active => active is null ? ((Epoch, bool)?)null : (active.Epoch, active.IsFull))
                     .ConfigureAwait(false);
                 if (found is not { } running) return null;
                 if (!running.Item2) return running.Item1;
-                if (desk.time.GetElapsedTime(begun) > CommitLimit) return null;
-                await Task.Delay(PollInterval, desk.time, CancellationToken.None).ConfigureAwait(false);
+                if (service.time.GetElapsedTime(begun) > CommitLimit) return null;
+                await Task.Delay(PollInterval, service.time, CancellationToken.None).ConfigureAwait(false);
             }
         }
 
         /// <summary>
         /// Forwards dead letters of a shard that this node does not run to the shard's owner. Returns false if they are rejected instead.
         /// </summary>
-        private async Task<bool> PassOnAsync(ShardId writer, IReadOnlyList<DeadLetterId> ids, CancellationToken cancellation)
+        private async Task<bool> ForwardAsync(ShardId writer, IReadOnlyList<DeadLetterId> ids, CancellationToken cancellation)
         {
             var shard = CloserOf(writer);
-            var owner = (await desk.store.OwnerAsync(shard, cancellation).ConfigureAwait(false)).Name;
-            var own = desk.nodeId;
+            var owner = (await service.store.OwnerAsync(shard, cancellation).ConfigureAwait(false)).Name;
+            var own = service.nodeId;
             var why = owner == own ? $"Shard {shard} is still moving to this node, or is under backpressure. Try again."
                 : owner.Length == 0 ? $"Shard {shard} has no owner. Try again after a node has taken it over."
                 : $"Shard {shard} is owned by {owner}, not by {own}.";
             if (forward is not null && owner != own && owner.Length > 0)
             {
-                if (await forward(owner, order with { Ids = ids, Filter = new DeadLetterFilter(State: DeadLetterState.Open) })
+                if (await forward(owner, request with { Ids = ids, Filter = new DeadLetterFilter(State: DeadLetterState.Open) })
                     .ConfigureAwait(false) is { } receipt)
                 {
                     done.AddRange(receipt.Done);

@@ -17,9 +17,9 @@ internal sealed class PositionRefusedException(string message) : Exception(messa
 internal sealed class PositionSetter(CurrentSettings current, ICheckpointStore store, PositionLookup lookup, SourceOpener? opener, TimeProvider time)
 {
     /// <param name="partition">The partition, or null for all partitions of the topic.</param>
-    /// <param name="words">The position as the user wrote it. It is stored in the gap reason.</param>
+    /// <param name="positionText">The position as the user wrote it. It is stored in the gap reason.</param>
     /// <returns>The updated rows.</returns>
-    public async Task<IReadOnlyList<PartitionRow>> SetAsync(string topic, int? partition, StartPosition to, string words, string by)
+    public async Task<IReadOnlyList<PartitionRow>> SetAsync(string topic, int? partition, StartPosition to, string positionText, string by)
     {
         var settings = current.Value;
         var sources = settings.Pipeline.SourceTopics.Select(source => source.Name).ToList();
@@ -44,20 +44,20 @@ internal sealed class PositionSetter(CurrentSettings current, ICheckpointStore s
             rows.Add(row.At(new PartitionPosition(chosenPartition, next, -1, 0)) with
             {
                 Incarnation = row.Incarnation + 1,
-                GapFrom = from.TryGetValue(chosenPartition, out var stood) ? stood : row.Next,
+                GapFrom = from.TryGetValue(chosenPartition, out var previous) ? previous : row.Next,
                 GapTo = next,
-                GapReason = $"{GapMessages.SetBy}{words} by {by}",
+                GapReason = $"{GapMessages.SetBy}{positionText} by {by}",
                 GapAtMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
                 IsSeekRequested = true,
             });
         }
 
-        var answer = (await store.UpdateSourcesAsync(rows, CancellationToken.None).ConfigureAwait(false)).ToHashSet();
+        var updated = (await store.UpdateSourcesAsync(rows, CancellationToken.None).ConfigureAwait(false)).ToHashSet();
         if (opener is not null) await opener.PollAsync().ConfigureAwait(false);
-        var late = rows.Where(row => !answer.Contains(row)).Select(row => row.Partition.ToString()).ToList();
-        return late.Count == 0
+        var conflicts = rows.Where(row => !updated.Contains(row)).Select(row => row.Partition.ToString()).ToList();
+        return conflicts.Count == 0
             ? rows
             : throw new PositionRefusedException(
-                $"The positions of {string.Join(", ", late)} were changed concurrently. Check them with \"analytics positions show\" and set them again.");
+                $"The positions of {string.Join(", ", conflicts)} were changed concurrently. Check them with \"analytics positions show\" and set them again.");
     }
 }

@@ -15,14 +15,14 @@ internal sealed class StationService(NodeOptions options, ShardRouter shards, IC
     // A checkpoint may wait for an unavailable database. After this limit the command remains in effect, but the caller stops waiting.
     private static readonly TimeSpan CommitLimit = TimeSpan.FromSeconds(10);
 
-    public async Task<StationReceipt> ExecuteAsync(string station, StationCommand order, string by)
+    public async Task<StationReceipt> ExecuteAsync(string station, StationCommand command, string by)
     {
         var shard = options.ShardOf(station);
         var epoch = await shards.AskActiveShard(shard, active => active?.Epoch).ConfigureAwait(false);
         if (epoch is not { } owned) return new StationReceipt(shard, StationCommandOutcome.NotCarriedOut, await ElsewhereAsync(shard).ConfigureAwait(false));
         try
         {
-            var outcome = await shards.SendCommandAsync(shard, owned, station, order, by).WaitAsync(CommitLimit, time).ConfigureAwait(false);
+            var outcome = await shards.SendCommandAsync(shard, owned, station, command, by).WaitAsync(CommitLimit, time).ConfigureAwait(false);
             return new StationReceipt(shard, outcome, outcome switch
             {
                 StationCommandOutcome.Done => "",

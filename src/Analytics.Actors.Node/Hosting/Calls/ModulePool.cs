@@ -49,17 +49,17 @@ internal sealed class ModulePool : IDisposable
         {
             modules = others;
             // Calls of replaced modules continue on their existing executors.
-            executors = [.. executors.Where(place => place.Running.Count + place.Waiting.Count > 0).Union(ExecutorsOf(others)).Union(pools.Values)];
+            executors = [.. executors.Where(executor => executor.Running.Count + executor.Waiting.Count > 0).Union(ExecutorsOf(others)).Union(pools.Values)];
         }
     }
 
     /// <summary>The number of running calls.</summary>
-    public int RunningCount => Executors().Sum(place => place.Running.Count);
+    public int RunningCount => Executors().Sum(executor => executor.Running.Count);
 
     /// <summary>The calls that have timed out but whose code is still running.</summary>
     public IReadOnlyList<(string Module, string Station, double Seconds)> Stuck =>
     [
-        .. Executors().SelectMany(place => place.Running).Where(call => call.IsTimedOut)
+        .. Executors().SelectMany(executor => executor.Running).Where(call => call.IsTimedOut)
             .Select(call => (call.Call.Module.Name, call.Call.Input.Station, call.Elapsed(time).TotalSeconds)),
     ];
 
@@ -69,10 +69,10 @@ internal sealed class ModulePool : IDisposable
         get
         {
             var load = new Dictionary<string, (int Running, int Waiting)>(StringComparer.Ordinal);
-            foreach (var place in Executors())
+            foreach (var executor in Executors())
             {
-                foreach (var (module, count) in place.Running.CountBy(call => call.Call.Module.Name)) Add(module, count, 0);
-                foreach (var (module, count) in place.Waiting) Add(module, 0, count);
+                foreach (var (module, count) in executor.Running.CountBy(call => call.Call.Module.Name)) Add(module, count, 0);
+                foreach (var (module, count) in executor.Waiting) Add(module, 0, count);
             }
 
             foreach (var (module, count) in gatherer?.Waiting ?? []) Add(module, 0, count);
@@ -114,7 +114,7 @@ internal sealed class ModulePool : IDisposable
     {
         Predicate<ModuleCall> isOfShard = call => call.Id.Shard == shard && call.Id.Epoch == epoch;
         gatherer?.Drop(isOfShard);
-        foreach (var place in Executors()) place.Drop(isOfShard);
+        foreach (var executor in Executors()) executor.Drop(isOfShard);
     }
 
     /// <summary>Stops the thread pools. Worker processes stop when their modules are disposed.</summary>
@@ -150,15 +150,15 @@ internal sealed class ModulePool : IDisposable
         }
     }
 
-    private void OnCompleted(ModuleCall call, CallReport answer)
+    private void OnCompleted(ModuleCall call, CallReport callReport)
     {
-        if (answer.Outcome is not { } outcome)
+        if (callReport.Outcome is not { } outcome)
         {
             report(new CallReleased(call.Id));
             return;
         }
 
-        finished?.Invoke(call.Module.Name, answer.Took, outcome.Kind);
-        report(new CallReturned(call.Id, outcome, answer.IsReleased));
+        finished?.Invoke(call.Module.Name, callReport.Took, outcome.Kind);
+        report(new CallReturned(call.Id, outcome, callReport.IsReleased));
     }
 }

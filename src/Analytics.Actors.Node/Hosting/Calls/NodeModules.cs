@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Node.Hosting.Calls;
 
 /// <summary>Holds the loaded code of the modules in a node's pipeline.</summary>
-internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, ILogger logger) : IAsyncDisposable
+internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependencies, ILogger logger) : IAsyncDisposable
 {
     private volatile IReadOnlyDictionary<string, IModule> all = new Dictionary<string, IModule>();
     private volatile PipelineConfiguration? pipeline;
@@ -17,7 +17,7 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
     public IReadOnlyDictionary<string, IModule> All => all;
 
     /// <summary>Returns whether the node has the module's code.</summary>
-    public bool IsInstalled(string module) => all.TryGetValue(module, out var code) ? code is not MissingModule : parts.Modules.ContainsKey(module);
+    public bool IsInstalled(string module) => all.TryGetValue(module, out var code) ? code is not MissingModule : dependencies.Modules.ContainsKey(module);
 
     /// <summary>Returns the enabled modules that declare no code and are not installed on the node. They produce no results.</summary>
     public IReadOnlyList<string> WithoutCode(PipelineConfiguration of) =>
@@ -26,7 +26,7 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
     /// <summary>Activates a pipeline. Code that the pipeline declares takes precedence over an installed module with the same name.</summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration next)
     {
-        var found = (parts.ModulesOf?.Invoke(next) ?? parts.Modules)
+        var found = (dependencies.ModulesOf?.Invoke(next) ?? dependencies.Modules)
             .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value), StringComparer.Ordinal);
         foreach (var (name, problem) in Mismatches(next)) found[name] = new MissingModule(name, problem);
         foreach (var (name, module) in loader.Use(next)) found[name] = module;
@@ -43,7 +43,7 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
         if (PipelineReader.Read(System.Text.Encoding.UTF8.GetBytes(text), "the file").Configuration is not { } given) return [];
         List<(string, string)> problems =
         [
-            .. given.Handlers.Where(handler => handler.Code is null && !parts.Modules.ContainsKey(handler.Name))
+            .. given.Handlers.Where(handler => handler.Code is null && !dependencies.Modules.ContainsKey(handler.Name))
                 .Select(handler => (handler.Name, CallOutcome.NoHandler)),
             .. Mismatches(given),
         ];
@@ -68,7 +68,7 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies parts, I
     {
         foreach (var declared in of.Modules.Values.Where(module => module is { Enabled: true, Code: null }))
         {
-            if (parts.Modules.GetValueOrDefault(declared.Name) is { } code && VectorizedCode.Mismatch(declared, code) is { } problem)
+            if (dependencies.Modules.GetValueOrDefault(declared.Name) is { } code && VectorizedCode.Mismatch(declared, code) is { } problem)
                 yield return (declared.Name, problem);
         }
     }

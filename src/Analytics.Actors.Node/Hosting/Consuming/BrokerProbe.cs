@@ -12,19 +12,19 @@ internal sealed class BrokerProbe(PositionLookup lookup, string topic, TimeProvi
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource stopping = new();
-    private long answeredAt = time.GetTimestamp();
+    private long respondedAt = time.GetTimestamp();
     private volatile bool isMissed;
     private Task running = Task.CompletedTask;
 
     /// <summary>The time since the last response from a broker.</summary>
-    public TimeSpan SilentFor => time.GetElapsedTime(Interlocked.Read(ref answeredAt));
+    public TimeSpan SilentFor => time.GetElapsedTime(Interlocked.Read(ref respondedAt));
 
     /// <summary>The time since the last response if the latest probe failed, or null if it succeeded.</summary>
     public TimeSpan? DownFor => isMissed ? SilentFor : null;
 
     public void Start()
     {
-        Interlocked.Exchange(ref answeredAt, time.GetTimestamp());
+        Interlocked.Exchange(ref respondedAt, time.GetTimestamp());
         running = Task.Run(RunAsync);
     }
 
@@ -39,9 +39,9 @@ internal sealed class BrokerProbe(PositionLookup lookup, string topic, TimeProvi
     {
         while (!stopping.IsCancellationRequested)
         {
-            var isAnswered = await lookup.IsReachableAsync(topic, Interval).ConfigureAwait(false);
-            if (isAnswered) Interlocked.Exchange(ref answeredAt, time.GetTimestamp());
-            isMissed = !isAnswered;
+            var isReachable = await lookup.IsReachableAsync(topic, Interval).ConfigureAwait(false);
+            if (isReachable) Interlocked.Exchange(ref respondedAt, time.GetTimestamp());
+            isMissed = !isReachable;
             await Task.WhenAny(Task.Delay(TimerAlignment.Until(Interval, time), time, stopping.Token)).ConfigureAwait(false);
         }
     }

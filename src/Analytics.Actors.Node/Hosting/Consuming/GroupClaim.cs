@@ -29,7 +29,7 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
     {
         try
         {
-            return JsonSerializer.Deserialize<GroupClaim>(text) is { Store: not null, Node: not null } note ? note : null;
+            return JsonSerializer.Deserialize<GroupClaim>(text) is { Store: not null, Node: not null } claim ? claim : null;
         }
         catch (JsonException)
         {
@@ -42,7 +42,7 @@ internal sealed record GroupClaim(string Store, string Node, long AtMs, long Eve
         PositionLookup lookup, IReadOnlyCollection<string> topics, Func<string, bool> isOurs, TimeProvider time)
     {
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
-        var notes = await lookup.OffsetMetadataAsync([.. topics.Select(topic => new Core.TopicPartition(topic, 0))]).ConfigureAwait(false);
-        return [.. notes.Select(Parse).OfType<GroupClaim>().Where(note => !isOurs(note.Store) && note.IsFresh(now))];
+        var metadata = await lookup.OffsetMetadataAsync([.. topics.Select(topic => new Core.TopicPartition(topic, 0))]).ConfigureAwait(false);
+        return [.. metadata.Select(Parse).OfType<GroupClaim>().Where(claim => !isOurs(claim.Store) && claim.IsFresh(now))];
     }
 }

@@ -28,9 +28,9 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consume
             .ToDictionary(positions => positions.Key, positions => positions.Min(position => position.Next!.Value));
         var elsewhere = opener.Stored.Where(position => !running.Contains(position.Shard))
             .ToLookup(position => position.Position.Partition, position => position.Position.Next);
-        var told = here.Where(position => running.Contains(settings().ReporterOf(position.Key))).ToList();
-        var ends = await Task.WhenAll(told.Select(position => consumers.EndOf(position.Key))).ConfigureAwait(false);
-        return [.. told.Select((position, index) => (position.Key, elsewhere[position.Key].Append(position.Value).Min(), ends[index]))];
+        var reported = here.Where(position => running.Contains(settings().ReporterOf(position.Key))).ToList();
+        var ends = await Task.WhenAll(reported.Select(position => consumers.EndOf(position.Key))).ConfigureAwait(false);
+        return [.. reported.Select((position, index) => (position.Key, elsewhere[position.Key].Append(position.Value).Min(), ends[index]))];
     }
 
     /// <summary>Returns how many offsets of warm history follow this position.</summary>

@@ -20,10 +20,10 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// <param name="lost">Is called when a partition must be reopened.</param>
 /// <param name="schemas">Decodes schema registry formats, or is null if there is no registry. It is disposed with the consumers.</param>
 /// <param name="counts">Returns whether this node reports the fetch metrics of a partition.</param>
-/// <param name="lanes">The number of channels; see <see cref="LanesFor"/>.</param>
+/// <param name="channels">The number of channels; see <see cref="ChannelsFor"/>.</param>
 internal sealed class SourceConsumers(
     KafkaClientOptions options, string group, Func<long, ShardSettings> versions, Action<RunFetched> take, Action<TopicPartition> lost,
-    Func<TopicPartition, bool> counts, NodeObserver observer, AclErrors rights, ClientLog? log, SchemaDecoder? schemas = null, int lanes = 1)
+    Func<TopicPartition, bool> counts, NodeObserver observer, AclErrors aclErrors, ClientLog? log, SchemaDecoder? schemas = null, int channels = 1)
     : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
@@ -32,18 +32,18 @@ internal sealed class SourceConsumers(
     private static readonly TimeSpan GatherLimit = TimeSpan.FromMilliseconds(250);
 
     // Fetching and splitting take less than a third of a node's CPU time. More channels would only add broker connections.
-    private const int ExecutorsPerLane = 2, LanesMax = 8;
+    private const int ExecutorsPerChannel = 2, ChannelsMax = 8;
 
     // The channels share the configured queue size, but none gets less than this.
-    private const int LaneKilobytesMin = 16 * 1024;
+    private const int ChannelKilobytesMin = 16 * 1024;
 
     private readonly Lock gate = new();
     private readonly Dictionary<(TopicPartition Partition, FetchStream Stream), PartitionFeed> assignments = [];
     private readonly TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource takenOver = new();
     private readonly CancellationTokenSource stopping = new();
-    private readonly Dictionary<(int Lane, Role Role), Fetcher> fetchers = [];
-    private readonly PartitionLanes placement = new(lanes);
+    private readonly Dictionary<(int Channel, Role Role), Fetcher> fetchers = [];
+    private readonly PartitionChannels placement = new(channels);
 
     internal enum Role { Front, Backlog, Behind }
 
@@ -51,7 +51,7 @@ internal sealed class SourceConsumers(
     public Task Completion => ended.Task;
 
     /// <summary>Returns the number of channels for a node with this many shard executors.</summary>
-    public static int LanesFor(int executors) => Math.Min((executors + ExecutorsPerLane - 1) / ExecutorsPerLane, LanesMax);
+    public static int ChannelsFor(int executors) => Math.Min((executors + ExecutorsPerChannel - 1) / ExecutorsPerChannel, ChannelsMax);
 
     public void Read(ReadSource request)
     {
@@ -67,7 +67,7 @@ internal sealed class SourceConsumers(
             feed.IsOver = true;
             _ = feed.Fetcher.Consumer.Unassign(partition);
             // A partition that had a backlog probably still has one.
-            Begin(request, feed.Fetcher.Lane, feed.Fetcher.Role);
+            Begin(request, feed.Fetcher.Channel, feed.Fetcher.Role);
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed class SourceConsumers(
         {
             if (!assignments.Remove((request.Partition, request.Stream), out var feed)) return;
             feed.IsOver = true;
-            placement.Remove(request.Partition.Topic, request.Stream, feed.Fetcher.Lane);
+            placement.Remove(request.Partition.Topic, request.Stream, feed.Fetcher.Channel);
             _ = feed.Fetcher.Consumer.Unassign(request.Partition);
         }
     }
@@ -112,16 +112,16 @@ internal sealed class SourceConsumers(
         schemas?.Dispose();
     }
 
-    private Fetcher FetcherOf(int lane, Role role)
+    private Fetcher FetcherOf(int channel, Role role)
     {
-        if (fetchers.TryGetValue((lane, role), out var fetcher)) return fetcher;
+        if (fetchers.TryGetValue((channel, role), out var fetcher)) return fetcher;
         // Linux shows 15 characters of a thread's name, and the thread of a consumer is named "kafka-" plus the consumer's name.
-        var name = lanes == 1
+        var name = channels == 1
             ? role switch { Role.Front => "sources", Role.Backlog => "sources-backlog", _ => "sources-behind" }
-            : role switch { Role.Front => $"sources-{lane}", Role.Backlog => $"backlog-{lane}", _ => $"behind-{lane}" };
-        var kilobytes = Math.Max(options.ConsumerQueueKilobytesMax / lanes, Math.Min(options.ConsumerQueueKilobytesMax, LaneKilobytesMin));
-        fetcher = fetchers[(lane, role)] = new Fetcher(lane, role, versions, sink => new DataConsumer(
-            options with { ConsumerQueueKilobytesMax = kilobytes }, group, sink, log, name, rights, role == Role.Front ? FetchMode.Eager : FetchMode.Paced,
+            : role switch { Role.Front => $"sources-{channel}", Role.Backlog => $"backlog-{channel}", _ => $"behind-{channel}" };
+        var kilobytes = Math.Max(options.ConsumerQueueKilobytesMax / channels, Math.Min(options.ConsumerQueueKilobytesMax, ChannelKilobytesMin));
+        fetcher = fetchers[(channel, role)] = new Fetcher(channel, role, versions, sink => new DataConsumer(
+            options with { ConsumerQueueKilobytesMax = kilobytes }, group, sink, log, name, aclErrors, role == Role.Front ? FetchMode.Eager : FetchMode.Paced,
             observer.Metrics.BytesFetched));
         _ = fetcher.Consumer.Completion.ContinueWith(failed => ended.TrySetException(failed.Exception!.InnerExceptions), CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
@@ -129,11 +129,11 @@ internal sealed class SourceConsumers(
         return fetcher;
     }
 
-    private void Begin(ReadSource request, int lane, Role role, bool hasMore = false)
+    private void Begin(ReadSource request, int channel, Role role, bool hasMore = false)
     {
         // A consumer that was created now would never be disposed.
         if (stopping.IsCancellationRequested) return;
-        var fetcher = FetcherOf(lane, role);
+        var fetcher = FetcherOf(channel, role);
         var feed = new PartitionFeed(request, fetcher, this, take, schemas);
         assignments[(request.Opening.Partition, request.Stream)] = feed;
         _ = fetcher.Consumer.Assign(request.Opening.Partition, request.From, feed, hasMore);
@@ -161,18 +161,18 @@ internal sealed class SourceConsumers(
             _ = feed.Fetcher.Consumer.Unassign(partition);
         }
 
-        for (var isTold = false; !stopping.IsCancellationRequested;)
+        for (var isReported = false; !stopping.IsCancellationRequested;)
         {
             try
             {
                 await schemas!.LearnAsync(schema).ConfigureAwait(false);
-                if (isTold) observer.PartitionRead(partition);
+                if (isReported) observer.PartitionRead(partition);
                 break;
             }
-            catch (Exception away)
+            catch (Exception failure)
             {
-                observer.PartitionStopped(partition, $"{away.Message.TrimEnd('.')}; retrying.");
-                isTold = true;
+                observer.PartitionStopped(partition, $"{failure.Message.TrimEnd('.')}; retrying.");
+                isReported = true;
             }
 
             await Task.Delay(RetryDelay, stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -197,22 +197,22 @@ internal sealed class SourceConsumers(
     {
         var (partition, stream) = (feed.Request.Opening.Partition, feed.Request.Stream);
         if (assignments.GetValueOrDefault((partition, stream)) != feed) return;
-        Begin(feed.Request with { From = next }, feed.Fetcher.Lane, role, hasMore);
+        Begin(feed.Request with { From = next }, feed.Fetcher.Channel, role, hasMore);
         if (feed.IsPaused) Pause(new PauseSource(partition, stream, true));
     }
 
     /// <summary>A consumer together with the run builder that splits everything that it fetches.</summary>
     internal sealed class Fetcher : IRecordSink
     {
-        public Fetcher(int lane, Role role, Func<long, ShardSettings> versions, Func<IRecordSink, DataConsumer> createConsumer)
+        public Fetcher(int channel, Role role, Func<long, ShardSettings> versions, Func<IRecordSink, DataConsumer> createConsumer)
         {
-            Lane = lane;
+            Channel = channel;
             Role = role;
             Runs = new RunBuilder(versions);
             Consumer = createConsumer(this);
         }
 
-        public int Lane { get; }
+        public int Channel { get; }
         public Role Role { get; }
         public RunBuilder Runs { get; }
         public DataConsumer Consumer { get; }

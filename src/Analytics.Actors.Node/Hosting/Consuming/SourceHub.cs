@@ -56,19 +56,19 @@ internal sealed class SourceHub : IAsyncDisposable
     }
 
     // Each topic has its own channel in a mailbox, so a backlog in one topic does not delay another.
-    private static int LaneOf(RoutedRun run) => run.Partition.Topic.GetHashCode(StringComparison.Ordinal);
+    private static int ChannelOf(RoutedRun run) => run.Partition.Topic.GetHashCode(StringComparison.Ordinal);
 
     // The consumer's thread waits while a mailbox is full. This bounds the memory when the executors are short of CPU time, and pauses no partition.
     private void Take(RunFetched fetched)
     {
-        var lane = LaneOf(fetched.Run);
+        var channel = ChannelOf(fetched.Run);
         if (!Handle(fetched))
         {
             fetched.Run.Release();
             return;
         }
 
-        foreach (var mailbox in mailboxes) mailbox.WaitForRoom(lane);
+        foreach (var mailbox in mailboxes) mailbox.WaitForCapacity(channel);
     }
 
     // Every mailbox has the node's full byte limit, because the executors share the runs at the front of an unkeyed partition. Any other run may belong
@@ -78,7 +78,7 @@ internal sealed class SourceHub : IAsyncDisposable
         var run = delivery.Run;
         var isShared = delivery.Stream == FetchStream.Front && run.Opening.Reader is null;
         var bytes = isShared ? run.Weight : run.Weight * mailboxes.Length;
-        if (!mailboxes[delivery.Executor].Post(new RunArrived(run, delivery.Shards), bytes, LaneOf(run))) run.Release();
+        if (!mailboxes[delivery.Executor].Post(new RunArrived(run, delivery.Shards), bytes, ChannelOf(run))) run.Release();
     }
 
     private void OnTimer()

@@ -86,7 +86,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     public SourceOpener(
         ShardSettings settings, IReadOnlyList<SourceTopic> topics, ICheckpointStore store, PositionLookup lookup, ConfigurationVersions versions,
         ShardRouter shards, NodeObserver observer,
-        string node, TimeSpan commitInterval, TimeProvider time, bool linesUp = false)
+        string node, TimeSpan commitInterval, TimeProvider time, bool alignsShards = false)
     {
         this.store = store;
         this.lookup = lookup;
@@ -98,7 +98,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         this.node = node;
         this.commitInterval = commitInterval < GroupClaim.IntervalMax ? commitInterval : GroupClaim.IntervalMax;
         this.time = time;
-        this.alignsShards = linesUp;
+        this.alignsShards = alignsShards;
         this.settings = settings;
         Use(settings, topics);
     }
@@ -168,12 +168,12 @@ internal sealed class SourceOpener : IAsyncDisposable
     {
         // The number of consecutive polls that failed or left a partition unopened.
         var misses = 0;
-        for (var look = 0; !stopping.IsCancellationRequested; look++)
+        for (var poll = 0; !stopping.IsCancellationRequested; poll++)
         {
             misses++;
             try
             {
-                if (isAnyChanged || !unopened.IsEmpty || look % PollsPerCount == 0) await CountAsync().ConfigureAwait(false);
+                if (isAnyChanged || !unopened.IsEmpty || poll % PollsPerCount == 0) await CountAsync().ConfigureAwait(false);
                 await PollAsync(counts).ConfigureAwait(false);
                 hasOpened = true;
                 if (unopened.IsEmpty) misses = 0;
@@ -185,18 +185,18 @@ internal sealed class SourceOpener : IAsyncDisposable
             {
                 // Store and broker outages are reported elsewhere. The next poll retries.
             }
-            catch (Exception unfit)
+            catch (Exception failure)
             {
                 // An unopened partition is never read, so log the failure and retry.
-                observer.Warn($"Cannot open the source partitions; retrying. Cause: {unfit.Message}");
+                observer.Warn($"Cannot open the source partitions; retrying. Cause: {failure.Message}");
                 misses = Math.Max(misses, QuickMisses);
             }
 
             try
             {
                 // Claim the group early, so that a starting node with a different database finds the claim.
-                var isUntold = committedAt is null && look < QuickMisses;
-                await wake.WaitAsync(misses is > 0 and < QuickMisses || isUntold ? RetryDelay : TimerAlignment.Until(Interval),
+                var isUnclaimed = committedAt is null && poll < QuickMisses;
+                await wake.WaitAsync(misses is > 0 and < QuickMisses || isUnclaimed ? RetryDelay : TimerAlignment.Until(Interval),
                     stopping.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
@@ -208,22 +208,22 @@ internal sealed class SourceOpener : IAsyncDisposable
 
     private async Task CountAsync()
     {
-        var there = await lookup.PartitionCountsAsync().ConfigureAwait(false);
-        foreach (var missing in await lookup.MissingAsync([.. topics.Keys.Where(topic => !there.ContainsKey(topic))]).ConfigureAwait(false))
+        var existing = await lookup.PartitionCountsAsync().ConfigureAwait(false);
+        foreach (var missing in await lookup.MissingAsync([.. topics.Keys.Where(topic => !existing.ContainsKey(topic))]).ConfigureAwait(false))
             awaited[missing] = false;
-        foreach (var come in awaited.Keys.Where(there.ContainsKey)) awaited[come] = true;
-        counts = there;
+        foreach (var created in awaited.Keys.Where(existing.ContainsKey)) awaited[created] = true;
+        counts = existing;
     }
 
     // Event-time windows and sampled grids need the log end offsets to distinguish a station that sent nothing from records that are still unread.
     private async Task PostLogEndsAsync()
     {
-        var gathered = SourceProgress.WatchedTopics(settings.Pipeline).ToList();
-        if (gathered.Count == 0) return;
+        var watched = SourceProgress.WatchedTopics(settings.Pipeline).ToList();
+        if (watched.Count == 0) return;
         var known = counts;
         var askedMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         List<TopicPartition> partitions =
-            [.. gathered.SelectMany(topic => Partitions(topic, known.GetValueOrDefault(topic)))];
+            [.. watched.SelectMany(topic => Partitions(topic, known.GetValueOrDefault(topic)))];
         var ends = await lookup.EndsAsync(partitions).ConfigureAwait(false);
         shards.Post(new LogEndsSeen(partitions.ToDictionary(partition => partition, partition => ends.GetValueOrDefault(partition, long.MaxValue)), askedMs));
     }
@@ -292,10 +292,10 @@ internal sealed class SourceOpener : IAsyncDisposable
         Enumerable.Range(0, count).Select(partition => new TopicPartition(topic, partition));
 
     private async Task OpenAsync(
-        Dictionary<TopicPartition, object> ordered, Dictionary<TopicPartition, PartitionRow> rows, IReadOnlyDictionary<string, int> counted)
+        Dictionary<TopicPartition, object> requests, Dictionary<TopicPartition, PartitionRow> rows, IReadOnlyDictionary<string, int> counted)
     {
-        var ids = await lookup.TopicIdsAsync([.. ordered.Keys.Select(partition => partition.Topic).Distinct(StringComparer.Ordinal)]).ConfigureAwait(false);
-        var partitions = ordered.Keys.Where(partition => ids.ContainsKey(partition.Topic)).ToList();
+        var ids = await lookup.TopicIdsAsync([.. requests.Keys.Select(partition => partition.Topic).Distinct(StringComparer.Ordinal)]).ConfigureAwait(false);
+        var partitions = requests.Keys.Where(partition => ids.ContainsKey(partition.Topic)).ToList();
         // The partition count of each topic when it was first seen.
         var firstCounts = rows.Values.GroupBy(row => row.Partition.Topic).ToDictionary(known => known.Key, known => known.Min(row => row.PartitionCount));
         // Include the uncommitted positions of this node's shards, because the log may have lost exactly the records read since the last checkpoint.
@@ -314,14 +314,14 @@ internal sealed class SourceOpener : IAsyncDisposable
         // Query the logs after the positions, so that no position is beyond the end of an intact log.
         var logs = await lookup.ReadAsync(facts.ToDictionary(fact => fact.Key, fact => SourceIncarnation.PositionToVerify(fact.Value)?.Next - 1))
             .ConfigureAwait(false);
-        List<ResumePoint> places = [];
+        List<ResumePoint> points = [];
         foreach (var (partition, log) in logs)
         {
             var known = facts[partition] with { Log = log.Log, Found = log.Found };
             var row = known.Row ?? new PartitionRow(partition, counted.GetValueOrDefault(partition.Topic), 0);
             try
             {
-                places.Add(await ResolveAsync(row, known).ConfigureAwait(false));
+                points.Add(await ResolveAsync(row, known).ConfigureAwait(false));
             }
             catch (BrokerUnavailableException)
             {
@@ -329,28 +329,28 @@ internal sealed class SourceOpener : IAsyncDisposable
             }
         }
 
-        var changed = places.Where(place => place.Row != place.Facts.Row).Select(place => place.Row).ToList();
+        var changed = points.Where(point => point.Row != point.Facts.Row).Select(point => point.Row).ToList();
         if (changed.Count > 0)
         {
             // Another node or an operator may have changed a row in the meantime. That partition stays unopened and is resolved again.
-            var answer = (await store.UpdateSourcesAsync(changed, stopping.Token).ConfigureAwait(false)).ToHashSet();
-            places.RemoveAll(place => !answer.Contains(place.Row));
+            var updated = (await store.UpdateSourcesAsync(changed, stopping.Token).ConfigureAwait(false)).ToHashSet();
+            points.RemoveAll(point => !updated.Contains(point.Row));
         }
 
-        var rules = await store.ReadRulesAsync([.. places.Select(place => place.Row.Source)], stopping.Token).ConfigureAwait(false);
+        var rules = await store.ReadRulesAsync([.. points.Select(point => point.Row.Source)], stopping.Token).ConfigureAwait(false);
         foreach (var version in rules.SelectMany(list => list.Rules).Select(one => one.Version).Distinct())
             await LoadVersionAsync(version).ConfigureAwait(false);
         // Shards must know of all warm history before they get live records, so the partitions with history are posted first.
-        foreach (var index in Enumerable.Range(0, places.Count).OrderBy(index => places[index].Row.WarmUntil < 0))
+        foreach (var index in Enumerable.Range(0, points.Count).OrderBy(index => points[index].Row.WarmUntil < 0))
         {
-            var (row, known, skipTo, gap) = places[index];
+            var (row, known, skipTo, gap) = points[index];
             var opened = new SourceOpening(row.Partition, row.Incarnation, row.Next, known.Log.Low, skipTo,
                 rules[index])
             {
                 Barrier = alignsShards ? SourceIncarnation.Barrier(known, row, skipTo) : null, Reader = settings.ReaderOf(row.Partition),
                 IsSetByOperator = row.GapReason.StartsWith(GapMessages.SetBy, StringComparison.Ordinal), WarmUntil = row.WarmUntil,
             };
-            unopened.TryRemove(KeyValuePair.Create(row.Partition, ordered[row.Partition]));
+            unopened.TryRemove(KeyValuePair.Create(row.Partition, requests[row.Partition]));
             openings[row.Partition] = opened;
             observer.SourceOpened(opened, known.Row, row, known.IsGrown, gap);
             warmStart.Report(row, known, isFirst: known.Row is not { Next: >= 0 });
@@ -397,9 +397,9 @@ internal sealed class SourceOpener : IAsyncDisposable
         if (row.GapReason.StartsWith(GapMessages.SetBy, StringComparison.Ordinal) && least <= row.GapTo)
             return new ResumePoint(WithGap(row, row.GapFrom, facts.Log.Low, row.GapReason), facts, facts.Log.Low, GapReason.Operator);
         var reason = GapMessages.Explain(GapReason.Trimmed, facts.Log);
-        var place = topics.TryGetValue(row.Partition.Topic, out var topic) ? topic.OutOfRange : new StartPosition(StartKind.Stop);
-        if (place.Kind == StartKind.Stop) return new ResumePoint(row.IsStopped ? row : WithGap(row, least, -1, reason), facts);
-        var target = await lookup.FindAsync(row.Partition, place, facts.Log).ConfigureAwait(false);
+        var policy = topics.TryGetValue(row.Partition.Topic, out var topic) ? topic.OutOfRange : new StartPosition(StartKind.Stop);
+        if (policy.Kind == StartKind.Stop) return new ResumePoint(row.IsStopped ? row : WithGap(row, least, -1, reason), facts);
+        var target = await lookup.FindAsync(row.Partition, policy, facts.Log).ConfigureAwait(false);
         return new ResumePoint(WithGap(row, least, target, reason), facts, target, GapReason.Trimmed);
     }
 
@@ -424,8 +424,8 @@ internal sealed class SourceOpener : IAsyncDisposable
         if (!await shards.AskShard(new ShardId(0), shard => shard is not null).WaitAsync(stopping.Token).ConfigureAwait(false)) return;
         if (MinOffsets() is not { Count: > 0 } least) return;
         committedAt = time.GetTimestamp();
-        var note = new GroupClaim(settings.StoreId, node, time.GetUtcNow().ToUnixTimeMilliseconds(), (long)commitInterval.TotalMilliseconds);
-        await lookup.CommitAsync(least, note.ToString()).ConfigureAwait(false);
+        var claim = new GroupClaim(settings.StoreId, node, time.GetUtcNow().ToUnixTimeMilliseconds(), (long)commitInterval.TotalMilliseconds);
+        await lookup.CommitAsync(least, claim.ToString()).ConfigureAwait(false);
     }
 
     private List<PartitionOffset> MinOffsets()

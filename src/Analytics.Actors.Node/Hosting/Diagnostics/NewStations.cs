@@ -24,15 +24,15 @@ internal sealed class NewStations(TimeProvider time)
     private static readonly TimeSpan NewFor = TimeSpan.FromHours(1);
 
     private readonly Lock gate = new();
-    private readonly Queue<NewStation> came = new();
+    private readonly Queue<NewStation> stations = new();
 
     public void Add(string station)
     {
         lock (gate)
         {
             // Keep one entry more than the reported limit, to detect that the limit was exceeded.
-            if (came.Count > Kept) came.Dequeue();
-            came.Enqueue(new NewStation(station, time.GetUtcNow()));
+            if (stations.Count > Kept) stations.Dequeue();
+            stations.Enqueue(new NewStation(station, time.GetUtcNow()));
         }
     }
 
@@ -42,8 +42,8 @@ internal sealed class NewStations(TimeProvider time)
         var since = time.GetUtcNow() - NewFor;
         lock (gate)
         {
-            while (came.TryPeek(out var oldest) && oldest.At < since) came.Dequeue();
-            return came.Count > Kept ? [] : [.. came];
+            while (stations.TryPeek(out var oldest) && oldest.At < since) stations.Dequeue();
+            return stations.Count > Kept ? [] : [.. stations];
         }
     }
 
@@ -51,7 +51,7 @@ internal sealed class NewStations(TimeProvider time)
     /// <param name="all">The total number of stations, including the new ones.</param>
     public IReadOnlyList<NewStation> RecentIfFew(long all)
     {
-        var lately = Recent();
-        return lately.Count * (1 + MinExisting) > all ? [] : [.. lately.Reverse()];
+        var recent = Recent();
+        return recent.Count * (1 + MinExisting) > all ? [] : [.. recent.Reverse()];
     }
 }

@@ -50,7 +50,7 @@ internal sealed class NodeObserver : IDisposable
         warnings = new WarningLog(time, text =>
         {
             AddProblem("notice", "", text);
-            logger.EntriesNoticed(text);
+            logger.EntryWarnings(text);
         });
     }
 
@@ -100,13 +100,13 @@ internal sealed class NodeObserver : IDisposable
     {
         // Frequent counts are summed here, so that the executors update the shared totals only once per call of this method.
         var (calls, outcomes) = (default(ActivityBucket), 0);
-        foreach (var happened in events)
+        foreach (var shardEvent in events)
         {
-            switch (happened)
+            switch (shardEvent)
             {
-                case OutcomeAccepted answered:
+                case OutcomeAccepted accepted:
                     outcomes++;
-                    logger.BatchAnswer(answered.Station, answered.BatchId, answered.Module);
+                    logger.BatchOutcomeAdded(accepted.Station, accepted.BatchId, accepted.Module);
                     break;
                 case CallEnded ended:
                     calls = calls.WithCall(ended.Outcome, ended.IsFinal, Math.Max(0, nowMs - ended.InputMs));
@@ -138,18 +138,18 @@ internal sealed class NodeObserver : IDisposable
                     break;
                 case DeadLettered dead:
                     LastHour.DeadLettered(nowMs);
-                    Metrics.DeadLettered(dead.Letter.Source.Topic, dead.Letter.Reason.Code);
-                    if (dead.Letter is { Station.Length: > 0, Form: not RejectedForm.Internal })
-                        Issues.Add(dead.Letter.Station, dead.Letter.Source.Topic, StationIssue.DeadLetter, $"{dead.Letter.Reason}");
-                    AddProblem(StationIssue.DeadLetter, dead.Letter.Station,
-                        $"{dead.Letter.Source} offset {dead.Letter.Offset} item {dead.Letter.Index}: {dead.Letter.Reason}");
-                    logger.DeadLetter(dead.Letter.Source, dead.Letter.Offset, dead.Letter.Index, dead.Letter.Reason);
+                    Metrics.DeadLettered(dead.DeadLetter.Source.Topic, dead.DeadLetter.Reason.Code);
+                    if (dead.DeadLetter is { Station.Length: > 0, Form: not RejectedForm.Internal })
+                        Issues.Add(dead.DeadLetter.Station, dead.DeadLetter.Source.Topic, StationIssue.DeadLetter, $"{dead.DeadLetter.Reason}");
+                    AddProblem(StationIssue.DeadLetter, dead.DeadLetter.Station,
+                        $"{dead.DeadLetter.Source} offset {dead.DeadLetter.Offset} item {dead.DeadLetter.Index}: {dead.DeadLetter.Reason}");
+                    logger.DeadLetter(dead.DeadLetter.Source, dead.DeadLetter.Offset, dead.DeadLetter.Index, dead.DeadLetter.Reason);
                     break;
                 case DeadLetterClosed closed:
-                    logger.DeadLetterClosed(closed.Letter, closed.State, closed.By);
+                    logger.DeadLetterClosed(closed.Id, closed.State, closed.By);
                     break;
-                case StationCommandExecuted steered:
-                    logger.StationSteered(steered.Station, steered.Order, steered.By);
+                case StationCommandExecuted executed:
+                    logger.StationCommandExecuted(executed.Station, executed.Command, executed.By);
                     break;
                 case RecordMissing missing:
                     Metrics.RecordsMissing(missing.Source.Topic, 1);
@@ -172,7 +172,7 @@ internal sealed class NodeObserver : IDisposable
                     break;
                 case OutcomeLate late:
                     Metrics.BatchOutcomesLate(1);
-                    logger.AnswerLate(late.Station, late.BatchId, late.Module);
+                    logger.OutcomeLate(late.Station, late.BatchId, late.Module);
                     break;
                 case WarmingFinished warmed:
                     logger.WarmingFinished(warmed.Shard);
@@ -180,14 +180,14 @@ internal sealed class NodeObserver : IDisposable
                 case OutputRolledBack output:
                     logger.OutputTakenBack(output.Origin, output.Topic, output.Shard);
                     break;
-                case WarningsRaised noticed:
-                    foreach (var (kind, what, count) in noticed.Notices.Describe(noticed.Station))
+                case WarningsRaised raised:
+                    foreach (var (kind, what, count) in raised.Warnings.Describe(raised.Station))
                     {
-                        Metrics.RecordWarning(noticed.Topic, kind, count);
+                        Metrics.RecordWarning(raised.Topic, kind, count);
                         // Each shard reports it once, and the log needs it only once.
-                        if (kind != WindowWarnings.ErasedKind || warnedOfErasing.TryAdd(noticed.Topic, true)) warnings.Add(noticed.Topic, kind, what, count);
-                        if (noticed.Station.Length > 0 || WindowWarnings.SuggestsConfigChange(kind))
-                            Issues.Add(noticed.Station, noticed.Topic, kind, WindowWarnings.Format(count, what), noticed.Notices.OtherTimeMs);
+                        if (kind != WindowWarnings.ErasedKind || warnedOfErasing.TryAdd(raised.Topic, true)) warnings.Add(raised.Topic, kind, what, count);
+                        if (raised.Station.Length > 0 || WindowWarnings.SuggestsConfigChange(kind))
+                            Issues.Add(raised.Station, raised.Topic, kind, WindowWarnings.Format(count, what), raised.Warnings.OtherTimeMs);
                     }
 
                     break;
@@ -299,13 +299,13 @@ internal sealed class NodeObserver : IDisposable
     /// <param name="took">The time since the revocation, or null if the shard was not revoked.</param>
     public void ShardReleased(ReleaseShard release, bool wasRunning, TimeSpan? took)
     {
-        var (shard, inOrder) = (release.Shard, release.IsGraceful);
+        var (shard, isGraceful) = (release.Shard, release.IsGraceful);
         var isUnfinished = release.CallsUnfinished + release.OutputsUnsent > 0;
         if (isUnfinished) Warn(ShardMoveTracker.Explain(release));
-        logger.ShardReleased(shard, inOrder ? "gracefully" : "without a final checkpoint");
+        logger.ShardReleased(shard, isGraceful ? "gracefully" : "without a final checkpoint");
         if (!wasRunning) return;
-        if (inOrder && took is { } elapsed) Metrics.ShardMoved("release", elapsed.TotalSeconds);
-        ReportEvent(inOrder ? "released" : "lost", shard, inOrder ? took : null,
+        if (isGraceful && took is { } elapsed) Metrics.ShardMoved("release", elapsed.TotalSeconds);
+        ReportEvent(isGraceful ? "released" : "lost", shard, isGraceful ? took : null,
             isUnfinished ? $"{release.CallsUnfinished} calls and {release.OutputsUnsent} outputs were not finished" : "");
     }
 

@@ -4,12 +4,12 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 
 /// <summary>The counters of one time bucket in the last hour.</summary>
 /// <param name="StartMs">The start of the bucket. It is a multiple of <see cref="RecentActivity.StepMs"/>, so buckets align across nodes.</param>
-/// <param name="Answers">The inputs that reached a final outcome. <paramref name="Results"/> of them produced a result.</param>
+/// <param name="Outcomes">The inputs that reached a final outcome. <paramref name="Results"/> of them produced a result.</param>
 /// <param name="Errors">The call attempts that failed or timed out.</param>
 /// <param name="WaitedMs">The total time from a complete input to its outcome.</param>
 /// <param name="LongestMs">The longest time from a complete input to its outcome.</param>
 internal readonly record struct ActivityBucket(
-    long StartMs, long Records, long Answers, long Results, long Errors, long DeadLetters, long WaitedMs, long LongestMs)
+    long StartMs, long Records, long Outcomes, long Results, long Errors, long DeadLetters, long WaitedMs, long LongestMs)
 {
     /// <summary>Returns these counters with one more call attempt.</summary>
     /// <param name="isFinal">False for an error that is retried.</param>
@@ -18,7 +18,7 @@ internal readonly record struct ActivityBucket(
         var counted = outcome is CallOutcomeKind.Result or CallOutcomeKind.Nothing ? this : this with { Errors = Errors + 1 };
         return !isFinal ? counted : counted with
         {
-            Answers = Answers + 1,
+            Outcomes = Outcomes + 1,
             Results = Results + (outcome == CallOutcomeKind.Result ? 1 : 0),
             WaitedMs = WaitedMs + waitedMs,
             LongestMs = Math.Max(LongestMs, waitedMs),
@@ -48,7 +48,7 @@ internal sealed class RecentActivity
         {
             ref var step = ref At(nowMs);
             step = new ActivityBucket(
-                step.StartMs, step.Records + more.Records, step.Answers + more.Answers, step.Results + more.Results, step.Errors + more.Errors,
+                step.StartMs, step.Records + more.Records, step.Outcomes + more.Outcomes, step.Results + more.Results, step.Errors + more.Errors,
                 step.DeadLetters + more.DeadLetters, step.WaitedMs + more.WaitedMs, Math.Max(step.LongestMs, more.LongestMs));
         }
     }
@@ -65,10 +65,10 @@ internal sealed class RecentActivity
     /// </summary>
     public long? SilentSince(long nowMs)
     {
-        var heard = Take(nowMs).Where(step => step.Records > 0).Select(step => step.StartMs + StepMs).ToList();
-        if (heard.Count < 2) return null;
-        var pauseMs = heard.Zip(heard.Skip(1), (one, next) => next - one).Max();
-        return nowMs - heard[^1] > Math.Max(SilenceMs, PauseFactor * pauseMs) ? heard[^1] : null;
+        var activeEndsMs = Take(nowMs).Where(step => step.Records > 0).Select(step => step.StartMs + StepMs).ToList();
+        if (activeEndsMs.Count < 2) return null;
+        var pauseMs = activeEndsMs.Zip(activeEndsMs.Skip(1), (one, next) => next - one).Max();
+        return nowMs - activeEndsMs[^1] > Math.Max(SilenceMs, PauseFactor * pauseMs) ? activeEndsMs[^1] : null;
     }
 
     /// <summary>Returns the call outcomes per second over the last minute.</summary>
@@ -77,7 +77,7 @@ internal sealed class RecentActivity
         lock (gate)
         {
             var fromMs = (Begin(nowMs) - MinuteSteps + 1) * StepMs;
-            return steps.Where(step => step.StartMs >= fromMs).Sum(step => step.Answers) * 1_000.0 / Math.Max(1_000, nowMs - Math.Max(sinceMs, fromMs));
+            return steps.Where(step => step.StartMs >= fromMs).Sum(step => step.Outcomes) * 1_000.0 / Math.Max(1_000, nowMs - Math.Max(sinceMs, fromMs));
         }
     }
 

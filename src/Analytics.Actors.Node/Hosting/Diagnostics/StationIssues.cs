@@ -31,44 +31,44 @@ internal sealed class StationIssues(TimeProvider time)
     private readonly Lock gate = new();
     private readonly ConcurrentDictionary<string, IssuesOfKind> kinds = new(StringComparer.Ordinal);
 
-    public void Add(string station, string of, string kind, string text, long recordMs = 0)
+    public void Add(string station, string origin, string kind, string text, long recordMs = 0)
     {
-        var key = (station, of);
+        var key = (station, origin);
         lock (gate)
         {
-            if (!kinds.TryGetValue(kind, out var alike)) kinds[kind] = alike = new IssuesOfKind([], new());
-            if (!alike.Known.ContainsKey(key))
+            if (!kinds.TryGetValue(kind, out var ofKind)) kinds[kind] = ofKind = new IssuesOfKind([], new());
+            if (!ofKind.Known.ContainsKey(key))
             {
-                if (alike.Order.Count == Kept) alike.Known.TryRemove(alike.Order.Dequeue(), out _);
-                alike.Order.Enqueue(key);
+                if (ofKind.Order.Count == Kept) ofKind.Known.TryRemove(ofKind.Order.Dequeue(), out _);
+                ofKind.Order.Enqueue(key);
             }
 
-            alike.Known[key] = new StationIssue(station, of, kind, time.GetUtcNow(), text, recordMs);
+            ofKind.Known[key] = new StationIssue(station, origin, kind, time.GetUtcNow(), text, recordMs);
         }
     }
 
     /// <summary>Marks an issue as resolved.</summary>
-    public void Resolve(string station, string of, string kind)
+    public void Resolve(string station, string origin, string kind)
     {
         // Every successful call of every executor gets here, so this takes no lock unless the station has an issue.
-        if (kinds.TryGetValue(kind, out var alike) && alike.Known.TryGetValue((station, of), out var issue) && issue is not null)
-            alike.Known.TryUpdate((station, of), null, issue);
+        if (kinds.TryGetValue(kind, out var ofKind) && ofKind.Known.TryGetValue((station, origin), out var issue) && issue is not null)
+            ofKind.Known.TryUpdate((station, origin), null, issue);
     }
 
     /// <summary>Returns the unresolved issues of a station, newest first.</summary>
-    public IReadOnlyList<StationIssue> Of(string station) => Find(trouble => trouble.Station == station);
+    public IReadOnlyList<StationIssue> Of(string station) => Find(issue => issue.Station == station);
 
     /// <summary>Returns the unresolved issues of all stations from the last two hours, grouped by kind, newest first.</summary>
     public ILookup<string, StationIssue> Recent()
     {
         var since = time.GetUtcNow() - MaxAge;
-        return Find(trouble => trouble.At >= since).ToLookup(trouble => trouble.Kind, StringComparer.Ordinal);
+        return Find(issue => issue.At >= since).ToLookup(issue => issue.Kind, StringComparer.Ordinal);
     }
 
     private IReadOnlyList<StationIssue> Find(Func<StationIssue, bool> isWanted)
     {
         lock (gate)
-            return [.. kinds.Values.SelectMany(alike => alike.Known.Values).OfType<StationIssue>().Where(isWanted).OrderByDescending(trouble => trouble.At)];
+            return [.. kinds.Values.SelectMany(ofKind => ofKind.Known.Values).OfType<StationIssue>().Where(isWanted).OrderByDescending(issue => issue.At)];
     }
 
     /// <summary>The issues of one kind, with their insertion order for eviction.</summary>

@@ -6,8 +6,8 @@ namespace Analytics.Actors.Node.Hosting.Diagnostics;
 /// Aggregates record warnings, because there may be one for every record. A few seconds after the first warning, it logs the count per topic and
 /// kind.
 /// </summary>
-/// <param name="tell">Receives each line of text.</param>
-internal sealed class WarningLog(TimeProvider time, Action<string> tell) : IDisposable
+/// <param name="log">Receives each line of text.</param>
+internal sealed class WarningLog(TimeProvider time, Action<string> log) : IDisposable
 {
     private static readonly TimeSpan FlushDelay = TimeSpan.FromSeconds(5);
 
@@ -31,12 +31,12 @@ internal sealed class WarningLog(TimeProvider time, Action<string> tell) : IDisp
         List<string> all;
         lock (gate)
         {
-            all = [.. gathered.Select(alike => $"Topic {alike.Key.Topic}: {WindowWarnings.Format(alike.Value.Count, alike.Value.What)}")];
+            all = [.. gathered.Select(entry => $"Topic {entry.Key.Topic}: {WindowWarnings.Format(entry.Value.Count, entry.Value.What)}")];
             gathered.Clear();
             timer?.Dispose();
             timer = null;
         }
 
-        all.ForEach(tell);
+        all.ForEach(log);
     }
 }

@@ -27,24 +27,24 @@ internal abstract class LoopQuery<TState>
     }
 }
 
-internal sealed class LoopQuery<TState, TAnswer>(Func<TState, TAnswer> question) : LoopQuery<TState>
+internal sealed class LoopQuery<TState, TResult>(Func<TState, TResult> query) : LoopQuery<TState>
 {
-    private readonly TaskCompletionSource<TAnswer> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<TResult> result = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public Task<TAnswer> Completion => answer.Task;
+    public Task<TResult> Completion => result.Task;
 
     public override void Execute(TState state)
     {
         try
         {
-            answer.TrySetResult(question(state));
+            result.TrySetResult(query(state));
         }
         catch (Exception failure)
         {
             // A failed query must not end the loop.
-            answer.TrySetException(failure);
+            result.TrySetException(failure);
         }
     }
 
-    public override void Cancel() => answer.TrySetCanceled();
+    public override void Cancel() => result.TrySetCanceled();
 }

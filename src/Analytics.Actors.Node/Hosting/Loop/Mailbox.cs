@@ -1,7 +1,7 @@
 namespace Analytics.Actors.Node.Hosting.Loop;
 
 /// <summary>
-/// A multi-writer, single-reader mailbox that is bounded by bytes. Posting never blocks, and a writer of data calls <see cref="WaitForRoom"/> after
+/// A multi-writer, single-reader mailbox that is bounded by bytes. Posting never blocks, and a writer of data calls <see cref="WaitForCapacity"/> after
 /// each item. Control messages (items of 0 bytes, such as commands and outcomes) are taken before data, so that a backlog cannot delay a message
 /// that the loop is waiting for.
 /// </summary>
@@ -13,7 +13,7 @@ internal sealed class Mailbox<T>(long bytesMax)
     private readonly Lock gate = new();
     private readonly ManualResetEventSlim hasItems = new(false);
     private readonly ManualResetEventSlim hasControl = new(false);
-    private readonly ManualResetEventSlim hasRoom = new(true);
+    private readonly ManualResetEventSlim hasCapacity = new(true);
 
     // The data of each channel, and the non-empty channels in round-robin order.
     private readonly Dictionary<int, Queue<(T Item, long Bytes)>> data = [];
@@ -36,8 +36,8 @@ internal sealed class Mailbox<T>(long bytesMax)
     }
 
     /// <summary>Adds an item, even to a full mailbox. Returns false if the mailbox is closed.</summary>
-    /// <param name="lane">The data channel. Each channel preserves its order, and channels are served round-robin.</param>
-    public bool Post(T item, long itemBytes = 0, int lane = 0)
+    /// <param name="channel">The data channel. Each channel preserves its order, and channels are served round-robin.</param>
+    public bool Post(T item, long itemBytes = 0, int channel = 0)
     {
         lock (gate)
         {
@@ -50,7 +50,7 @@ internal sealed class Mailbox<T>(long bytesMax)
             }
             else
             {
-                var waiting = QueueOf(lane);
+                var waiting = QueueOf(channel);
                 if (waiting.Count == 0) turns.Enqueue(waiting);
                 waiting.Enqueue((item, itemBytes));
                 dataCount++;
@@ -63,24 +63,24 @@ internal sealed class Mailbox<T>(long bytesMax)
     }
 
     /// <summary>Blocks until the mailbox is within its limit or closed.</summary>
-    /// <param name="lane">The wait also ends when this channel holds at most one item, so that the backlog of other channels does not delay it.</param>
-    public void WaitForRoom(int lane)
+    /// <param name="channel">The wait also ends when this channel holds at most one item, so that the backlog of other channels does not delay it.</param>
+    public void WaitForCapacity(int channel)
     {
         while (true)
         {
             lock (gate)
             {
-                if (isClosed || bytes <= bytesMax || QueueOf(lane).Count <= 1) return;
-                hasRoom.Reset();
+                if (isClosed || bytes <= bytesMax || QueueOf(channel).Count <= 1) return;
+                hasCapacity.Reset();
             }
 
-            hasRoom.Wait();
+            hasCapacity.Wait();
         }
     }
 
-    private Queue<(T Item, long Bytes)> QueueOf(int lane)
+    private Queue<(T Item, long Bytes)> QueueOf(int channel)
     {
-        if (!data.TryGetValue(lane, out var waiting)) data.Add(lane, waiting = new Queue<(T Item, long Bytes)>());
+        if (!data.TryGetValue(channel, out var waiting)) data.Add(channel, waiting = new Queue<(T Item, long Bytes)>());
         return waiting;
     }
 
@@ -124,7 +124,7 @@ internal sealed class Mailbox<T>(long bytesMax)
         lock (gate)
         {
             bytes -= itemBytes;
-            hasRoom.Set();
+            hasCapacity.Set();
         }
     }
 
@@ -138,7 +138,7 @@ internal sealed class Mailbox<T>(long bytesMax)
         lock (gate)
         {
             isClosed = true;
-            hasRoom.Set();
+            hasCapacity.Set();
             hasItems.Set();
             hasControl.Set();
         }

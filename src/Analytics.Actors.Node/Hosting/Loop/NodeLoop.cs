@@ -154,13 +154,13 @@ internal sealed class NodeLoop
             // One message can contain several large records, and each of them can wait for the transforms of other threads.
             TransformMemory.Progressed = () => Volatile.Write(ref turns, turns + 1);
             var time = new TimePassed();
-            var answersFirst = new OutcomePriority(router.ExecutorCount);
+            var priority = new OutcomePriority(router.ExecutorCount);
             while (!isEnding)
             {
                 Volatile.Write(ref turns, turns + 1);
                 var wait = core.NextDueMs is { } due ? TimeSpan.FromMilliseconds(Math.Clamp(due - NowMs, 0, LongestWait.TotalMilliseconds)) : LongestWait;
-                var forAnswers = answersFirst.WaitFor(wait, NowMs);
-                batch = forAnswers is { } within ? mailbox.TakeControl(within) : mailbox.Take(wait, answersFirst.DataBytes);
+                var outcomeWait = priority.WaitFor(wait, NowMs);
+                batch = outcomeWait is { } within ? mailbox.TakeControl(within) : mailbox.Take(wait, priority.DataBytes);
                 var woken = Stopwatch.GetTimestamp();
                 if (refusal is { } refused) throw refused;
                 foreach (var (item, bytes) in batch)
@@ -172,12 +172,12 @@ internal sealed class NodeLoop
                     Volatile.Write(ref turns, turns + 1);
                     // Settle after a takeover, so that the shard's read positions are known before the next records are processed.
                     // A commit between the outcomes of one group would store the remaining calls as pending, only to delete them again.
-                    if (++unsettled == SettleAfter || item is ShardTakenOver) Settle(mayCommit: !answersFirst.IsInBurst && item is not CallReturned);
+                    if (++unsettled == SettleAfter || item is ShardTakenOver) Settle(mayCommit: !priority.IsInBurst && item is not CallReturned);
                 }
 
                 if (core.NextDueMs <= NowMs) core.Handle(time, NowMs, effects);
-                answersFirst.TurnEnded(forAnswers is not null, batch.Count == 0, core.PendingCalls, NowMs);
-                Settle(mayCommit: !answersFirst.IsInBurst);
+                priority.TurnEnded(outcomeWait is not null, batch.Count == 0, core.PendingCalls, NowMs);
+                Settle(mayCommit: !priority.IsInBurst);
                 mailbox.EndTurn();
                 pool?.ShardsIdle();
                 Volatile.Write(ref busyTicks, busyTicks + Stopwatch.GetTimestamp() - woken);

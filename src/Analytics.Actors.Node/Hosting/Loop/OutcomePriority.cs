@@ -26,7 +26,7 @@ internal sealed class OutcomePriority(int executors = 1)
     private int pending;
 
     // True while no call of the last burst has returned. The outcomes of a vectorized call arrive late, but then all at once.
-    private bool isUnanswered;
+    private bool isAwaitingFirstOutcome;
 
     /// <summary>
     /// Whether records have just triggered many calls whose outcomes are arriving quickly. The next checkpoint waits for these outcomes. Otherwise it
@@ -45,15 +45,15 @@ internal sealed class OutcomePriority(int executors = 1)
     public TimeSpan? WaitFor(TimeSpan untilDue, long nowMs) =>
         IsInBurst ? BurstWait : pending > MaxPending && nowMs - recordsMs is >= 0 and < MaxHoldMs ? (untilDue < MaxWait ? untilDue : MaxWait) : null;
 
-    /// <param name="nowOwed">The number of pending calls after the iteration.</param>
-    public void TurnEnded(bool isForAnswers, bool isEmpty, int nowOwed, long nowMs)
+    /// <param name="pendingNow">The number of pending calls after the iteration.</param>
+    public void TurnEnded(bool isOutcomesOnly, bool isEmpty, int pendingNow, long nowMs)
     {
-        var starts = !isForAnswers && nowOwed - pending >= burstCalls;
-        var resumes = isUnanswered && !IsInBurst && nowOwed < pending && nowOwed > fewCalls;
-        isUnanswered = starts || (isUnanswered && nowOwed >= pending);
-        if (!isForAnswers || resumes) (recordsMs, DataBytes, IsInBurst) = (nowMs, Mailbox<object>.DataBytesPerTake, starts || resumes);
-        else if (IsInBurst) IsInBurst = !isEmpty && nowOwed > fewCalls && nowMs - recordsMs is >= 0 and < BurstMs;
+        var starts = !isOutcomesOnly && pendingNow - pending >= burstCalls;
+        var resumes = isAwaitingFirstOutcome && !IsInBurst && pendingNow < pending && pendingNow > fewCalls;
+        isAwaitingFirstOutcome = starts || (isAwaitingFirstOutcome && pendingNow >= pending);
+        if (!isOutcomesOnly || resumes) (recordsMs, DataBytes, IsInBurst) = (nowMs, Mailbox<object>.DataBytesPerTake, starts || resumes);
+        else if (IsInBurst) IsInBurst = !isEmpty && pendingNow > fewCalls && nowMs - recordsMs is >= 0 and < BurstMs;
         else if (isEmpty) (recordsMs, DataBytes) = (null, 4 * Mailbox<object>.DataBytesPerTake);
-        pending = nowOwed;
+        pending = pendingNow;
     }
 }

@@ -13,13 +13,13 @@ internal sealed class MissingTopics(NodeObserver observer, ILogger logger, TimeP
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     private volatile IReadOnlyDictionary<string, string> all = new Dictionary<string, string>();
-    private long notedAt;
+    private long checkedAt;
 
     /// <summary>The missing topics, each with the reason and the remedy.</summary>
     public IReadOnlyDictionary<string, string> All => all;
 
     /// <summary>Whether it is time to check for the topics again.</summary>
-    public bool IsCheckDue => time.GetElapsedTime(notedAt) >= CheckInterval;
+    public bool IsCheckDue => time.GetElapsedTime(checkedAt) >= CheckInterval;
 
     /// <summary>Records the result of a check.</summary>
     /// <returns>True if the set of missing topics has changed.</returns>
@@ -30,7 +30,7 @@ internal sealed class MissingTopics(NodeObserver observer, ILogger logger, TimeP
             observer.Warn($"Outputs to topic {topic} are on hold while other processing continues: {why}");
         foreach (var topic in before.Keys.Except(missing.Keys)) logger.TopicFound(topic);
         all = missing;
-        notedAt = time.GetTimestamp();
+        checkedAt = time.GetTimestamp();
         return !missing.Keys.ToHashSet().SetEquals(before.Keys);
     }
 }

@@ -69,14 +69,14 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         stallCheck = time.CreateTimer(_ => CheckStall(), null, StallCheck, StallCheck);
     }
 
-    /// <param name="orders">The outputs of all shards in one checkpoint. Their entries for the same partition share one request.</param>
-    public void Send(params IReadOnlyList<SendOutputs> orders) => Decide((sends, nowMs) =>
+    /// <param name="effects">The outputs of all shards in one checkpoint. Their entries for the same partition share one request.</param>
+    public void Send(params IReadOnlyList<SendOutputs> effects) => Decide((sends, nowMs) =>
     {
-        foreach (var order in orders) sender.Enqueue(order.Shard, order.Epoch, order.Entries, nowMs, sends);
+        foreach (var effect in effects) sender.Enqueue(effect.Shard, effect.Epoch, effect.Entries, nowMs, sends);
     });
 
     /// <summary>Resumes the outputs that waited for the checkpoint that turned a rejected entry into a dead letter.</summary>
-    public void Release(ReleaseOutputs order) => Decide((sends, nowMs) => sender.Released(order.Shard, order.Epoch, order.Destination, nowMs, sends));
+    public void Release(ReleaseOutputs effect) => Decide((sends, nowMs) => sender.Released(effect.Shard, effect.Epoch, effect.Destination, nowMs, sends));
 
     /// <summary>Stops sending for a shard that was abandoned in this epoch. In-flight messages may still be delivered.</summary>
     public void Abandon(ShardId shard, Epoch epoch)
@@ -182,9 +182,9 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         {
             return send.Mode == SendMode.Alone ? producers.Unbatched : batching ?? throw new UnreachableException("The output producer is not initialized.");
         }
-        catch (Exception unmade) when (send.Mode == SendMode.Alone)
+        catch (Exception failure) when (send.Mode == SendMode.Alone)
         {
-            OnDeliveryReport(send, new SendOutcome(SendResult.Retriable, -1, $"Cannot create a producer: {unmade.Message}"));
+            OnDeliveryReport(send, new SendOutcome(SendResult.Retriable, -1, $"Cannot create a producer: {failure.Message}"));
             return null;
         }
     }
@@ -346,15 +346,15 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
     // Retries, because a certificate may be briefly unreadable while it is being replaced. Returns null if the node has stopped.
     private async Task<PartitionProducer?> CreateAsync()
     {
-        for (var isTold = false; !isDisposed; isTold = true)
+        for (var isLogged = false; !isDisposed; isLogged = true)
         {
             try
             {
                 return producers.Create();
             }
-            catch (Exception unmade)
+            catch (Exception failure)
             {
-                if (!isTold) observer.Warn($"Cannot create a producer, so outputs are on hold; retrying. Cause: {unmade.Message}");
+                if (!isLogged) observer.Warn($"Cannot create a producer, so outputs are on hold; retrying. Cause: {failure.Message}");
             }
 
             await Task.Delay(LongestPause, time).ConfigureAwait(false);
@@ -373,6 +373,6 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
             acknowledged.Clear();
         }
 
-        foreach (var (lane, upTo) in bundle) report(new OutputsSent(lane.Shard, lane.Epoch, lane.Destination, upTo));
+        foreach (var (channel, upTo) in bundle) report(new OutputsSent(channel.Shard, channel.Epoch, channel.Destination, upTo));
     }
 }

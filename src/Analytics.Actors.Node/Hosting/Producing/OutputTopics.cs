@@ -29,19 +29,19 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
     public bool IsWritten(string topic, PipelineConfiguration pipeline) => Written(pipeline).Contains(topic);
 
     /// <summary>Returns the output topics that have fewer replicas than a source topic.</summary>
-    /// <param name="copies">The replication factor of every topic.</param>
-    public IReadOnlyList<string> WithFewReplicas(PipelineConfiguration pipeline, IReadOnlyDictionary<string, int> copies)
+    /// <param name="replicas">The replication factor of every topic.</param>
+    public IReadOnlyList<string> WithFewReplicas(PipelineConfiguration pipeline, IReadOnlyDictionary<string, int> replicas)
     {
-        var read = pipeline.SourceTopics.Select(topic => copies.GetValueOrDefault(topic.Name)).DefaultIfEmpty().Max();
-        return [.. Written(pipeline).Where(topic => copies.GetValueOrDefault(topic, read) < read).Order(StringComparer.Ordinal)];
+        var read = pipeline.SourceTopics.Select(topic => replicas.GetValueOrDefault(topic.Name)).DefaultIfEmpty().Max();
+        return [.. Written(pipeline).Where(topic => replicas.GetValueOrDefault(topic, read) < read).Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Creates the missing output topics of the pipeline, and looks up its source topics.</summary>
     /// <param name="known">The previous partition counts, where they are known.</param>
-    /// <param name="isAgain">If true, known topics are not created, because an operator who has deleted a topic may be about to re-create it.</param>
+    /// <param name="isRefresh">If true, known topics are not created, because an operator who has deleted a topic may be about to re-create it.</param>
     /// <exception cref="BrokerUnavailableException">The brokers do not respond.</exception>
     public async Task<FoundTopics> PrepareAsync(
-        PipelineConfiguration pipeline, IReadOnlyDictionary<string, int> known, bool isAgain, CancellationToken cancellation)
+        PipelineConfiguration pipeline, IReadOnlyDictionary<string, int> known, bool isRefresh, CancellationToken cancellation)
     {
         // The admin is rarely needed. If it were kept, its two idle clients would keep waking their threads.
         using var admin = new TopicAdmin(kafka, log);
@@ -49,13 +49,13 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
         var missing = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var topic in Written(pipeline))
         {
-            if (await admin.GetPartitionCountAsync(topic).ConfigureAwait(false) is { } there)
+            if (await admin.GetPartitionCountAsync(topic).ConfigureAwait(false) is { } existing)
             {
-                counts[topic] = there;
+                counts[topic] = existing;
                 continue;
             }
 
-            if (isAgain && known.GetValueOrDefault(topic) is > 0 and var before)
+            if (isRefresh && known.GetValueOrDefault(topic) is > 0 and var before)
             {
                 missing[topic] =
                     $"Topic {topic} was deleted, or this user is not authorized to describe it. "
@@ -68,10 +68,10 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
                 counts[topic] =
                     (await admin.EnsureInternalTopicAsync(topic, known.GetValueOrDefault(topic, Partitions), cancellation).ConfigureAwait(false)).Partitions;
             }
-            catch (Exception unmade) when (unmade is TopicException or BrokerUnavailableException)
+            catch (Exception failure) when (failure is TopicException or BrokerUnavailableException)
             {
                 // The brokers are reachable, because they have just reported that the topic does not exist.
-                missing[topic] = unmade.Message;
+                missing[topic] = failure.Message;
             }
         }
 
@@ -116,14 +116,14 @@ internal sealed class OutputTopics(string group, KafkaClientOptions kafka, Clien
                 if (await whyNotAsync(admin, topic).ConfigureAwait(false) is { } why) refused.Add(Refusal(topic, why));
                 else notes.Add($"Topic {topic} does not exist yet and will be created with {Partitions} partitions.");
             }
-            catch (TopicException unmade)
+            catch (TopicException failure)
             {
-                refused.Add(Refusal(topic, unmade.Message));
+                refused.Add(Refusal(topic, failure.Message));
             }
-            catch (BrokerUnavailableException away)
+            catch (BrokerUnavailableException unavailable)
             {
                 // No shard works without brokers either. If the topic cannot be created later, only its own outputs wait.
-                notes.Add($"Cannot check whether topic {topic} exists: {away.Message}");
+                notes.Add($"Cannot check whether topic {topic} exists: {unavailable.Message}");
             }
         }
 

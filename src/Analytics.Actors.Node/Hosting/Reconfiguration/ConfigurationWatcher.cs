@@ -23,11 +23,11 @@ internal sealed class ConfigurationWatcher(
     private readonly SemaphoreSlim wake = new(0);
     private Task running = Task.CompletedTask;
     private ShardSettings current = first;
-    private long runs = first.ConfigurationVersion;
+    private long runningVersion = first.ConfigurationVersion;
     private volatile string? problem;
 
     /// <summary>The configuration version that all shards of this node run.</summary>
-    public long RunningVersion => Interlocked.Read(ref runs);
+    public long RunningVersion => Interlocked.Read(ref runningVersion);
 
     /// <summary>The reason why this node does not run the newest version, or null if it does or is about to.</summary>
     public string? Problem => problem;
@@ -55,7 +55,7 @@ internal sealed class ConfigurationWatcher(
                 await wake.WaitAsync(isDone ? TimerAlignment.Until(Interval) : TakingOver, stopping.Token).ConfigureAwait(false);
                 await PollAsync().ConfigureAwait(false);
                 var inUse = await shards.AskAll(core => core.ConfigurationVersion).WaitAsync(stopping.Token).ConfigureAwait(false);
-                Interlocked.Exchange(ref runs, inUse.Min());
+                Interlocked.Exchange(ref runningVersion, inUse.Min());
             }
             catch (OperationCanceledException)
             {
@@ -67,10 +67,10 @@ internal sealed class ConfigurationWatcher(
                 // Both outages are reported elsewhere, and the next poll retries.
                 problem = $"Cannot read or prepare a newer configuration version; retrying. Cause: {unavailable.Message}";
             }
-            catch (Exception unfit)
+            catch (Exception failure)
             {
                 // For example, a topic cannot be created or a module cannot be built. Log once and retry, because the cause may be fixed.
-                var why = $"Cannot activate a newer configuration version; retrying. Cause: {unfit.Message}";
+                var why = $"Cannot activate a newer configuration version; retrying. Cause: {failure.Message}";
                 if (why != problem) observer.Warn(why);
                 problem = why;
             }

@@ -24,7 +24,7 @@ internal sealed class SettingsUpdater(
     /// <summary>Switches to another configuration version. Its output topics are created and looked up before anything is written to them.</summary>
     public async Task<ShardSettings> ApplyAsync(long version, PipelineConfiguration pipeline, CancellationToken cancellation)
     {
-        var found = await context.OutputTopics.PrepareAsync(pipeline, settings.Value.PartitionCounts, isAgain: false, cancellation).ConfigureAwait(false);
+        var found = await context.OutputTopics.PrepareAsync(pipeline, settings.Value.PartitionCounts, isRefresh: false, cancellation).ConfigureAwait(false);
         pool?.Use(context.Modules.Use(pipeline));
         context.UsePipeline(pipeline);
         settings.Value = Merge(found) with { Pipeline = pipeline, ConfigurationVersion = version };
@@ -40,7 +40,7 @@ internal sealed class SettingsUpdater(
         try
         {
             var current = settings.Value;
-            var found = await context.OutputTopics.PrepareAsync(current.Pipeline, current.PartitionCounts, isAgain: true, cancellation).ConfigureAwait(false);
+            var found = await context.OutputTopics.PrepareAsync(current.Pipeline, current.PartitionCounts, isRefresh: true, cancellation).ConfigureAwait(false);
             var refreshed = Merge(found);
             return refreshed.HasSamePartitions(current) ? null : settings.Value = refreshed;
         }

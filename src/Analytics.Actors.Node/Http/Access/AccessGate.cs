@@ -78,7 +78,7 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     /// mistake and requires administrative access.
     /// </summary>
     public static Right? RightFor(Endpoint? endpoint) =>
-        endpoint?.Metadata.GetMetadata<RequiredRight>() is { } said ? said.Right : endpoint is RouteEndpoint ? Right.Admin : Right.Read;
+        endpoint?.Metadata.GetMetadata<RequiredRight>() is { } required ? required.Right : endpoint is RouteEndpoint ? Right.Admin : Right.Read;
 
     // Writes a headers-only response with the status that gRPC clients display.
     private static void RefuseByGrpc(HttpResponse response, AccessDecision verdict)

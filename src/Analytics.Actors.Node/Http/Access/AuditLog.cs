@@ -13,8 +13,8 @@ namespace Analytics.Actors.Node.Http.Access;
 /// Middleware that audits administrative commands. It writes a log line before a command runs and a cluster event afterwards. Only the node that
 /// received the command writes the event. A node to which the command is forwarded writes only the log line.
 /// </summary>
-/// <param name="tell">Buffers an event until it is written to the store.</param>
-internal sealed class AuditLog(Action<ClusterEvent> tell, string node, ILogger logger)
+/// <param name="report">Buffers an event until it is written to the store.</param>
+internal sealed class AuditLog(Action<ClusterEvent> report, string node, ILogger logger)
 {
     private const int MaxLineLength = 500;
     private const int MaxFieldLength = 200;
@@ -29,10 +29,10 @@ internal sealed class AuditLog(Action<ClusterEvent> tell, string node, ILogger l
 
         var caller = Caller.Of(context);
         context.Request.EnableBuffering();
-        var (by, order) = await ReadAsync(context).ConfigureAwait(false);
+        var (by, command) = await ReadAsync(context).ConfigureAwait(false);
         var who = caller.Sign(by);
         if (who.Length == 0) who = "an anonymous local user";
-        logger.Steered(who, order, caller.IsPeer ? " (forwarded by another node)" : "");
+        logger.CommandRequested(who, command, caller.IsPeer ? " (forwarded by another node)" : "");
         var status = 0;
         try
         {
@@ -46,11 +46,11 @@ internal sealed class AuditLog(Action<ClusterEvent> tell, string node, ILogger l
         }
         finally
         {
-            if (!caller.IsPeer) tell(new ClusterEvent("steered", node, null, null, who, $"{order}: {status}"));
+            if (!caller.IsPeer) report(new ClusterEvent("steered", node, null, null, who, $"{command}: {status}"));
         }
     }
 
-    private static async Task<(string By, string Order)> ReadAsync(HttpContext context)
+    private static async Task<(string By, string Command)> ReadAsync(HttpContext context)
     {
         using var reader = new StreamReader(context.Request.Body, Encoding.UTF8, leaveOpen: true);
         var text = await reader.ReadToEndAsync(context.RequestAborted).ConfigureAwait(false);
@@ -63,10 +63,10 @@ internal sealed class AuditLog(Action<ClusterEvent> tell, string node, ILogger l
                 if (body["by"] is JsonValue given && given.TryGetValue(out string? name)) by = name;
                 body.Remove("by");
                 // A long value is a whole pipeline. The configuration versions describe it better than a truncated text would.
-                foreach (var (member, value) in body.ToList())
+                foreach (var (field, value) in body.ToList())
                 {
-                    if (value is JsonValue && value.GetValueKind() == JsonValueKind.String && value.GetValue<string>() is { Length: > MaxFieldLength } words)
-                        body[member] = $"... ({words.Length} characters)";
+                    if (value is JsonValue && value.GetValueKind() == JsonValueKind.String && value.GetValue<string>() is { Length: > MaxFieldLength } content)
+                        body[field] = $"... ({content.Length} characters)";
                 }
 
                 text = body.ToJsonString();

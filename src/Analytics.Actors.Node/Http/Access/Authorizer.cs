@@ -45,11 +45,11 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
 
     /// <param name="needed">The access level that the request requires.</param>
     /// <param name="isLimited">Whether the request counts toward the caller's rate limit. Requests from other nodes never count.</param>
-    public async ValueTask<AccessDecision> DecideAsync(Credentials shown, Right needed, bool isLimited, CancellationToken cancellation)
+    public async ValueTask<AccessDecision> DecideAsync(Credentials credentials, Right needed, bool isLimited, CancellationToken cancellation)
     {
-        var verdict = await EvaluateAsync(shown, needed, isLimited, cancellation).ConfigureAwait(false);
+        var verdict = await EvaluateAsync(credentials, needed, isLimited, cancellation).ConfigureAwait(false);
         if (verdict.Status is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or StatusCodes.Status429TooManyRequests)
-            LogRejection(verdict.Status, shown.Address, verdict.Caller?.Name ?? "");
+            LogRejection(verdict.Status, credentials.Address, verdict.Caller?.Name ?? "");
         return verdict;
     }
 
@@ -63,23 +63,23 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
         limiter?.Dispose();
     }
 
-    private async ValueTask<AccessDecision> EvaluateAsync(Credentials shown, Right needed, bool isLimited, CancellationToken cancellation)
+    private async ValueTask<AccessDecision> EvaluateAsync(Credentials credentials, Right needed, bool isLimited, CancellationToken cancellation)
     {
         Caller? caller;
         var challenge = Bearer.TrimEnd();
         try
         {
-            caller = access.IsOpen ? Caller.Anonymous : Identify(shown);
+            caller = access.IsOpen ? Caller.Anonymous : Identify(credentials);
             // Validate only a token that looks like a JWT, which has three dot-separated parts.
-            if (caller is null && jwt is not null && shown.Authorization is [{ } header] && header.Count(c => c == '.') == 2)
+            if (caller is null && jwt is not null && credentials.Authorization is [{ } header] && header.Count(c => c == '.') == 2)
                 (caller, challenge) = await jwt.IdentifyAsync(header, cancellation).ConfigureAwait(false);
         }
-        catch (RequestRefusedException nobodyKnows)
+        catch (RequestRefusedException unverifiable)
         {
-            return new AccessDecision(null, nobodyKnows.Status, nobodyKnows.Message);
+            return new AccessDecision(null, unverifiable.Status, unverifiable.Message);
         }
 
-        if (isLimited && caller is not { IsPeer: true } && Delay(caller, shown.Address) is { } delay)
+        if (isLimited && caller is not { IsPeer: true } && Delay(caller, credentials.Address) is { } delay)
             return new AccessDecision(caller, StatusCodes.Status429TooManyRequests,
                 $"Too many requests. The limit is {access.RateLimit!.RequestsPerSecond} per second.",
                 RetryAfter: delay);
@@ -91,10 +91,10 @@ internal sealed class Authorizer(AccessOptions access, ILogger logger, TimeProvi
             : new AccessDecision(caller, StatusCodes.Status403Forbidden, $"This request requires the \"{AccessOptions.Name(needed)}\" right.");
     }
 
-    private Caller? Identify(Credentials shown)
+    private Caller? Identify(Credentials credentials)
     {
-        var header = shown.Authorization;
-        if (header.Count == 0) return access.Tls?.ClientCa is not null && shown.Certificate is { } certificate ? Identify(certificate, access.Tls) : null;
+        var header = credentials.Authorization;
+        if (header.Count == 0) return access.Tls?.ClientCa is not null && credentials.Certificate is { } certificate ? Identify(certificate, access.Tls) : null;
         var text = header.Count == 1 ? header[0] ?? "" : "";
         var isBearer = text.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase);
         // Always compare all tokens by their hashes, so that the timing reveals nothing about a partial match.

@@ -118,9 +118,9 @@ internal sealed class JwtAuthenticator : IDisposable
         {
             using var document = JsonDocument.Parse(json);
             var element = document.RootElement;
-            foreach (var member in path)
+            foreach (var field in path)
             {
-                if (element.ValueKind != JsonValueKind.Object || !element.TryGetProperty(member, out element)) return [];
+                if (element.ValueKind != JsonValueKind.Object || !element.TryGetProperty(field, out element)) return [];
             }
 
             var values = element.ValueKind == JsonValueKind.Array ? [.. element.EnumerateArray()] : new[] { element };

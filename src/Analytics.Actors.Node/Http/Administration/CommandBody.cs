@@ -27,10 +27,10 @@ internal static class CommandBody
 
     /// <summary>Reads a single-line free-text field.</summary>
     /// <param name="otherwise">The value to use if the field is missing or empty.</param>
-    public static string Text(JsonObject body, string member, string otherwise)
+    public static string Text(JsonObject body, string field, string otherwise)
     {
-        var words = body[member]?.GetValue<string>() is { Length: > 0 } given ? given : otherwise;
-        return IsLine(words) ? words : throw Refused($"{member}: must be a single line of at most {MaxLength} characters");
+        var text = body[field]?.GetValue<string>() is { Length: > 0 } given ? given : otherwise;
+        return IsLine(text) ? text : throw Refused($"{field}: must be a single line of at most {MaxLength} characters");
     }
 
     public static RequestRefusedException Refused(string message) => new(StatusCodes.Status400BadRequest, message);
@@ -48,5 +48,5 @@ internal static class CommandBody
                 : throw Refused($"{must}. The field \"by\" must be a single line of 1 to {MaxLength} characters."));
     }
 
-    private static bool IsLine(string words, int most = MaxLength) => words.Length <= most && !words.Any(char.IsControl);
+    private static bool IsLine(string text, int most = MaxLength) => text.Length <= most && !text.Any(char.IsControl);
 }

@@ -25,21 +25,21 @@ internal static class ConfigurationApi
         routes.MapGet("/api/v1/config", (HttpRequest request) => Respond(() => ShowAsync(Service(admin), request))).Needs(Right.Read);
         routes.MapPost("/api/v1/config/plan", (HttpRequest request) => Respond(async () =>
         {
-            var order = await ReadAsync(request);
-            var planned = await Service(admin).PlanAsync(order.Text, request.HttpContext.RequestAborted);
+            var body = await ReadAsync(request);
+            var planned = await Service(admin).PlanAsync(body.Text, request.HttpContext.RequestAborted);
             // Loading code executes it, so a read-only caller gets the plan without the code check.
             var mayLoad = Caller.Of(request.HttpContext).Right == Right.Admin;
-            return Plan(mayLoad ? await CheckCodeAsync(node, peers, order.Text, planned, prepares: false, request.HttpContext.RequestAborted) : planned);
+            return Plan(mayLoad ? await CheckCodeAsync(node, peers, body.Text, planned, prepares: false, request.HttpContext.RequestAborted) : planned);
         })).Needs(Right.Read);
         routes.MapPost("/api/v1/config/apply", (HttpRequest request) => Respond(async () =>
         {
-            var order = await ReadAsync(request);
-            var planned = await CheckCodeAsync(node, peers, order.Text, await Service(admin).PlanAsync(order.Text, request.HttpContext.RequestAborted),
+            var body = await ReadAsync(request);
+            var planned = await CheckCodeAsync(node, peers, body.Text, await Service(admin).PlanAsync(body.Text, request.HttpContext.RequestAborted),
                 prepares: true, request.HttpContext.RequestAborted);
             if (planned.IsRefused) return Applied(new AppliedConfiguration(planned, null, null, []));
             return Applied(
                 await Service(admin)
-                    .ApplyAsync(order.Text, order.Expected, Caller.Of(request.HttpContext).Sign(order.By), order.Comment, request.HttpContext.RequestAborted));
+                    .ApplyAsync(body.Text, body.Expected, Caller.Of(request.HttpContext).Sign(body.By), body.Comment, request.HttpContext.RequestAborted));
         })).Needs(Right.Admin);
         routes.MapPost("/api/v1/config/code", (HttpRequest request) =>
             Respond(async () => await CodeAsync(node, (await ReadAsync(request)).Text, request.Query["prepare"] == "true"))).Needs(Right.Admin);
@@ -52,16 +52,17 @@ internal static class ConfigurationApi
         if (planned.IsRefused || planned.IsUnchanged || !text.Contains("\"code\"", StringComparison.Ordinal)) return planned;
         var others = peers.Running.Where(other => other.Roles.Contains("shard")).Select(other => other.Node).ToList();
         var path = prepares ? "/api/v1/config/code?prepare=true" : "/api/v1/config/code";
-        var answers = await Task.WhenAll(
+        var responses = await Task.WhenAll(
             others.Select(other =>
                 peers.SendAsync(other, HttpMethod.Post, path, new JsonObject { ["text"] = text }, NodePeers.LoadLimit, cancellation)))
             .ConfigureAwait(false);
-        List<(string Node, JsonObject Said)> said = [(node.Options.NodeId, await CodeAsync(node, text, prepares).ConfigureAwait(false))];
-        said.AddRange(
-            answers.OfType<NodeResponse>().Where(answer => answer.Status == StatusCodes.Status200OK).Select(answer => (answer.Node, answer.Body.AsObject())));
-        var refused = said.SelectMany(answer => answer.Said["problems"]!.AsArray()
-            .Select(problem => new PlannedChange($"module {problem!["module"]}", $"on {answer.Node}", problem["problem"]!.ToString()))).ToList();
-        var silent = others.Except(said.Select(answer => answer.Node))
+        List<(string Node, JsonObject Body)> reports = [(node.Options.NodeId, await CodeAsync(node, text, prepares).ConfigureAwait(false))];
+        reports.AddRange(
+            responses.OfType<NodeResponse>().Where(response => response.Status == StatusCodes.Status200OK)
+                .Select(response => (response.Node, response.Body.AsObject())));
+        var refused = reports.SelectMany(response => response.Body["problems"]!.AsArray()
+            .Select(problem => new PlannedChange($"module {problem!["module"]}", $"on {response.Node}", problem["problem"]!.ToString()))).ToList();
+        var silent = others.Except(reports.Select(response => response.Node))
             .Select(other => $"Node {other} did not report whether it has the code of the modules.").ToList();
         return planned with { Plan = planned.Plan! with { Refused = refused }, Warnings = [.. planned.Warnings, .. silent] };
     }
@@ -85,9 +86,9 @@ internal static class ConfigurationApi
         {
             return JsonResponses.Json(await work());
         }
-        catch (StoreUnavailableException away)
+        catch (StoreUnavailableException unavailable)
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, away.Message);
+            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, unavailable.Message);
         }
         catch (ConfigurationRefusedException refused)
         {
@@ -95,14 +96,14 @@ internal static class ConfigurationApi
         }
     }
 
-    private static async Task<JsonObject> ShowAsync(ConfigurationService desk, HttpRequest request)
+    private static async Task<JsonObject> ShowAsync(ConfigurationService service, HttpRequest request)
     {
         long? number = null;
         if (request.Query.TryGetValue("version", out var given))
             number = long.TryParse(given.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var wanted) && wanted > 0
                 ? wanted
                 : throw CommandBody.Refused($"version: value \"{given}\": must be a positive integer");
-        var (version, history) = await desk.ShowAsync(number, request.HttpContext.RequestAborted);
+        var (version, history) = await service.ShowAsync(number, request.HttpContext.RequestAborted);
         if (version is null)
             throw new RequestRefusedException(StatusCodes.Status404NotFound,
                 $"Configuration version {number} was not found. The latest version is {history[0].Number}.");
@@ -111,7 +112,7 @@ internal static class ConfigurationApi
         shown["current"] = history[0].Number;
         shown["history"] = new JsonArray([.. history.Select(Line)]);
         shown["nodes"] = new JsonArray(
-            [.. (await desk.NodesAsync(request.HttpContext.RequestAborted)).Select(node =>
+            [.. (await service.NodesAsync(request.HttpContext.RequestAborted)).Select(node =>
                 (JsonNode)new JsonObject { ["node"] = node.Node, ["version"] = node.Version })]);
         return shown;
     }
@@ -142,16 +143,16 @@ internal static class ConfigurationApi
 
     private static JsonObject Applied(AppliedConfiguration applied)
     {
-        var answer = Plan(applied.Planned);
-        answer["applied"] = applied.Version is not null;
-        answer["version"] = applied.Version;
-        answer["conflict"] = applied.Conflict;
-        answer["from_offsets"] = new JsonArray([.. applied.Grants.Select(grant => (JsonNode)new JsonObject
+        var response = Plan(applied.Planned);
+        response["applied"] = applied.Version is not null;
+        response["version"] = applied.Version;
+        response["conflict"] = applied.Conflict;
+        response["from_offsets"] = new JsonArray([.. applied.Grants.Select(grant => (JsonNode)new JsonObject
         {
             ["topic"] = grant.Partition.Topic, ["partition"] = grant.Partition.Partition, ["incarnation"] = grant.Incarnation,
             ["from"] = grant.Rules[^1].FromOffset,
         })]);
-        return answer;
+        return response;
     }
 
     private static Task<(string Text, long? Expected, string By, string Comment)> ReadAsync(HttpRequest request) =>

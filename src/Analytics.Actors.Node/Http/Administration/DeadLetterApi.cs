@@ -40,22 +40,22 @@ internal static class DeadLetterApi
         var filter = Filter(name => request.Query.TryGetValue(name, out var value) ? value.ToString() : null);
         DeadLetterId? after = null;
         if (request.Query.TryGetValue("after", out var given)) after = Id(given.ToString(), "after");
-        var letters = await Service(node).ListAsync(filter, after, limit, request.HttpContext.RequestAborted);
-        return new JsonArray([.. letters.Select(letter => (JsonNode)View(letter))]);
+        var deadLetters = await Service(node).ListAsync(filter, after, limit, request.HttpContext.RequestAborted);
+        return new JsonArray([.. deadLetters.Select(deadLetter => (JsonNode)View(deadLetter))]);
     }
 
     private static async Task<IResult> ShowAsync(IAdminAccess node, string text, HttpRequest request)
     {
         var id = Id(text, "id");
-        var desk = Service(node);
-        if (await desk.FindAsync(id, request.HttpContext.RequestAborted) is not { } letter)
+        var service = Service(node);
+        if (await service.FindAsync(id, request.HttpContext.RequestAborted) is not { } deadLetter)
             return JsonResponses.Error(StatusCodes.Status404NotFound, $"Dead letter {id} does not exist or has expired.");
-        var view = View(letter);
-        view["record_timestamp"] = letter.Letter.RecordTimestampMs;
-        view["crc32c"] = letter.Letter.Checksum;
-        view["kept"] = letter.Letter.Bytes.Length;
-        view["bytes"] = Convert.ToBase64String(letter.Letter.Bytes.Span);
-        view["not_replayable"] = desk.CheckReplay(letter.Letter);
+        var view = View(deadLetter);
+        view["record_timestamp"] = deadLetter.DeadLetter.RecordTimestampMs;
+        view["crc32c"] = deadLetter.DeadLetter.Checksum;
+        view["kept"] = deadLetter.DeadLetter.Bytes.Length;
+        view["bytes"] = Convert.ToBase64String(deadLetter.DeadLetter.Bytes.Span);
+        view["not_replayable"] = service.CheckReplay(deadLetter.DeadLetter);
         return JsonResponses.Json(view);
     }
 
@@ -64,7 +64,7 @@ internal static class DeadLetterApi
         var body = await CommandBody.ReadAsync(
             request, "The request body is invalid", body => body ?? throw new JsonException("Expected a JSON object."));
         string[] known = ["ids", "by", "limit", "all", "topic", "reason", "station", "since", "until"];
-        if (body.Select(member => member.Key).FirstOrDefault(name => !known.Contains(name)) is { } unknown)
+        if (body.Select(field => field.Key).FirstOrDefault(name => !known.Contains(name)) is { } unknown)
             throw CommandBody.Refused($"{unknown}: unknown field. Valid fields: {string.Join(", ", known)}");
         var by = Text(body, "by") ?? throw CommandBody.Refused("by: is required and must name the user who makes the request");
         if (by.Length == 0 || by.Length > Caller.Of(request.HttpContext).MaxByLength || by.Any(c => char.IsControl(c) || char.IsSurrogate(c)))
@@ -87,28 +87,28 @@ internal static class DeadLetterApi
             throw CommandBody.Refused($"limit: must be a number from 1 to {JsonResponses.MaxItems}");
         // A command that has started runs to completion, even if the client disconnects.
         by = Caller.Of(request.HttpContext).Sign(by);
-        DeadLetterForward? forward = ClusterRoutes.IsForNode(request) ? null : (owner, order) => ForwardAsync(peers, request.Path, owner, order);
+        DeadLetterForward? forward = ClusterRoutes.IsForNode(request) ? null : (owner, command) => ForwardAsync(peers, request.Path, owner, command);
         var receipt = await Service(node).ExecuteAsync(new DeadLetterRequest(state, ids, filter, limit, by), forward, CancellationToken.None);
         return new JsonObject
         {
             ["state"] = Name(state),
             ["done"] = new JsonArray([.. receipt.Done.Select(id => (JsonNode)id.ToString())]),
             ["refused"] =
-                new JsonArray([.. receipt.Refused.Select(refusal => (JsonNode)new JsonObject { ["letter"] = refusal.Letter, ["why"] = refusal.Why })]),
+                new JsonArray([.. receipt.Refused.Select(refusal => (JsonNode)new JsonObject { ["letter"] = refusal.Id, ["why"] = refusal.Why })]),
             ["more"] = receipt.More,
         };
     }
 
-    private static async Task<DeadLetterReceipt?> ForwardAsync(NodePeers peers, string path, string owner, DeadLetterRequest order)
+    private static async Task<DeadLetterReceipt?> ForwardAsync(NodePeers peers, string path, string owner, DeadLetterRequest command)
     {
-        var ids = order.Ids!.Select(id => (JsonNode)id.ToString()).ToArray();
-        var body = new JsonObject { ["ids"] = new JsonArray(ids), ["by"] = order.By };
-        if (await peers.SendAsync(owner, HttpMethod.Post, path, body, ClusterRoutes.CommandTimeout, CancellationToken.None) is not { } answer) return null;
-        if (answer.Status != StatusCodes.Status200OK)
-            return new DeadLetterReceipt([], [.. order.Ids!.Select(id => ($"{id}", $"Node {owner} returned an error: {answer.Body["error"]}"))], false);
+        var ids = command.Ids!.Select(id => (JsonNode)id.ToString()).ToArray();
+        var body = new JsonObject { ["ids"] = new JsonArray(ids), ["by"] = command.By };
+        if (await peers.SendAsync(owner, HttpMethod.Post, path, body, ClusterRoutes.CommandTimeout, CancellationToken.None) is not { } response) return null;
+        if (response.Status != StatusCodes.Status200OK)
+            return new DeadLetterReceipt([], [.. command.Ids!.Select(id => ($"{id}", $"Node {owner} returned an error: {response.Body["error"]}"))], false);
         return new DeadLetterReceipt(
-            [.. (answer.Body["done"] as JsonArray ?? []).Select(id => Id($"{id}", "done"))],
-            [.. (answer.Body["refused"] as JsonArray ?? []).Select(refusal => ($"{refusal?["letter"]}", $"{refusal?["why"]}"))], false);
+            [.. (response.Body["done"] as JsonArray ?? []).Select(id => Id($"{id}", "done"))],
+            [.. (response.Body["refused"] as JsonArray ?? []).Select(refusal => ($"{refusal?["letter"]}", $"{refusal?["why"]}"))], false);
     }
 
     /// <exception cref="RequestRefusedException">The node is starting.</exception>
@@ -160,23 +160,23 @@ internal static class DeadLetterApi
 
     private static JsonObject View(StoredDeadLetter stored)
     {
-        var letter = stored.Letter;
+        var deadLetter = stored.DeadLetter;
         return new JsonObject
         {
             ["id"] = stored.Id.ToString(),
             ["state"] = Name(stored.State),
-            ["topic"] = letter.Source.Topic,
-            ["partition"] = letter.Source.Partition,
-            ["incarnation"] = letter.Source.Incarnation,
-            ["offset"] = letter.Offset,
-            ["index"] = letter.Index,
-            ["station"] = letter.Station.Length == 0 ? null : letter.Station,
-            ["reason"] = letter.Reason.Code,
-            ["detail"] = letter.Reason.Detail,
-            ["holds"] = letter.Form.ToString().ToLowerInvariant(),
-            ["length"] = letter.Length,
-            ["timestamp"] = letter.TimeMs,
-            ["replay_of"] = letter.ReplayOf?.ToString(),
+            ["topic"] = deadLetter.Source.Topic,
+            ["partition"] = deadLetter.Source.Partition,
+            ["incarnation"] = deadLetter.Source.Incarnation,
+            ["offset"] = deadLetter.Offset,
+            ["index"] = deadLetter.Index,
+            ["station"] = deadLetter.Station.Length == 0 ? null : deadLetter.Station,
+            ["reason"] = deadLetter.Reason.Code,
+            ["detail"] = deadLetter.Reason.Detail,
+            ["holds"] = deadLetter.Form.ToString().ToLowerInvariant(),
+            ["length"] = deadLetter.Length,
+            ["timestamp"] = deadLetter.TimeMs,
+            ["replay_of"] = deadLetter.ReplayOf?.ToString(),
             ["changed_by"] = stored.State == DeadLetterState.Open ? null : stored.ChangedBy,
             ["changed"] = stored.State == DeadLetterState.Open ? null : stored.ChangedMs,
         };

@@ -39,8 +39,8 @@ internal sealed class MemberRoutes(IClusterAccess node, NodePeers peers)
             return JsonResponses.Error(StatusCodes.Status409Conflict,
                 $"Node {name} is already in the state \"{row.Entry.State.ToString().ToLowerInvariant()}\".");
         var body = new JsonObject { ["node"] = name, ["by"] = by };
-        if (await peers.SendAsync(name, HttpMethod.Post, $"{Root}/leave", body, LeaveLimit, CancellationToken.None) is { } answer)
-            return JsonResponses.Json(answer.Body, answer.Status);
+        if (await peers.SendAsync(name, HttpMethod.Post, $"{Root}/leave", body, LeaveLimit, CancellationToken.None) is { } response)
+            return JsonResponses.Json(response.Body, response.Status);
         ClusterRoutes.SetUnreachable(request.HttpContext, [name]);
         return JsonResponses.Error(StatusCodes.Status503ServiceUnavailable,
             $"Node {name} is not responding. If it has crashed or is frozen, run: analytics cluster down {name}");

@@ -27,8 +27,8 @@ internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
             done.AddRange(await Task.WhenAll(peers.Running.Select(async other =>
                 (other.Node,
                     await peers.SendAsync(other.Node, HttpMethod.Post, Path, body, NodePeers.LoadLimit,
-                        CancellationToken.None) is { Status: StatusCodes.Status200OK } answer
-                    ? answer.Body["nodes"]![0]!["problem"]?.ToString() : "the node is not responding"))));
+                        CancellationToken.None) is { Status: StatusCodes.Status200OK } response
+                    ? response.Body["nodes"]![0]!["problem"]?.ToString() : "the node is not responding"))));
         }
 
         return JsonResponses.Json(new JsonObject

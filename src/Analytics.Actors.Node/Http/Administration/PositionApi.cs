@@ -20,32 +20,32 @@ internal static class PositionApi
     {
         cluster.Get($"{root}/sources", async _ => await NodeApi.QueryAsync(node, async () =>
             PositionViews.Sources(node, await node.Progress.SourcesAsync(), await node.Stored.PositionsAsync())),
-            async (picture, _) => PositionViews.WithStored(node, picture, await NodeApi.QueryAsync(node, node.Stored.PositionsAsync)));
+            async (responses, _) => PositionViews.WithStored(node, responses, await NodeApi.QueryAsync(node, node.Stored.PositionsAsync)));
         cluster.Get($"{root}/positions", async request =>
         {
             var limit = JsonResponses.Limit(request, 1_000);
             return await NodeApi.QueryAsync(node, async () => PositionViews.Positions(
                 node, await node.Progress.SourcesAsync(), await node.Stored.PositionsAsync(), limit));
-        }, (picture, request) => PositionViews.Merged(picture, JsonResponses.Limit(request, 1_000)));
+        }, (responses, request) => PositionViews.Merged(responses, JsonResponses.Limit(request, 1_000)));
         routes.MapPost($"{root}/positions", async (HttpRequest request) => JsonResponses.Json(await SetAsync(admin, request))).Needs(Right.Admin);
     }
 
     private static async Task<JsonNode> SetAsync(IAdminAccess node, HttpRequest request)
     {
         var (topic, partition, to, by) = await ReadAsync(request);
-        if (!PositionText.TryRead(to, node.Pipeline.TimeZone, out var place)) throw CommandBody.Refused($"to: value \"{to}\": must be {PositionText.Form}");
+        if (!PositionText.TryRead(to, node.Pipeline.TimeZone, out var position)) throw CommandBody.Refused($"to: value \"{to}\": must be {PositionText.Form}");
         if (node.Admin?.Positions is not { } positions) throw RequestRefusedException.NodeIsStarting();
         try
         {
-            return PositionViews.Set(await positions.SetAsync(topic, partition, place, to, Caller.Of(request.HttpContext).Sign(by)));
+            return PositionViews.Set(await positions.SetAsync(topic, partition, position, to, Caller.Of(request.HttpContext).Sign(by)));
         }
         catch (PositionRefusedException wrong)
         {
             throw CommandBody.Refused(wrong.Message);
         }
-        catch (Exception away) when (away is BrokerUnavailableException or StoreUnavailableException)
+        catch (Exception unavailable) when (unavailable is BrokerUnavailableException or StoreUnavailableException)
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, away.Message);
+            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, unavailable.Message);
         }
     }
 

@@ -68,13 +68,13 @@ internal static class PositionViews
     }
 
     /// <summary>Lists the source partitions of all nodes. Partitions that no node reported come from the store.</summary>
-    public static JsonArray WithStored(IShardAccess node, ClusterResponses picture, IReadOnlyDictionary<TopicPartition, PartitionRow> rows)
+    public static JsonArray WithStored(IShardAccess node, ClusterResponses responses, IReadOnlyDictionary<TopicPartition, PartitionRow> rows)
     {
-        var told = ClusterMerge.List(picture);
-        var known = told.Select(line => (line!["topic"]?.ToString(), (int)ClusterMerge.Number(line["partition"]))).ToHashSet();
+        var reported = ClusterMerge.List(responses);
+        var known = reported.Select(line => (line!["topic"]?.ToString(), (int)ClusterMerge.Number(line["partition"]))).ToHashSet();
         var stored = rows.Values.Where(row => row.Next >= 0 && node.Pipeline.FindKafkaTopic(row.Partition.Topic) is not null
             && !known.Contains((row.Partition.Topic, row.Partition.Partition)));
-        var lines = told.Select(line => line!.AsObject()).Concat(stored.Select(row => ClusterMerge.Stale(
+        var lines = reported.Select(line => line!.AsObject()).Concat(stored.Select(row => ClusterMerge.Stale(
             new JsonObject
             {
                 ["topic"] = row.Partition.Topic,
@@ -85,19 +85,20 @@ internal static class PositionViews
                 ["incarnation"] = row.Incarnation,
                 ["gap"] = Gap(row),
                 ["stopped"] = row.IsStopped ? row.GapReason : null,
-            }, null, picture.LongestSilence))).ToList();
-        told.Clear();
+            }, null, responses.LongestSilence))).ToList();
+        reported.Clear();
         return ClusterMerge.Order(lines, "topic", "partition");
     }
 
     /// <summary>Lists each partition once, as reported by the node that reads it, or otherwise from the store.</summary>
-    public static JsonArray Merged(ClusterResponses picture, int limit)
+    public static JsonArray Merged(ClusterResponses responses, int limit)
     {
-        var told = ClusterMerge.List(picture);
-        var lines = told.Select(line => line!.AsObject()).GroupBy(line => (line["topic"]?.ToString(), (int)ClusterMerge.Number(line["partition"])))
-            .Select(group => group.FirstOrDefault(line => ClusterMerge.IsTrue(line["here"])) ?? ClusterMerge.Stale(group.First(), null, picture.LongestSilence))
+        var reported = ClusterMerge.List(responses);
+        var lines = reported.Select(line => line!.AsObject()).GroupBy(line => (line["topic"]?.ToString(), (int)ClusterMerge.Number(line["partition"])))
+            .Select(group =>
+                group.FirstOrDefault(line => ClusterMerge.IsTrue(line["here"])) ?? ClusterMerge.Stale(group.First(), null, responses.LongestSilence))
             .ToList();
-        told.Clear();
+        reported.Clear();
         return ClusterMerge.First(ClusterMerge.Order(lines, "topic", "partition"), limit);
     }
 
@@ -118,9 +119,9 @@ internal static class PositionViews
         IShardAccess node, IReadOnlyList<(TopicPartition Partition, long Next, long? End)> read, IReadOnlyDictionary<TopicPartition, PartitionRow> rows)
     {
         var known = read.Select(position => position.Partition).ToHashSet();
-        bool IsToldHere(TopicPartition partition) => node.ShardSettings is { } settings && node.Shards!.Runs(settings.ReporterOf(partition));
+        bool IsReportedHere(TopicPartition partition) => node.ShardSettings is { } settings && node.Shards!.Runs(settings.ReporterOf(partition));
         return read.Concat(node.Observer.Metrics.StoppedPartitions.Keys
-            .Where(partition => !known.Contains(partition) && node.Pipeline.FindKafkaTopic(partition.Topic) is not null && IsToldHere(partition))
+            .Where(partition => !known.Contains(partition) && node.Pipeline.FindKafkaTopic(partition.Topic) is not null && IsReportedHere(partition))
             .Select(partition => (partition, Math.Max(0, rows.GetValueOrDefault(partition)?.GapFrom ?? 0), (long?)null)));
     }
 

@@ -13,11 +13,11 @@ namespace Analytics.Actors.Node.Http.Engine;
 /// </summary>
 internal static class EngineRoutes
 {
-    public static void Add(IServiceCollection services, INodeStatus node, NodeHealth health, ModuleInvoker analyst)
+    public static void Add(IServiceCollection services, INodeStatus node, NodeHealth health, ModuleInvoker invoker)
     {
         services.AddSingleton<INodeInfo>(node);
         services.AddSingleton(health);
-        services.AddSingleton(analyst);
+        services.AddSingleton(invoker);
         services.AddGrpc(grpc =>
         {
             grpc.MaxReceiveMessageSize = node.Options.MaxRecordBytes;

@@ -13,10 +13,10 @@ using Microsoft.AspNetCore.Http;
 namespace Analytics.Actors.Node.Http.Engine;
 
 /// <summary>Implements the gRPC service in <c>analytics_engine.proto</c>. The caller's deadline and cancellation propagate to the module.</summary>
-internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, ModuleInvoker analyst) : AnalyticsEngine.AnalyticsEngineBase
+internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, ModuleInvoker invoker) : AnalyticsEngine.AnalyticsEngineBase
 {
     // The concurrency limit of one batch. The remaining slots stay available to other callers.
-    private int BatchCalls => Math.Max(1, analyst.CallsMax / 2);
+    private int BatchCalls => Math.Max(1, invoker.CallsMax / 2);
 
     public override async Task<HealthCheckResponse> HealthCheck(HealthCheckRequest request, ServerCallContext context)
     {
@@ -52,14 +52,14 @@ internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, Modul
         var limits = new ParallelOptions { MaxDegreeOfParallelism = BatchCalls, CancellationToken = context.CancellationToken };
         await Parallel.ForEachAsync(request.Requests.Index(), limits, async (one, cancellation) =>
         {
-            AnalyzeResponse answer;
+            AnalyzeResponse response;
             try
             {
-                answer = await RespondAsync(one.Item, one.Index, TraceOf(context), cancellation).ConfigureAwait(false);
+                response = await RespondAsync(one.Item, one.Index, TraceOf(context), cancellation).ConfigureAwait(false);
             }
             catch (RequestRefusedException refused)
             {
-                answer = new AnalyzeResponse
+                response = new AnalyzeResponse
                 {
                     Module = one.Item.Module,
                     Station = one.Item.Station,
@@ -72,7 +72,7 @@ internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, Modul
             await writing.WaitAsync(cancellation).ConfigureAwait(false);
             try
             {
-                await responseStream.WriteAsync(answer, cancellation).ConfigureAwait(false);
+                await responseStream.WriteAsync(response, cancellation).ConfigureAwait(false);
             }
             finally
             {
@@ -83,8 +83,8 @@ internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, Modul
 
     private async Task<AnalyzeResponse> RespondAsync(AnalyzeRequest request, int index, string? traceParent, CancellationToken cancellation)
     {
-        var (outcome, took) = await analyst.CallAsync(request.Module, request.Station, DataOf(request), traceParent, cancellation).ConfigureAwait(false);
-        var answer = new AnalyzeResponse
+        var (outcome, took) = await invoker.CallAsync(request.Module, request.Station, DataOf(request), traceParent, cancellation).ConfigureAwait(false);
+        var response = new AnalyzeResponse
         {
             Module = request.Module,
             Station = request.Station,
@@ -93,11 +93,11 @@ internal sealed class EngineService(INodeInfo node, NodeHealth nodeHealth, Modul
             Reason = outcome.Reason,
             Milliseconds = Math.Round(took.TotalMilliseconds, 3),
         };
-        if (outcome.Kind != CallOutcomeKind.Result) return answer;
+        if (outcome.Kind != CallOutcomeKind.Result) return response;
         var json = Encoding.UTF8.GetString(outcome.Json.Span);
-        if (request.AsJson) answer.ResultJson = json;
-        else answer.Result = Struct.Parser.ParseJson(json);
-        return answer;
+        if (request.AsJson) response.ResultJson = json;
+        else response.Result = Struct.Parser.ParseJson(json);
+        return response;
     }
 
     private static string? TraceOf(ServerCallContext context) =>

@@ -22,16 +22,16 @@ internal static class GrpcReadErrors
         await next(context).ConfigureAwait(false);
         if (context.Items.ContainsKey(IsRead) || !context.Request.Path.StartsWithSegments("/analytics.AnalyticsEngine", StringComparison.Ordinal)) return;
         // A response without a message carries its status in the headers instead of the trailers.
-        var told = context.Response.HasStarted ? context.Features.Get<IHttpResponseTrailersFeature>()?.Trailers : context.Response.Headers;
-        if (told is null || told.IsReadOnly) return;
-        if (told[StatusHeader] == Text(StatusCode.ResourceExhausted))
+        var headers = context.Response.HasStarted ? context.Features.Get<IHttpResponseTrailersFeature>()?.Trailers : context.Response.Headers;
+        if (headers is null || headers.IsReadOnly) return;
+        if (headers[StatusHeader] == Text(StatusCode.ResourceExhausted))
         {
-            told[MessageHeader] = $"The message exceeds maxRecordBytes ({bytesMax.ToString("#,0", CultureInfo.InvariantCulture)} bytes).";
+            headers[MessageHeader] = $"The message exceeds maxRecordBytes ({bytesMax.ToString("#,0", CultureInfo.InvariantCulture)} bytes).";
         }
-        else if (told[StatusHeader] == Text(StatusCode.Unknown))
+        else if (headers[StatusHeader] == Text(StatusCode.Unknown))
         {
-            told[StatusHeader] = Text(StatusCode.InvalidArgument);
-            told[MessageHeader] = "The message does not match its definition in analytics_engine.proto.";
+            headers[StatusHeader] = Text(StatusCode.InvalidArgument);
+            headers[MessageHeader] = "The message does not match its definition in analytics_engine.proto.";
         }
     }
 

@@ -42,11 +42,11 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
             var input = data is { } given ? ParseInput(station, given) : await stations.InputAsync(station, configured, cancellation).ConfigureAwait(false);
             limit.CancelAfter(TimeSpan.FromMilliseconds(configured.CallTimeoutMs));
             var begun = Stopwatch.GetTimestamp();
-            var order = new ModuleCall(default, configured, input) { TraceParents = traceParent is null ? [] : [traceParent] };
-            using var activity = code is Workers.PythonModule ? null : Traces.BeginCall(order);
+            var moduleCall = new ModuleCall(default, configured, input) { TraceParents = traceParent is null ? [] : [traceParent] };
+            using var activity = code is Workers.PythonModule ? null : Traces.BeginCall(moduleCall);
             // Module code may block, so it runs on a dedicated thread. The node needs the thread pool to stay in its cluster.
             call = code is Workers.PythonModule python
-                ? python.CallAsync(order, limit.Token).AsTask()
+                ? python.CallAsync(moduleCall, limit.Token).AsTask()
                 : Task.Factory.StartNew(
                     () =>
                     {
@@ -101,8 +101,8 @@ internal sealed class ModuleInvoker(IModuleAccess node, StationFinder stations, 
     {
         try
         {
-            if (JsonNode.Parse(data, documentOptions: new() { MaxDepth = ReceivedInput.DepthMax }) is JsonObject members)
-                return ReceivedInput.Of(members, station);
+            if (JsonNode.Parse(data, documentOptions: new() { MaxDepth = ReceivedInput.DepthMax }) is JsonObject fields)
+                return ReceivedInput.Of(fields, station);
         }
         catch (Exception wrong) when (wrong is JsonException or ArgumentException)
         {

@@ -27,17 +27,17 @@ internal static class ClusterViews
     };
 
     /// <summary>Lists all nodes from their stored rows, with the shards of the nodes that responded.</summary>
-    public static JsonObject Merged(ClusterResponses picture, IReadOnlyList<NodeRow> rows)
+    public static JsonObject Merged(ClusterResponses responses, IReadOnlyList<NodeRow> rows)
     {
-        var cluster = picture.Received[0].Body.AsObject();
-        var told = picture.Received.SelectMany(answer => answer.Body["nodes"] as JsonArray ?? []).OfType<JsonObject>()
+        var cluster = responses.Received[0].Body.AsObject();
+        var reported = responses.Received.SelectMany(response => response.Body["nodes"] as JsonArray ?? []).OfType<JsonObject>()
             .Select(entry => entry.DeepClone().AsObject()).ToList();
-        foreach (var entry in told)
+        foreach (var entry in reported)
         {
             if (rows.FirstOrDefault(row => row.Entry.Node == entry["node"]?.ToString()) is { } row) entry["state"] = OverviewApi.State(row);
         }
 
-        var silent = rows.Where(row => told.All(entry => entry["node"]?.ToString() != row.Entry.Node)).Select(row => ClusterMerge.Stale(
+        var silent = rows.Where(row => reported.All(entry => entry["node"]?.ToString() != row.Entry.Node)).Select(row => ClusterMerge.Stale(
             new JsonObject
             {
                 ["version"] = row.Entry.Version,
@@ -46,19 +46,19 @@ internal static class ClusterViews
                 ["state"] = OverviewApi.State(row),
             }, row.Entry.Node, row.AgeMs / 1000.0));
         cluster.Remove("node");
-        cluster["nodes"] = ClusterMerge.Order(told.Concat(silent), "node");
+        cluster["nodes"] = ClusterMerge.Order(reported.Concat(silent), "node");
         return cluster;
     }
 
     /// <summary>Lists the shards of all nodes. A shard that no node reported shows its last owner.</summary>
-    public static JsonArray WithOwners(IClusterAccess node, ClusterResponses picture, IReadOnlyList<ShardOwnerRow> owners)
+    public static JsonArray WithOwners(IClusterAccess node, ClusterResponses responses, IReadOnlyList<ShardOwnerRow> owners)
     {
-        var lines = picture.Received.SelectMany(ClusterMerge.Take).ToList();
-        var told = lines.Select(line => (int)ClusterMerge.Number(line["shard"])).ToHashSet();
-        var ages = picture.Silent.ToDictionary(row => row.Entry.Node, row => row.AgeMs / 1000.0);
+        var lines = responses.Received.SelectMany(ClusterMerge.Take).ToList();
+        var reported = lines.Select(line => (int)ClusterMerge.Number(line["shard"])).ToHashSet();
+        var ages = responses.Silent.ToDictionary(row => row.Entry.Node, row => row.AgeMs / 1000.0);
         for (var number = 0; number < node.Options.Shards; number++)
         {
-            if (told.Contains(number)) continue;
+            if (reported.Contains(number)) continue;
             var owner = owners.FirstOrDefault(row => row.Shard.Value == number);
             var isOwned = owner.Owner is { Length: > 0 } && !owner.IsReleased;
             lines.Add(ClusterMerge.Stale(
@@ -108,16 +108,16 @@ internal static class ClusterViews
     /// <summary>Describes the deduplication offsets of one executor. Runs on that executor's thread.</summary>
     public static List<JsonNode> DedupOffsetLines(NodeCore core, int limit) =>
     [
-        .. core.Running.SelectMany(shard => shard.DedupOffsets.Sources.Where(mark => mark.Log != shard.BatchLog).OrderBy(mark => mark.Source)
-            .Select(mark => (JsonNode)new JsonObject
+        .. core.Running.SelectMany(shard => shard.DedupOffsets.Sources.Where(offset => offset.Log != shard.BatchLog).OrderBy(offset => offset.Source)
+            .Select(offset => (JsonNode)new JsonObject
         {
             ["shard"] = shard.Id.Value,
-            ["topic"] = mark.Source.Topic,
-            ["incarnation"] = mark.Source.Incarnation,
-            ["partition"] = mark.Source.Partition,
-            ["highest_offset"] = mark.Mark.Highest.Offset,
-            ["applied_count"] = mark.Mark.AppliedCount,
-            ["applied_hash"] = mark.Mark.AppliedHash.ToString("x16", System.Globalization.CultureInfo.InvariantCulture),
+            ["topic"] = offset.Source.Topic,
+            ["incarnation"] = offset.Source.Incarnation,
+            ["partition"] = offset.Source.Partition,
+            ["highest_offset"] = offset.Dedup.Highest.Offset,
+            ["applied_count"] = offset.Dedup.AppliedCount,
+            ["applied_hash"] = offset.Dedup.AppliedHash.ToString("x16", System.Globalization.CultureInfo.InvariantCulture),
         })).Take(limit),
     ];
 }

@@ -53,8 +53,8 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
             applied[topic] = count;
         }
 
-        var owed = await node.PendingCallsAsync().WaitAsync(ending).ConfigureAwait(false);
-        metrics.PendingCalls(owed.Count, owed.OldestSeconds ?? 0);
+        var pending = await node.PendingCallsAsync().WaitAsync(ending).ConfigureAwait(false);
+        metrics.PendingCalls(pending.Count, pending.OldestSeconds ?? 0);
         var now = running.Select(shard => shard.Id).ToHashSet();
         foreach (var lost in owned.Except(now)) metrics.ShardLost(lost);
         owned = now;

@@ -30,7 +30,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>A snapshot of the executors' state for the health report.</summary>
-    private sealed record LoopView(IReadOnlyList<ShardStatus> Shards, int Stations, long LastLetterMs);
+    private sealed record LoopView(IReadOnlyList<ShardStatus> Shards, int Stations, long LastDeadLetterMs);
 
     private const string Failing = "failing";
 
@@ -41,19 +41,19 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     /// <summary>Returns this node's own health report, in which <c>nodes</c> lists only this node.</summary>
     public async Task<JsonObject> DescribeAsync()
     {
-        List<string> grave = [], slight = [];
+        List<string> critical = [], minor = [];
         var isReady = await node.IsReadyAsync().ConfigureAwait(false);
         var isStarting = !node.WasReady;
-        var (view, mainLoop) = await AskLoopAsync(grave).ConfigureAwait(false);
+        var (view, mainLoop) = await AskLoopAsync(critical).ConfigureAwait(false);
         var conditions = node.ReadConditions();
         // Check the store and the brokers first. Their outage causes most other problems, which are then not reported.
-        var store = Store(grave);
-        var waitsFor = node.IsStopping ? null : AwaitedBrokers(conditions, isStarting, grave, slight);
+        var store = Store(critical);
+        var waitsFor = node.IsStopping ? null : AwaitedBrokers(conditions, isStarting, critical, minor);
         var isExplained = store == Failing || waitsFor is not null;
-        var consumer = Consumer(conditions, isStarting, waitsFor is not null, grave, slight);
-        var producer = Producer(conditions, waitsFor is not null, grave, slight);
+        var consumer = Consumer(conditions, isStarting, waitsFor is not null, critical, minor);
+        var producer = Producer(conditions, waitsFor is not null, critical, minor);
         var stuck = modules.Pool?.Stuck ?? [];
-        slight.AddRange(StuckCalls(stuck));
+        minor.AddRange(StuckCalls(stuck));
         List<string> notes =
             [.. conditions.ModulesWithoutCode.Select(module => $"Module {module} has no code and produces no results ({CallOutcome.NoCode}).")];
         if (conditions.MissingSources is { Count: > 0 } missing)
@@ -64,34 +64,35 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             notes.Add($"The replication factor of {ProblemGroups.Listed(few)} is lower than that of a source topic. A broker outage can delay results, and a "
                 + "disk failure can lose them, while the input is still available. Add replicas with kafka-reassign-partitions.sh.");
         if (conditions.StoreWarning is { } storeWarning) notes.Add(storeWarning);
-        var troubles = node.Observer.Issues.Recent();
-        notes.AddRange(Of("Module", "failed in its last call for", troubles[StationIssue.Call]));
-        notes.AddRange(Of("Topic", "has dead letters for", troubles[StationIssue.DeadLetter]));
-        notes.AddRange(Of("Topic", "has records that are too old for its window for", troubles[WindowWarnings.TooOldKind]));
-        notes.AddRange(troubles.Where(alike => WindowWarnings.SuggestsConfigChange(alike.Key)).SelectMany(alike => alike.DistinctBy(trouble => trouble.Origin))
-            .OrderBy(trouble => trouble.Origin, StringComparer.Ordinal).Select(trouble => $"Topic {trouble.Origin}: {trouble.Text}"));
+        var issues = node.Observer.Issues.Recent();
+        notes.AddRange(Of("Module", "failed in its last call for", issues[StationIssue.Call]));
+        notes.AddRange(Of("Topic", "has dead letters for", issues[StationIssue.DeadLetter]));
+        notes.AddRange(Of("Topic", "has records that are too old for its window for", issues[WindowWarnings.TooOldKind]));
+        notes.AddRange(issues.Where(alike => WindowWarnings.SuggestsConfigChange(alike.Key)).SelectMany(alike => alike.DistinctBy(issue => issue.Origin))
+            .OrderBy(issue => issue.Origin, StringComparer.Ordinal).Select(issue => $"Topic {issue.Origin}: {issue.Text}"));
         if (!isExplained && node.Observer.LastHour.SilentSince(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) is { } silentMs)
             notes.Add(
                 $"No record has arrived since {RecordTimestamp.Format(silentMs)}, which is an unusually long pause. "
                 + "Check that the stations and their gateway are sending.");
         if (mainLoop == "running") notes.AddRange(await NewStationNotesAsync(view.Stations).ConfigureAwait(false));
-        if (view.LastLetterMs > 0 && DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeMilliseconds(view.LastLetterMs) is { } ago && ago < DeadLetterAge)
+        if (view.LastDeadLetterMs > 0 && DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeMilliseconds(view.LastDeadLetterMs) is { } ago
+            && ago < DeadLetterAge)
             notes.Add($"A dead letter was created {Math.Max(0, ago.TotalSeconds):0} s ago. Run: analytics dead-letters list");
         foreach (var module in node.Pipeline.Modules.Values.Where(module => module is { Enabled: true, Code: not null }).Concat(node.Pipeline.Handlers))
         {
             notes.AddRange((modules.Modules.All.GetValueOrDefault(module.Name) as PythonModule)?.Workers.Status.Notes ?? []);
-            if (WorkViews.Problem(modules, module) is { } reason && !isStarting) slight.Add($"Module {module.Name} is not running: {reason}");
+            if (WorkViews.Problem(modules, module) is { } reason && !isStarting) minor.Add($"Module {module.Name} is not running: {reason}");
         }
 
-        if (!isStarting) slight.AddRange(IdleShards(isExplained ? [] : view.Shards));
+        if (!isStarting) minor.AddRange(IdleShards(isExplained ? [] : view.Shards));
         if (!isStarting && !node.IsStopping && !isExplained && conditions.MembershipProblem is { } membership)
-            slight.Add($"The node is not a cluster member: {membership}");
-        if (!isExplained && conditions.ConfigurationProblem is { } configuration) slight.Add(configuration);
-        if (!isExplained && !node.IsStopping) slight.AddRange(conditions.HistoryProblems);
-        var status = grave.Count > 0 ? "unhealthy"
+            minor.Add($"The node is not a cluster member: {membership}");
+        if (!isExplained && conditions.ConfigurationProblem is { } configuration) minor.Add(configuration);
+        if (!isExplained && !node.IsStopping) minor.AddRange(conditions.HistoryProblems);
+        var status = critical.Count > 0 ? "unhealthy"
             : node.IsStopping ? "stopping"
             : isStarting ? "starting"
-            : slight.Count > 0 || !isReady ? "degraded"
+            : minor.Count > 0 || !isReady ? "degraded"
             : "healthy";
         var health = new JsonObject
         {
@@ -125,7 +126,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
                 ["station"] = call.Station,
                 ["seconds"] = Math.Round(call.Seconds, 3),
             })]),
-            ["problems"] = new JsonArray([.. grave.Concat(slight).Select(text => (JsonNode)text)]),
+            ["problems"] = new JsonArray([.. critical.Concat(minor).Select(text => (JsonNode)text)]),
             ["notes"] = new JsonArray([.. notes.Select(text => (JsonNode)text)]),
         };
         if (node.Observer.Metrics.History.Lag() is { Count: > 0 } lags)
@@ -145,27 +146,27 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     /// Merges the other nodes' shards, stations, stuck calls and problems into this node's report. The status remains this node's own, except that an
     /// unresponsive node degrades it, because an operator must investigate.
     /// </summary>
-    public static JsonObject Merged(ClusterResponses picture)
+    public static JsonObject Merged(ClusterResponses responses)
     {
-        var health = picture.Received[0].Body.AsObject();
+        var health = responses.Received[0].Body.AsObject();
         var (nodes, stuck, problems) = (health["nodes"]!.AsArray(), health["stuck_calls"]!.AsArray(), health["problems"]!.AsArray());
         var notes = health["notes"]!.AsArray();
         var stations = ClusterMerge.Number(health["station_count"]);
-        foreach (var answer in picture.Received.Skip(1))
+        foreach (var response in responses.Received.Skip(1))
         {
-            stations += ClusterMerge.Number(answer.Body["station_count"]);
-            foreach (var entry in answer.Body["nodes"] as JsonArray ?? []) nodes.Add(entry?.DeepClone());
-            foreach (var call in answer.Body["stuck_calls"] as JsonArray ?? []) stuck.Add(call?.DeepClone());
-            foreach (var problem in answer.Body["problems"] as JsonArray ?? []) problems.Add($"{answer.Node}: {problem}");
-            if (answer.Body["history"] is { } history) health["history"] = history.DeepClone();
+            stations += ClusterMerge.Number(response.Body["station_count"]);
+            foreach (var entry in response.Body["nodes"] as JsonArray ?? []) nodes.Add(entry?.DeepClone());
+            foreach (var call in response.Body["stuck_calls"] as JsonArray ?? []) stuck.Add(call?.DeepClone());
+            foreach (var problem in response.Body["problems"] as JsonArray ?? []) problems.Add($"{response.Node}: {problem}");
+            if (response.Body["history"] is { } history) health["history"] = history.DeepClone();
             // Report a note only once if several nodes have it.
-            foreach (var note in answer.Body["notes"] as JsonArray ?? [])
+            foreach (var note in response.Body["notes"] as JsonArray ?? [])
             {
-                if (!notes.Any(known => known?.ToString() == note?.ToString())) notes.Add($"{answer.Node}: {note}");
+                if (!notes.Any(known => known?.ToString() == note?.ToString())) notes.Add($"{response.Node}: {note}");
             }
         }
 
-        foreach (var silent in picture.Silent)
+        foreach (var silent in responses.Silent)
         {
             nodes.Add(ClusterMerge.Stale(new JsonObject { ["status"] = "unreachable", ["shards"] = new JsonArray() }, silent.Entry.Node,
                 silent.AgeMs / 1000.0));
@@ -173,7 +174,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         }
 
         health["station_count"] = stations;
-        if (picture.Silent.Count > 0 && health["status"]!.ToString() == "healthy") health["status"] = "degraded";
+        if (responses.Silent.Count > 0 && health["status"]!.ToString() == "healthy") health["status"] = "degraded";
         return health;
     }
 
@@ -207,12 +208,12 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     private static IResult Status(bool good, string name) =>
         JsonResponses.Json(new JsonObject { [name] = good }, good ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 
-    private async Task<(LoopView View, string State)> AskLoopAsync(List<string> grave)
+    private async Task<(LoopView View, string State)> AskLoopAsync(List<string> critical)
     {
         var nothing = new LoopView([], 0, 0);
         if (node.Observer.Failure is { } failure)
         {
-            grave.Add($"A processing loop has failed: {failure.Split('\n')[0]}");
+            critical.Add($"A processing loop has failed: {failure.Split('\n')[0]}");
             return (nothing, "failed");
         }
 
@@ -231,7 +232,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         }
         catch (TimeoutException)
         {
-            grave.Add($"The shard loop did not respond within {limit.TotalSeconds:0} s.");
+            critical.Add($"The shard loop did not respond within {limit.TotalSeconds:0} s.");
             return (nothing, "not answering");
         }
         catch (OperationCanceledException)
@@ -241,12 +242,12 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     }
 
     // Returns a description of the brokers if they are unreachable, or null otherwise.
-    private string? AwaitedBrokers(NodeConditions conditions, bool isStarting, List<string> grave, List<string> slight)
+    private string? AwaitedBrokers(NodeConditions conditions, bool isStarting, List<string> critical, List<string> minor)
     {
         if (conditions.BrokersAwayFor is not { } away) return null;
         var brokers = $"Kafka at {node.Options.Kafka.BootstrapServers}";
         // A starting node is not unhealthy for this reason, because it has nothing to lose yet.
-        (isStarting || away < StalledAfter ? slight : grave).Add($"Waiting for {brokers}, which has been unreachable for {away.TotalSeconds:0} s.");
+        (isStarting || away < StalledAfter ? minor : critical).Add($"Waiting for {brokers}, which has been unreachable for {away.TotalSeconds:0} s.");
         return brokers;
     }
 
@@ -260,10 +261,10 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     });
 
     // The issues are ordered newest first.
-    private static IEnumerable<string> Of(string kind, string what, IEnumerable<StationIssue> troubles) =>
-        troubles.GroupBy(trouble => trouble.Origin).OrderBy(alike => alike.Key, StringComparer.Ordinal).Select(alike =>
+    private static IEnumerable<string> Of(string kind, string what, IEnumerable<StationIssue> issues) =>
+        issues.GroupBy(issue => issue.Origin).OrderBy(alike => alike.Key, StringComparer.Ordinal).Select(alike =>
         {
-            IReadOnlyList<string> stations = [.. alike.Select(trouble => trouble.Station)];
+            IReadOnlyList<string> stations = [.. alike.Select(issue => issue.Station)];
             return $"{kind} {alike.Key} {what} {(stations.Count == 1 ? "station" : $"{stations.Count} stations:")} {ProblemGroups.Listed(stations)}. "
                 + $"Latest: {alike.First().Text.TrimEnd('.')}. Run: analytics station {CommandText.Quote(stations[0])} why";
         });
@@ -309,27 +310,27 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             ? $"Shard {group.First().Shard} is in the phase \"{Name(group.Key)}\"."
             : $"{group.Count()} shards are in the phase \"{Name(group.Key)}\".");
 
-    private string Consumer(NodeConditions conditions, bool isStarting, bool isWithoutBrokers, List<string> grave, List<string> slight)
+    private string Consumer(NodeConditions conditions, bool isStarting, bool isWithoutBrokers, List<string> critical, List<string> minor)
     {
         if (node.Observer.Failure is null && node.FailureReason is { } failure)
         {
-            grave.Add($"A consumer has failed: {failure}");
+            critical.Add($"A consumer has failed: {failure}");
             return "failed";
         }
 
         if (node.IsStopping) return "stopped";
-        slight.AddRange(
+        minor.AddRange(
             ProblemGroups.OfPartitions(conditions.MissingRights, "cannot be consumed until the missing ACL is granted",
                 "cannot be consumed until the missing ACLs are granted"));
         foreach (var (topic, why) in conditions.MissingTopics)
         {
             var module = node.Pipeline.Modules.Values.FirstOrDefault(module => module.OutputTopic == topic);
-            slight.Add($"{(module is null ? "Outputs" : $"Results of module {module.Name}")} are on hold while other processing continues: {why}");
+            minor.Add($"{(module is null ? "Outputs" : $"Results of module {module.Name}")} are on hold while other processing continues: {why}");
         }
 
         var stopped = node.Observer.Metrics.StoppedPartitions.Where(partition => !isWithoutBrokers || partition.Value != SourceOpener.BrokerUnavailable)
             .Select(partition => KeyValuePair.Create(partition.Key.ToString(), partition.Value));
-        slight.AddRange(ProblemGroups.OfPartitions(stopped, "is not being consumed", "are not being consumed"));
+        minor.AddRange(ProblemGroups.OfPartitions(stopped, "is not being consumed", "are not being consumed"));
         return node.Observer.Metrics.StoppedPartitions.Count > 0 ? "partitions stopped" : isStarting ? "starting" : "running";
     }
 
@@ -338,7 +339,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         conditions.BlockedOutputs.Where(waiting => !conditions.MissingTopics.ContainsKey(waiting.Key.Topic))
         .Select(waiting => KeyValuePair.Create(waiting.Key.ToString(), waiting.Value));
 
-    private string Producer(NodeConditions conditions, bool isWithoutBrokers, List<string> grave, List<string> slight)
+    private string Producer(NodeConditions conditions, bool isWithoutBrokers, List<string> critical, List<string> minor)
     {
         if (shards.Shards is null) return "starting";
         var stalled = node.Observer.Sending.StalledFor;
@@ -346,23 +347,23 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (!isWithoutBrokers)
         {
             (isStalled
-                ? grave
-                : slight).AddRange(
+                ? critical
+                : minor).AddRange(
                     ProblemGroups.OfPartitions(OutputsWaiting(conditions), "is not accepting outputs, so they are on hold",
                         "are not accepting outputs, so they are on hold"));
             if (isStalled)
-                grave.Add($"The brokers are reachable but have acknowledged no record for {stalled.TotalSeconds:0} s. "
+                critical.Add($"The brokers are reachable but have acknowledged no record for {stalled.TotalSeconds:0} s. "
                     + $"Records in flight: {node.Observer.Sending.InFlight}.");
         }
 
         return isStalled ? "stalled" : node.IsStopping ? "stopped" : "running";
     }
 
-    private string Store(List<string> grave)
+    private string Store(List<string> critical)
     {
         if (cluster.StoreId.Length == 0) return "starting";
         if ((node.Observer.StoreFailure ?? cluster.Cluster?.StoreFailure) is not { } failure) return "running";
-        grave.Add($"The store is failing: {failure}");
+        critical.Add($"The store is failing: {failure}");
         return Failing;
     }
 }

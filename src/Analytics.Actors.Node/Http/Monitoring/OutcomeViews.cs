@@ -27,38 +27,38 @@ internal static class OutcomeViews
         var found = await NodeApi.AskShardsAsync(node, shard => Capture(node.Pipeline, shard, module, order, limit));
         return new JsonArray([.. found.Select(one => (JsonNode)new JsonObject
         {
-            ["station"] = one.Answer.Station,
-            ["module"] = one.Answer.Module,
-            ["time"] = one.Answer.AtMs,
-            ["outcome"] = one.Answer.Outcome.ToString().ToLowerInvariant(),
-            ["reason"] = one.Answer.Reason,
-            ["attempt"] = one.Answer.Attempt,
-            ["took_ms"] = one.Answer.Call?.TookMs,
-            ["took_us"] = one.Answer.Call?.TookUs,
+            ["station"] = one.Recent.Station,
+            ["module"] = one.Recent.Module,
+            ["time"] = one.Recent.AtMs,
+            ["outcome"] = one.Recent.Outcome.ToString().ToLowerInvariant(),
+            ["reason"] = one.Recent.Reason,
+            ["attempt"] = one.Recent.Attempt,
+            ["took_ms"] = one.Recent.Call?.TookMs,
+            ["took_us"] = one.Recent.Call?.TookUs,
             ["result"] = one.Window is { } window ? StationViews.Fields(window) : one.Json.IsEmpty ? null : StationViews.Parse(one.Json),
         })]);
-    }, (picture, request) => ClusterMerge.First(
-        new JsonArray([.. Sort(picture.Received.SelectMany(ClusterMerge.Take), OrderOf(request), line => ClusterMerge.Number(line["time"]),
+    }, (responses, request) => ClusterMerge.First(
+        new JsonArray([.. Sort(responses.Received.SelectMany(ClusterMerge.Take), OrderOf(request), line => ClusterMerge.Number(line["time"]),
             TookUs)]), JsonResponses.Limit(request, 50, MaxLimit)));
 
-    private static List<(RecentOutcome Answer, InputFragment? Window, ReadOnlyMemory<byte> Json)> Capture(
+    private static List<(RecentOutcome Recent, InputFragment? Window, ReadOnlyMemory<byte> Json)> Capture(
         PipelineConfiguration pipeline, Shard shard, string? module, string order, int limit) =>
     [
-        .. Sort(shard.Outputs.Recent.Last(module).Where(answer => order != "failed" || answer.Outcome == Outcome.Error), order,
-            answer => answer.AtMs, answer => answer.Call?.TookUs ?? 0).Take(limit).Select(answer =>
+        .. Sort(shard.Outputs.Recent.Last(module).Where(recent => order != "failed" || recent.Outcome == Outcome.Error), order,
+            recent => recent.AtMs, recent => recent.Call?.TookUs ?? 0).Take(limit).Select(recent =>
         {
-            if (answer.Outcome != Outcome.Result || !shard.Stations.TryGetValue(answer.Station, out var station)) return (answer, null, default);
-            var window = pipeline.Modules.TryGetValue(answer.Module, out var configured) ? station.Windows.Find(configured.OutputTopic) : null;
-            var last = station.Calls.Queues.TryGetValue(answer.Module, out var queue) ? queue.LastResult : default;
-            return (answer, window is null ? null : StationViews.Capture(window).Fragment, last);
+            if (recent.Outcome != Outcome.Result || !shard.Stations.TryGetValue(recent.Station, out var station)) return (recent, null, default);
+            var window = pipeline.Modules.TryGetValue(recent.Module, out var configured) ? station.Windows.Find(configured.OutputTopic) : null;
+            var last = station.Calls.Queues.TryGetValue(recent.Module, out var queue) ? queue.LastResult : default;
+            return (recent, window is null ? null : StationViews.Capture(window).Fragment, last);
         }),
     ];
 
     // Nodes of earlier releases report only took_ms.
     private static decimal TookUs(JsonObject line) => line["took_us"] is { } us ? ClusterMerge.Number(us) : ClusterMerge.Number(line["took_ms"]) * 1_000;
 
-    private static IEnumerable<T> Sort<T>(IEnumerable<T> answers, string order, Func<T, decimal> time, Func<T, decimal> took) =>
-        order == "slowest" ? answers.OrderByDescending(took).ThenByDescending(time) : answers.OrderByDescending(time);
+    private static IEnumerable<T> Sort<T>(IEnumerable<T> outcomes, string order, Func<T, decimal> time, Func<T, decimal> took) =>
+        order == "slowest" ? outcomes.OrderByDescending(took).ThenByDescending(time) : outcomes.OrderByDescending(time);
 
     private static string OrderOf(HttpRequest request) => request.Query["order"].ToString() switch
     {

@@ -25,13 +25,13 @@ internal static class OverviewApi
 
     public static void MapNode(ClusterRoutes cluster, INodeStatus node, IShardAccess shards, NodeHealth health)
     {
-        cluster.Get("/api/v1/status", async _ => await StatusAsync(shards, await health.DescribeAsync()), (picture, _) => ClusterMerge.Order(
-            picture.Received.SelectMany(ClusterMerge.Take).Concat(picture.Silent.Select(row =>
+        cluster.Get("/api/v1/status", async _ => await StatusAsync(shards, await health.DescribeAsync()), (responses, _) => ClusterMerge.Order(
+            responses.Received.SelectMany(ClusterMerge.Take).Concat(responses.Silent.Select(row =>
                 ClusterMerge.Stale(new JsonObject { ["status"] = "unreachable", ["version"] = row.Entry.Version }, row.Entry.Node, row.AgeMs / 1000.0))),
             "node"));
-        cluster.Get("/api/v1/history", _ => Task.FromResult<JsonNode>(Activity(node)), (picture, _) => ClusterMerge.Activity(picture));
-        cluster.Get("/api/v1/log", request => Task.FromResult<JsonNode>(Log(node, request)), (picture, request) =>
-            ClusterMerge.Last(ClusterMerge.List(picture, "number", "node"), JsonResponses.Limit(request, 200)));
+        cluster.Get("/api/v1/history", _ => Task.FromResult<JsonNode>(Activity(node)), (responses, _) => ClusterMerge.Activity(responses));
+        cluster.Get("/api/v1/log", request => Task.FromResult<JsonNode>(Log(node, request)), (responses, request) =>
+            ClusterMerge.Last(ClusterMerge.List(responses, "number", "node"), JsonResponses.Limit(request, 200)));
     }
 
     private static ClusterRegistrar Registrar(IClusterAccess node) =>
@@ -41,14 +41,14 @@ internal static class OverviewApi
     public static async Task<JsonArray> StatusAsync(IShardAccess node, JsonObject health)
     {
         long? sources = null, shards = null;
-        JsonObject? owed = null;
+        JsonObject? pending = null;
         if (node.Shards is not null && health["main_loop"]!.GetValue<string>() == "running")
         {
             var positions = await NodeApi.QueryAsync(node, node.Progress.SourcesAsync);
             sources = positions.Sum(position => Math.Max(0, (position.End ?? position.Next) - position.Next));
             shards = (await NodeApi.QueryAsync(node, node.Progress.LagsAsync)).Values.DefaultIfEmpty().Max();
             var calls = await NodeApi.QueryAsync(node, node.PendingCallsAsync);
-            owed = new JsonObject
+            pending = new JsonObject
             {
                 ["calls"] = calls.Count,
                 ["oldest_seconds"] = Rounded(calls.OldestSeconds),
@@ -78,7 +78,7 @@ internal static class OverviewApi
             ["stations"] = health["station_count"]!.DeepClone(),
             ["source_lag"] = sources,
             ["shard_lag"] = shards,
-            ["owed"] = owed,
+            ["owed"] = pending,
             ["stuck_calls"] = health["stuck_calls"]!.DeepClone(),
             ["problems"] = health["problems"]!.DeepClone(),
             ["notes"] = health["notes"]!.DeepClone(),
@@ -138,7 +138,7 @@ internal static class OverviewApi
         {
             ["time"] = step.StartMs,
             ["records"] = step.Records,
-            ["answers"] = step.Answers,
+            ["answers"] = step.Outcomes,
             ["results"] = step.Results,
             ["errors"] = step.Errors,
             ["dead_letters"] = step.DeadLetters,

@@ -14,38 +14,38 @@ internal static partial class ProblemGroups
     public const int MaxListed = 5;
 
     /// <summary>Returns one line for each reason.</summary>
-    /// <param name="things">The affected resources and their reasons. A partition has the format TOPIC[3].</param>
+    /// <param name="items">The affected resources and their reasons. A partition has the format TOPIC[3].</param>
     /// <param name="one">The predicate for a single partition, such as "is not being consumed".</param>
     /// <param name="many">The predicate for several partitions, such as "are not being consumed".</param>
-    public static IEnumerable<string> OfPartitions(IEnumerable<KeyValuePair<string, string>> things, string one, string many) =>
-        things.Select(thing => (What: thing.Key, Topic: TopicOf(thing.Key), Reason: thing.Value))
-            .OrderBy(thing => thing.Topic, StringComparer.Ordinal).ThenBy(thing => thing.What.Length).ThenBy(thing => thing.What, StringComparer.Ordinal)
-            .GroupBy(thing => WithoutNumbers(Named(thing.Reason, thing.Topic))).Select(group =>
+    public static IEnumerable<string> OfPartitions(IEnumerable<KeyValuePair<string, string>> items, string one, string many) =>
+        items.Select(item => (What: item.Key, Topic: TopicOf(item.Key), Reason: item.Value))
+            .OrderBy(item => item.Topic, StringComparer.Ordinal).ThenBy(item => item.What.Length).ThenBy(item => item.What, StringComparer.Ordinal)
+            .GroupBy(item => WithoutNumbers(WithoutTopic(item.Reason, item.Topic))).Select(group =>
             {
                 var alike = group.ToList();
-                var topics = alike.Select(thing => thing.Topic).Distinct(StringComparer.Ordinal).ToList();
+                var topics = alike.Select(item => item.Topic).Distinct(StringComparer.Ordinal).ToList();
                 var first = alike[0];
                 if (alike.Count == 1) return $"{first.What} {one}: {first.Reason}";
-                var reason = topics.Count == 1 ? first.Reason : Named(first.Reason, first.Topic);
-                var isSame = alike.TrueForAll(thing => (topics.Count == 1 ? thing.Reason : Named(thing.Reason, thing.Topic)) == reason);
-                return $"{Which([.. alike.Select(thing => thing.What)], topics)} {many}: {(isSame ? "" : $"{first.What}: ")}{reason}";
+                var reason = topics.Count == 1 ? first.Reason : WithoutTopic(first.Reason, first.Topic);
+                var isSame = alike.TrueForAll(item => (topics.Count == 1 ? item.Reason : WithoutTopic(item.Reason, item.Topic)) == reason);
+                return $"{Describe([.. alike.Select(item => item.What)], topics)} {many}: {(isSame ? "" : $"{first.What}: ")}{reason}";
             });
 
     /// <summary>Groups items whose texts differ only in numbers, in order of first occurrence.</summary>
-    public static IEnumerable<IReadOnlyList<T>> Group<T>(IEnumerable<T> things, Func<T, string> textOf) =>
-        things.GroupBy(thing => WithoutNumbers(textOf(thing))).Select(group => (IReadOnlyList<T>)[.. group]);
+    public static IEnumerable<IReadOnlyList<T>> Group<T>(IEnumerable<T> items, Func<T, string> textOf) =>
+        items.GroupBy(item => WithoutNumbers(textOf(item))).Select(group => (IReadOnlyList<T>)[.. group]);
 
     // Missing ACLs can also affect whole topics or a consumer group.
-    private static string Which(List<string> things, List<string> topics) =>
-        things.TrueForAll(IsPartition) ? $"{things.Count} partitions of {Listed(topics)}" : Listed(things);
+    private static string Describe(List<string> items, List<string> topics) =>
+        items.TrueForAll(IsPartition) ? $"{items.Count} partitions of {Listed(topics)}" : Listed(items);
 
     /// <summary>Joins the first <see cref="MaxListed"/> names and appends the number of remaining names.</summary>
     public static string Listed(IReadOnlyList<string> names) =>
         string.Join(", ", names.Take(MaxListed)) + (names.Count > MaxListed ? $" and {names.Count - MaxListed} more" : "");
 
-    private static bool IsPartition(string thing) => thing.EndsWith(']');
+    private static bool IsPartition(string item) => item.EndsWith(']');
 
-    private static string Named(string reason, string topic) => reason.Replace(topic, AnyTopic, StringComparison.Ordinal);
+    private static string WithoutTopic(string reason, string topic) => reason.Replace(topic, AnyTopic, StringComparison.Ordinal);
 
     private static string TopicOf(string partition) => IsPartition(partition) && partition.LastIndexOf('[') is var at and > 0 ? partition[..at] : partition;
 

@@ -72,7 +72,8 @@ internal static class WorkViews
                 ["ended"] = found.Batch.IsFinished ? found.Batch.EndedMs : null,
                 ["retained_until"] = found.Batch is { IsFinished: true, HasAllOutcomes: true } ? found.Batch.RetainedUntilMs : null,
                 ["revision"] = found.Batch.Revision,
-                ["waits_for"] = new JsonArray([.. found.Batch.Expected.Where(member => member.IsAwaited).Take(10).Select(member => (JsonNode)member.Station)]),
+                ["waits_for"] = new JsonArray(
+                    [.. found.Batch.Expected.Where(expected => expected.IsAwaited).Take(10).Select(expected => (JsonNode)expected.Station)]),
             }));
 
     /// <summary>Counts a shard's open batches by module, and its pending calls by handler. Runs on the thread of the shard's executor.</summary>

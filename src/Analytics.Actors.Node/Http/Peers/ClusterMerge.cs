@@ -11,20 +11,20 @@ namespace Analytics.Actors.Node.Http.Peers;
 internal static class ClusterMerge
 {
     /// <summary>Adds the node's id to every list item of a response, and to the response itself if it is an object.</summary>
-    public static JsonNode TagWithNode(string node, JsonNode answer)
+    public static JsonNode TagWithNode(string node, JsonNode response)
     {
-        foreach (var line in Lines(answer)) line["node"] ??= node;
-        if (answer is JsonObject single) single["node"] ??= node;
-        return answer;
+        foreach (var line in Lines(response)) line["node"] ??= node;
+        if (response is JsonObject single) single["node"] ??= node;
+        return response;
     }
 
     /// <summary>Returns the items of all responses, tagged with their node and sorted by the given fields.</summary>
-    public static JsonArray List(ClusterResponses picture, params ReadOnlySpan<string> by) => Order(picture.Received.SelectMany(Take), by);
+    public static JsonArray List(ClusterResponses responses, params ReadOnlySpan<string> by) => Order(responses.Received.SelectMany(Take), by);
 
     public static JsonArray Order(IEnumerable<JsonObject> lines, params ReadOnlySpan<string> by)
     {
         var ordered = lines.OrderBy(_ => 0);
-        foreach (var member in by) ordered = ordered.ThenBy(line => line[member], ValueComparer.Instance);
+        foreach (var field in by) ordered = ordered.ThenBy(line => line[field], ValueComparer.Instance);
         return new JsonArray([.. ordered]);
     }
 
@@ -43,20 +43,20 @@ internal static class ClusterMerge
     }
 
     /// <summary>Merges the batch lists: open batches (oldest first), then batches without a manifest, then finished batches (newest first).</summary>
-    public static JsonArray Batches(ClusterResponses picture, int limit) => First(new JsonArray([.. picture.Received.SelectMany(Take)
+    public static JsonArray Batches(ClusterResponses responses, int limit) => First(new JsonArray([.. responses.Received.SelectMany(Take)
         .OrderBy(batch => batch["ended"] is null ? 0 : 1)
         .ThenBy(batch => IsTrue(batch["open"]) ? Number(batch["opened"]) : decimal.MaxValue)
         .ThenByDescending(batch => Number(batch["ended"]))
         .ThenBy(batch => batch["batch_id"]?.ToString(), StringComparer.Ordinal)]), limit);
 
     /// <summary>Returns one item per module, with the sums over all nodes. A module counts as installed only if all nodes have it.</summary>
-    public static JsonArray Modules(ClusterResponses picture)
+    public static JsonArray Modules(ClusterResponses responses)
     {
         var modules = new OrderedDictionary<string, JsonObject>(StringComparer.Ordinal);
         List<(string Module, JsonObject Json)> scores = [];
-        foreach (var answer in picture.Received)
+        foreach (var response in responses.Received)
         {
-            foreach (var line in Take(answer))
+            foreach (var line in Take(response))
             {
                 line.Remove("node");
                 var name = line["module"]?.ToString() ?? "";
@@ -68,10 +68,10 @@ internal static class ClusterMerge
                 else modules[name] = line;
                 var nodes = modules[name]["nodes"] as JsonArray;
                 if (nodes is null) modules[name]["nodes"] = nodes = [];
-                nodes.Add(answer.Node);
+                nodes.Add(response.Node);
                 if (problem is null) continue;
                 if (modules[name]["problems"] is not JsonArray problems) modules[name]["problems"] = problems = [];
-                problems.Add($"{answer.Node}: {problem}");
+                problems.Add($"{response.Node}: {problem}");
             }
         }
 
@@ -80,10 +80,10 @@ internal static class ClusterMerge
     }
 
     /// <summary>Sums the values of all nodes per time step. For the longest wait, it takes the maximum.</summary>
-    public static JsonArray Activity(ClusterResponses picture)
+    public static JsonArray Activity(ClusterResponses responses)
     {
         var steps = new SortedDictionary<decimal, JsonObject>();
-        foreach (var line in picture.Received.SelectMany(Take))
+        foreach (var line in responses.Received.SelectMany(Take))
         {
             line.Remove("node");
             var (time, longest) = (Number(line["time"]), Number(line["longest_ms"]));
@@ -106,12 +106,12 @@ internal static class ClusterMerge
     }
 
     /// <summary>Sums the counters of all nodes. <c>since</c> is the earliest start time.</summary>
-    public static JsonObject Counters(ClusterResponses picture)
+    public static JsonObject Counters(ClusterResponses responses)
     {
         var sum = new JsonObject();
-        foreach (var answer in picture.Received)
+        foreach (var response in responses.Received)
         {
-            if (answer.Body is not JsonObject counters) continue;
+            if (response.Body is not JsonObject counters) continue;
             counters.Remove("node");
             var since = string.CompareOrdinal(counters["since"]?.ToString(), sum["since"]?.ToString()) < 0 || sum.Count == 0 ? counters["since"] : sum["since"];
             var text = since?.ToString();
@@ -119,19 +119,19 @@ internal static class ClusterMerge
             sum["since"] = text;
         }
 
-        sum["nodes"] = new JsonArray([.. picture.Received.Select(answer => (JsonNode)answer.Node)]);
+        sum["nodes"] = new JsonArray([.. responses.Received.Select(response => (JsonNode)response.Node)]);
         return sum;
     }
 
     /// <summary>Returns the newest problems of all nodes, and the sums of their counts.</summary>
-    public static JsonObject Problems(ClusterResponses picture, int limit)
+    public static JsonObject Problems(ClusterResponses responses, int limit)
     {
         var counts = new JsonObject();
         List<JsonObject> lines = [];
-        foreach (var answer in picture.Received)
+        foreach (var response in responses.Received)
         {
-            if (answer.Body["counts"] is JsonObject counted) Add(counts, counted);
-            lines.AddRange(Take(answer));
+            if (response.Body["counts"] is JsonObject counted) Add(counts, counted);
+            lines.AddRange(Take(response));
         }
 
         return new JsonObject
@@ -145,14 +145,14 @@ internal static class ClusterMerge
     /// <summary>
     /// Returns one page of the stations of all nodes, in ordinal order of their ids. It includes stations that were read only from the store.
     /// </summary>
-    public static JsonObject Stations(ClusterResponses picture, IEnumerable<JsonObject> stored, int limit)
+    public static JsonObject Stations(ClusterResponses responses, IEnumerable<JsonObject> stored, int limit)
     {
-        var isMore = picture.Received.Any(answer => answer.Body["next"] is not null);
-        var lines = picture.Received.SelectMany(Take).Concat(stored).OrderBy(line => line["station"]?.ToString(), StringComparer.Ordinal).ToList();
+        var isMore = responses.Received.Any(response => response.Body["next"] is not null);
+        var lines = responses.Received.SelectMany(Take).Concat(stored).OrderBy(line => line["station"]?.ToString(), StringComparer.Ordinal).ToList();
         var shown = lines.Take(limit).ToList();
         return new JsonObject
         {
-            ["station_count"] = JsonValue.Create(picture.Received.Sum(answer => Number(answer.Body["station_count"]))),
+            ["station_count"] = JsonValue.Create(responses.Received.Sum(response => Number(response.Body["station_count"]))),
             ["stations"] = new JsonArray([.. shown]),
             ["next"] = shown.Count > 0 && (isMore || lines.Count > limit) ? shown[^1]["station"]?.ToString() : null,
         };
@@ -174,17 +174,17 @@ internal static class ClusterMerge
         value?.GetValueKind() == JsonValueKind.Number
         && decimal.TryParse(value.ToJsonString(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    private static IEnumerable<JsonObject> Lines(JsonNode answer) => ListOf(answer)?.OfType<JsonObject>() ?? [];
+    private static IEnumerable<JsonObject> Lines(JsonNode response) => ListOf(response)?.OfType<JsonObject>() ?? [];
 
     // A response is either a list or an object that contains a list.
-    private static JsonArray? ListOf(JsonNode answer) => answer as JsonArray ?? answer["stations"] as JsonArray ?? answer["problems"] as JsonArray;
+    private static JsonArray? ListOf(JsonNode response) => response as JsonArray ?? response["stations"] as JsonArray ?? response["problems"] as JsonArray;
 
     /// <summary>Removes the items from a response and returns them, tagged with their node.</summary>
-    public static List<JsonObject> Take(NodeResponse answer)
+    public static List<JsonObject> Take(NodeResponse response)
     {
-        var lines = Lines(answer.Body).ToList();
-        ListOf(answer.Body)?.Clear();
-        foreach (var line in lines) line["node"] ??= answer.Node;
+        var lines = Lines(response.Body).ToList();
+        ListOf(response.Body)?.Clear();
+        foreach (var line in lines) line["node"] ??= response.Node;
         return lines;
     }
 

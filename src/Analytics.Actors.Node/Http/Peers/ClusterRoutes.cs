@@ -26,22 +26,23 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
     public void Get(string path, Func<HttpRequest, Task<JsonNode>> own, Func<ClusterResponses, HttpRequest, Task<JsonNode>> merge) =>
         routes.MapGet(path, async (HttpContext context) =>
         {
-            var answer = await own(context.Request).ConfigureAwait(false);
-            if (IsForNode(context.Request)) return JsonResponses.Json(ClusterMerge.TagWithNode(node.Options.NodeId, answer));
-            return JsonResponses.Json(await merge(await GatherAsync(context, answer).ConfigureAwait(false), context.Request).ConfigureAwait(false));
+            var response = await own(context.Request).ConfigureAwait(false);
+            if (IsForNode(context.Request)) return JsonResponses.Json(ClusterMerge.TagWithNode(node.Options.NodeId, response));
+            return JsonResponses.Json(await merge(await GatherAsync(context, response).ConfigureAwait(false), context.Request).ConfigureAwait(false));
         }).Needs(Right.Read);
 
     /// <summary>Maps a cluster-wide GET route with a synchronous merge function.</summary>
     public void Get(string path, Func<HttpRequest, Task<JsonNode>> own, Func<ClusterResponses, HttpRequest, JsonNode> merge) =>
-        Get(path, own, (picture, request) => Task.FromResult(merge(picture, request)));
+        Get(path, own, (responses, request) => Task.FromResult(merge(responses, request)));
 
     /// <summary>Sends the same request to the other nodes, and lists those that did not respond in the response header.</summary>
     public async Task<ClusterResponses> GatherAsync(HttpContext context, JsonNode own)
     {
-        var (answers, silent) = await peers.AskAllAsync(PathOf(context.Request), answer => answer.Status == StatusCodes.Status200OK, context.RequestAborted)
+        var (responses, silent) = await peers.AskAllAsync(
+            PathOf(context.Request), response => response.Status == StatusCodes.Status200OK, context.RequestAborted)
             .ConfigureAwait(false);
         SetUnreachable(context, silent.Select(row => row.Entry.Node));
-        return new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. answers], silent);
+        return new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent);
     }
 
     /// <summary>
@@ -56,17 +57,17 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
         if (owner == node.Options.NodeId || owner.Length == 0) return await own().ConfigureAwait(false);
         request.Body.Position = 0;
         var body = await JsonNode.ParseAsync(request.Body).ConfigureAwait(false);
-        if (body is JsonObject order) order["by"] = Caller.Of(request.HttpContext).Sign(order["by"]?.ToString() ?? "");
+        if (body is JsonObject command) command["by"] = Caller.Of(request.HttpContext).Sign(command["by"]?.ToString() ?? "");
         // A started command runs to completion, even if the client no longer waits for the response.
-        if (await peers.SendAsync(owner, HttpMethod.Post, PathOf(request), body, CommandTimeout, CancellationToken.None).ConfigureAwait(false) is { } answer)
-            return JsonResponses.Json(answer.Body, answer.Status);
+        if (await peers.SendAsync(owner, HttpMethod.Post, PathOf(request), body, CommandTimeout, CancellationToken.None).ConfigureAwait(false) is { } response)
+            return JsonResponses.Json(response.Body, response.Status);
         SetUnreachable(request.HttpContext, [owner]);
         return JsonResponses.Error(StatusCodes.Status503ServiceUnavailable,
             $"Shard {shard} is owned by {owner}, which is not responding. Check whether the command took effect, and repeat it after failover.");
     }
 
     private static string PathOf(HttpRequest request) =>
-        request.Path.ToUriComponent() + QueryString.Create(request.Query.Where(member => member.Key != "scope")).ToUriComponent();
+        request.Path.ToUriComponent() + QueryString.Create(request.Query.Where(parameter => parameter.Key != "scope")).ToUriComponent();
 
     public static void SetUnreachable(HttpContext context, IEnumerable<string> nodes)
     {

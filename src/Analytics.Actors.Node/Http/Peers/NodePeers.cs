@@ -86,19 +86,19 @@ internal sealed class NodePeers : IDisposable
 
     /// <summary>Queries all other nodes that are expected to respond, concurrently.</summary>
     /// <param name="path">The path and query string, without the scope parameter.</param>
-    /// <param name="isAnswer">Decides whether a response is valid.</param>
-    public async Task<(IReadOnlyList<NodeResponse> Answers, IReadOnlyList<NodeRow> Silent)> AskAllAsync(
-        string path, Func<NodeResponse, bool> isAnswer, CancellationToken cancellation)
+    /// <param name="isValid">Decides whether a response is valid.</param>
+    public async Task<(IReadOnlyList<NodeResponse> Responses, IReadOnlyList<NodeRow> Silent)> AskAllAsync(
+        string path, Func<NodeResponse, bool> isValid, CancellationToken cancellation)
     {
         // A node without an API address, such as one that has just begun to start, is not expected to respond.
         var others = Rows.Where(row => row.Entry.Node != own && row.Entry.Address.Length > 0
             && row.Entry.State is NodeState.Starting or NodeState.Running or NodeState.Leaving).ToList();
-        var answers = await Task.WhenAll(
+        var responses = await Task.WhenAll(
             others.Select(row => row.SilentMs > MaxSilenceMs
                 ? Task.FromResult<NodeResponse?>(null)
                 : SendAsync(row, HttpMethod.Get, path, null, Limit, cancellation))).ConfigureAwait(false);
-        return (answers.OfType<NodeResponse>().Where(isAnswer).ToList(),
-            others.Where((row, index) => !(answers[index] is { } said && isAnswer(said)) && row.Entry.State != NodeState.Starting).ToList());
+        return (responses.OfType<NodeResponse>().Where(isValid).ToList(),
+            others.Where((row, index) => !(responses[index] is { } response && isValid(response)) && row.Entry.State != NodeState.Starting).ToList());
     }
 
     /// <summary>Sends a query or command to one node. Returns null if the node is unknown or does not respond in time.</summary>
@@ -111,22 +111,22 @@ internal sealed class NodePeers : IDisposable
 
     private async Task<NodeResponse?> SendAsync(NodeRow row, HttpMethod method, string path, JsonNode? body, TimeSpan limit, CancellationToken cancellation)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(limit);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(limit);
         try
         {
             using var request = new HttpRequestMessage(method,
                 new Uri(new Uri(row.Entry.Address), $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}scope=node"));
             if (body is not null) request.Content = new StringContent(body.ToJsonString(), Encoding.UTF8, MediaTypeNames.Application.Json);
-            using var answer = await http.SendAsync(request, patience.Token).ConfigureAwait(false);
-            var said = JsonNode.Parse(await answer.Content.ReadAsStringAsync(patience.Token).ConfigureAwait(false));
+            using var response = await http.SendAsync(request, timeout.Token).ConfigureAwait(false);
+            var json = JsonNode.Parse(await response.Content.ReadAsStringAsync(timeout.Token).ConfigureAwait(false));
             // Log once per node, because the rejection persists until the configuration changes.
-            if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden && loggedRejections.TryAdd(row.Entry.Node, true))
+            if (response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden && loggedRejections.TryAdd(row.Entry.Node, true))
                 logger.PeerRefused(row.Entry.Node, row.Entry.Address);
-            return said is null ? null : new NodeResponse(row.Entry.Node, (int)answer.StatusCode, said);
+            return json is null ? null : new NodeResponse(row.Entry.Node, (int)response.StatusCode, json);
         }
-        catch (Exception silent) when (silent is HttpRequestException or JsonException or UriFormatException or IOException
-            || (silent is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception failure) when (failure is HttpRequestException or JsonException or UriFormatException or IOException
+            || (failure is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             return null;
         }

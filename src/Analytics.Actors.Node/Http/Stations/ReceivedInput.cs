@@ -38,9 +38,9 @@ internal static class ReceivedInput
                 Overwritten = Names("overwritten"),
             }) { State = state is null ? null : Encoding.UTF8.GetBytes(state.ToJsonString()) };
         }
-        catch (Exception wrong) when (wrong is InvalidOperationException or FormatException)
+        catch (Exception failure) when (failure is InvalidOperationException or FormatException)
         {
-            throw new ArgumentException($"The field \"{Quality}\" has an invalid format: {wrong.Message}", nameof(members), wrong);
+            throw new ArgumentException($"The field \"{Quality}\" has an invalid format: {failure.Message}", nameof(members), failure);
         }
 
         IReadOnlyList<string> Names(string list) => [.. (quality?[list]?.AsArray() ?? []).Select(name => name!.GetValue<string>())];

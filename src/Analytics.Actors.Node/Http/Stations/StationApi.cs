@@ -113,22 +113,22 @@ internal static class StationApi
     /// <summary>Returns the new stations whose id looks the same as another station's id and may be misspelled.</summary>
     public static async Task<IReadOnlyList<NewStation>> LookalikesAsync(IShardAccess node)
     {
-        var came = node.Observer.NewStations.Recent();
-        if (came.Any(station => station.Lookalike is null))
+        var recent = node.Observer.NewStations.Recent();
+        if (recent.Any(station => station.Lookalike is null))
         {
             // Scan all ids once for the stations that have appeared since the last scan.
             var alike = (await NodeApi.AskShardsAsync(
                     node, shard => shard.Stations.Values.Where(station => !station.IsDeviceOnly).Select(station => station.Id)))
                 .ToLookup(NearestName.Skeleton, StringComparer.Ordinal);
-            var told = came.Where(station => station.Lookalike?.Length > 0).Select(station => station.Id).ToHashSet(StringComparer.Ordinal);
-            foreach (var station in came.Where(station => station.Lookalike is null).Reverse())
+            var reported = recent.Where(station => station.Lookalike?.Length > 0).Select(station => station.Id).ToHashSet(StringComparer.Ordinal);
+            foreach (var station in recent.Where(station => station.Lookalike is null).Reverse())
             {
-                station.Lookalike = alike[NearestName.Skeleton(station.Id)].FirstOrDefault(other => other != station.Id && !told.Contains(other)) ?? "";
-                if (station.Lookalike.Length > 0) told.Add(station.Id);
+                station.Lookalike = alike[NearestName.Skeleton(station.Id)].FirstOrDefault(other => other != station.Id && !reported.Contains(other)) ?? "";
+                if (station.Lookalike.Length > 0) reported.Add(station.Id);
             }
         }
 
-        return [.. came.Where(station => station.Lookalike is { Length: > 0 })];
+        return [.. recent.Where(station => station.Lookalike is { Length: > 0 })];
     }
 
     /// <summary>Finds another station with a similar id. It searches only the stations in this node's memory, which is cheap.</summary>
@@ -144,24 +144,24 @@ internal static class StationApi
     /// Executes a command and responds once its effect has been committed. Returns 404 for an unknown station, and 409 if another node owns the
     /// station or the outcome is unknown.
     /// </summary>
-    public static async Task<IResult> ExecuteAsync(IAdminAccess node, IHistoryAccess history, HttpRequest request, StationCommand order)
+    public static async Task<IResult> ExecuteAsync(IAdminAccess node, IHistoryAccess history, HttpRequest request, StationCommand command)
     {
         var (id, by) = await CommandBody.ReadAsync(request, "id");
-        if (node.Admin?.Stations is not { } desk) throw RequestRefusedException.NodeIsStarting();
+        if (node.Admin?.Stations is not { } service) throw RequestRefusedException.NodeIsStarting();
         id = node.StationIdOf(id);
-        var receipt = await desk.ExecuteAsync(id, order, by);
-        var deletesHistory = order == StationCommand.Forget && HistoryApi.IsKept(history);
+        var receipt = await service.ExecuteAsync(id, command, by);
+        var deletesHistory = command == StationCommand.Forget && HistoryApi.IsKept(history);
         if (receipt.Outcome is not (StationCommandOutcome.Done or StationCommandOutcome.UnknownStation))
             return JsonResponses.Error(StatusCodes.Status409Conflict, receipt.Why + (deletesHistory ? " Repeat the command to delete the history." : ""));
         var isKnown = receipt.Outcome == StationCommandOutcome.Done;
         if (deletesHistory) isKnown = await HistoryApi.ForgetAsync(history, id, hadState: isKnown);
         if (!isKnown) return JsonResponses.Error(StatusCodes.Status404NotFound, receipt.Why);
-        var done = new JsonObject { ["station"] = id, ["order"] = Name(order), ["by"] = by, ["shard"] = receipt.Shard.Value, ["node"] = node.Options.NodeId };
+        var done = new JsonObject { ["station"] = id, ["order"] = Name(command), ["by"] = by, ["shard"] = receipt.Shard.Value, ["node"] = node.Options.NodeId };
         if (deletesHistory) done["history_deleted"] = true;
         return JsonResponses.Json(done);
     }
 
-    public static string Name(StationCommand order) => order.ToString().ToLowerInvariant();
+    public static string Name(StationCommand command) => command.ToString().ToLowerInvariant();
 
     private static async Task<IReadOnlyList<ShardId>> ShardsAsync(IShardAccess node, Filter filter) =>
         [.. (await NodeApi.AskAsync(node, shards => shards.SelectAsync(shard => shard.Id))).Where(shard => (filter.Shard ?? shard.Value) == shard.Value)];
@@ -247,8 +247,8 @@ internal static class StationApi
     private static async Task<CapturedStation?> StoredAsync(IShardAccess node, string id)
     {
         var shard = node.Options.ShardOf(id);
-        var surroundings = await node.Shards!.AskShard(shard, running => StationViews.ShardContext(running, id));
-        return surroundings is null ? null : StationViews.Restore(node, surroundings, await node.Stored.StationAsync(shard, id));
+        var context = await node.Shards!.AskShard(shard, running => StationViews.ShardContext(running, id));
+        return context is null ? null : StationViews.Restore(node, context, await node.Stored.StationAsync(shard, id));
     }
 
     /// <summary>The station filter and page of a request.</summary>

@@ -54,7 +54,7 @@ internal sealed record StationFacts(
 internal sealed class StationDiagnosis
 {
     private const string Held = "held", Dead = "dead-letter", Skipped = "passed-over", Absent = "nothing";
-    private const string Answers = "answers", Fails = "fails", NoCode = "no-code", Misses = "misses", Waits = "waits",
+    private const string Succeeds = "answers", Fails = "fails", NoCode = "no-code", Misses = "misses", Waits = "waits",
         NotCalled = "not-called", Unknown = "unknown", Pending = "owed", NoResult = "nothing", Paused = "paused";
 
     // The dashboard's overview highlights lag above the same number.
@@ -82,7 +82,7 @@ internal sealed class StationDiagnosis
         entries = DeviceViews.EntriesOf(pipeline, station);
         var consumed = pipeline.SourceTopics.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);
         statuses = pipeline.Topics.Values.Where(topic => consumed.Contains(topic.SourceName)).Select(StatusOf)
-            .ToDictionary(fate => fate.Topic, StringComparer.Ordinal);
+            .ToDictionary(status => status.Topic, StringComparer.Ordinal);
         modules = [.. pipeline.Modules.Values.Where(module => module.Enabled).Select(StateOf)];
     }
 
@@ -102,7 +102,7 @@ internal sealed class StationDiagnosis
     private bool Exists => station.Windows.Any(window => !window.IsEmpty) || station.IsPaused || station.Calls.Count > 0;
 
     /// <summary>Returns whether a diagnosis says only that the station is unknown.</summary>
-    public static bool IsUnknownStation(JsonObject told) => told["topics"] is JsonArray { Count: 0 } && !IsDevice(told);
+    public static bool IsUnknownStation(JsonObject diagnosis) => diagnosis["topics"] is JsonArray { Count: 0 } && !IsDevice(diagnosis);
 
     /// <summary>Returns whether a diagnosis describes a device instead of a station.</summary>
     public static bool IsDevice(JsonObject diagnosis) => diagnosis["device"] is not null;
@@ -116,11 +116,12 @@ internal sealed class StationDiagnosis
         new StationDiagnosis(pipeline, facts, now).Diagnose(node);
 
     /// <summary>Describes a station that has only dead letters.</summary>
-    public static string DescribeRejected(IReadOnlyList<StoredDeadLetter> letters)
+    public static string DescribeRejected(IReadOnlyList<StoredDeadLetter> deadLetters)
     {
-        var count = letters.Count == 1 ? "1 open dead letter"
-            : $"{letters.Count}{(letters.Count >= StationFacts.MaxDeadLetters ? " or more" : "")} open dead letters";
-        return $"It has only {count}. The latest is {letters[0].Id}, from topic {letters[0].Letter.Source.Topic}: {letters[0].Letter.Reason}";
+        var count = deadLetters.Count == 1 ? "1 open dead letter"
+            : $"{deadLetters.Count}{(deadLetters.Count >= StationFacts.MaxDeadLetters ? " or more" : "")} open dead letters";
+        var latest = deadLetters[0];
+        return $"It has only {count}. The latest is {latest.Id}, from topic {latest.DeadLetter.Source.Topic}: {latest.DeadLetter.Reason}";
     }
 
     public static string NotFound(string id) => $"Station \"{id}\" was not found.";
@@ -155,13 +156,13 @@ internal sealed class StationDiagnosis
                 ["next"] = finding.Next,
                 ["severity"] = finding.IsProblem ? "problem" : "info",
             })]),
-            ["topics"] = new JsonArray([.. statuses.Values.Where(_ => isStation).Select(fate => (JsonNode)new JsonObject
+            ["topics"] = new JsonArray([.. statuses.Values.Where(_ => isStation).Select(status => (JsonNode)new JsonObject
             {
-                ["topic"] = fate.Topic,
-                ["state"] = fate.State,
-                ["came"] = fate.CameMs,
-                ["newest"] = fate.NewestMs,
-                ["why"] = fate.Why,
+                ["topic"] = status.Topic,
+                ["state"] = status.State,
+                ["came"] = status.CameMs,
+                ["newest"] = status.NewestMs,
+                ["why"] = status.Why,
             })]),
             ["modules"] = new JsonArray([.. modules.Where(_ => isStation).Select(module => (JsonNode)new JsonObject
             {
@@ -182,18 +183,18 @@ internal sealed class StationDiagnosis
     {
         if (IsDeviceOnly) return entries.Count > 0 ? string.Join(' ', entries.Select(entry => DeviceViews.Describe(station.Id, entry))) : findings[0].What;
         if (IsUnknown) return NotFound(station.Id) + SimilarHint(facts.Near);
-        var bad = statuses.Values.Where(fate => fate.State is Dead or Skipped).OrderByDescending(fate => fate.CameMs).ToList();
+        var bad = statuses.Values.Where(status => status.State is Dead or Skipped).OrderByDescending(status => status.CameMs).ToList();
         if (bad.Count > 0 && !station.Windows.Any(window => !window.IsEmpty))
         {
-            var alike = bad.Where(fate => fate.State == bad[0].State).Select(fate => fate.Topic).ToList();
+            var alike = bad.Where(status => status.State == bad[0].State).Select(status => status.Topic).ToList();
             return $"All records from {ProblemGroups.Listed(alike)} {(bad[0].State == Dead ? "became dead letters" : "were skipped")}: {bad[0].Why}";
         }
 
         if (facts.Silent.Length > 0 || station.IsPaused) return findings[0].What;
-        var answering = modules.Count(module => module.State == Answers);
+        var withResults = modules.Count(module => module.State == Succeeds);
         var results = modules.Count == 0 ? "No modules are enabled."
-            : answering == modules.Count ? "All modules have results."
-            : answering > 0 ? $"{answering} of {modules.Count} modules {(answering == 1 ? "has" : "have")} results."
+            : withResults == modules.Count ? "All modules have results."
+            : withResults > 0 ? $"{withResults} of {modules.Count} modules {(withResults == 1 ? "has" : "have")} results."
             : isOk && modules.Exists(module => module.State == Pending) ? "Module calls are in progress."
             : isOk && station.Windows.Any(window => window.FirstPeriod is not null) ? "The station's first period has not closed yet."
             : modules.TrueForAll(module => module.State == NotCalled) ? "No module was called recently."
@@ -231,7 +232,7 @@ internal sealed class StationDiagnosis
                 "analytics stations", IsProblem: false);
         if (facts.DeadLetters is [var latest, ..])
             yield return new Finding(
-                $"The device has open dead letters. The latest is {latest.Id}, from topic {latest.Letter.Source.Topic}: {latest.Letter.Reason}", "",
+                $"The device has open dead letters. The latest is {latest.Id}, from topic {latest.DeadLetter.Source.Topic}: {latest.DeadLetter.Reason}", "",
                 $"analytics dead-letters show {latest.Id}");
     }
 
@@ -263,15 +264,15 @@ internal sealed class StationDiagnosis
     // Warnings about accepted records rank below failing modules.
     private IEnumerable<Finding> OfRecords(bool isLost)
     {
-        foreach (var fate in statuses.Values.Where(fate => fate.Why.Length > 0 && fate.State != Held == isLost))
+        foreach (var status in statuses.Values.Where(status => status.Why.Length > 0 && status.State != Held == isLost))
         {
-            var what = fate.State switch
+            var what = status.State switch
             {
-                Dead => $"The latest record from {fate.Topic} became a dead letter: {fate.Why}",
-                Skipped => $"Records from {fate.Topic} are skipped: {fate.Why}",
-                _ => $"Topic {fate.Topic} has a warning: {fate.Why}",
+                Dead => $"The latest record from {status.Topic} became a dead letter: {status.Why}",
+                Skipped => $"Records from {status.Topic} are skipped: {status.Why}",
+                _ => $"Topic {status.Topic} has a warning: {status.Why}",
             };
-            yield return new Finding(what, Needing([fate.Topic]), fate.Next);
+            yield return new Finding(what, Needing([status.Topic]), status.Next);
         }
     }
 
@@ -300,12 +301,12 @@ internal sealed class StationDiagnosis
     // Few stations send every topic, for example because they have no solar panels. Missing data is a problem only if no module can work without it.
     private IEnumerable<Finding> OfAbsent()
     {
-        var missed = modules.Where(module => module.State != Answers).SelectMany(module => module.Missing).ToHashSet(StringComparer.Ordinal);
-        var absent = statuses.Values.Where(fate => fate.State == Absent && missed.Contains(fate.Topic)).Select(fate => fate.Topic).ToList();
+        var missed = modules.Where(module => module.State != Succeeds).SelectMany(module => module.Missing).ToHashSet(StringComparer.Ordinal);
+        var absent = statuses.Values.Where(status => status.State == Absent && missed.Contains(status.Topic)).Select(status => status.Topic).ToList();
         if (absent.Count > 0)
             yield return new Finding(
                 $"The station has no data from {string.Join(", ", absent)}.", $"No record has arrived, or the data has expired. {Needing(absent)}",
-                statuses[absent[0]].Next, IsProblem: !Exists || !modules.Exists(module => module.State is Answers or Pending or NoResult));
+                statuses[absent[0]].Next, IsProblem: !Exists || !modules.Exists(module => module.State is Succeeds or Pending or NoResult));
         else if (!Exists)
             yield return new Finding("The station has no data.", "No record was accepted, or the data has expired.", "analytics dead-letters list");
     }
@@ -313,7 +314,7 @@ internal sealed class StationDiagnosis
     // A module that lacks a topic or waits for another module is reported with that cause.
     private IEnumerable<Finding> OfModules(bool isProblem) =>
         from module in modules
-        where module.State is not (Answers or Misses or Waits or Unknown or Paused) && (module.State is Fails or NoCode) == isProblem
+        where module.State is not (Succeeds or Misses or Waits or Unknown or Paused) && (module.State is Fails or NoCode) == isProblem
         let how = module.State switch
         {
             NoCode => "is not running",
@@ -327,7 +328,7 @@ internal sealed class StationDiagnosis
     // The module's own reason may be unrelated to the topic that it lacks, or newer than the result that the station still holds.
     private IEnumerable<Finding> OfReasons() =>
         from module in modules
-        where module.State is Answers or Misses or Waits
+        where module.State is Succeeds or Misses or Waits
         let last = station.Recent.FirstOrDefault(outcome => outcome.Module == module.Module)
         where last is { Outcome: Outcome.Nothing, Call: not null, Reason: not (CallOutcome.NoReason or CallOutcome.NoCode) }
         select new Finding(
@@ -335,7 +336,7 @@ internal sealed class StationDiagnosis
 
     private string Needing(List<string> topics)
     {
-        var needing = modules.Where(module => module.State != Answers && module.Missing.Any(topics.Contains)).Select(module => module.Module).ToList();
+        var needing = modules.Where(module => module.State != Succeeds && module.Missing.Any(topics.Contains)).Select(module => module.Module).ToList();
         return needing.Count == 0 ? "" : $"Required by {string.Join(", ", needing)}.";
     }
 
@@ -347,48 +348,48 @@ internal sealed class StationDiagnosis
         var (name, window) = (topic.Name, windows.GetValueOrDefault(topic.Name));
         // The command "records" cannot resolve the devices of a lookup that comes from a topic.
         var only = topic.Scope == TopicScope.Global || topic.Lookup is { Entries: null } ? "" : $" --station {id}";
-        var noted = facts.Issues.Where(note => note.Origin == name && note.Kind is not (StationIssue.DeadLetter or StationIssue.Call)).ToList();
-        var letter = facts.DeadLetters.FirstOrDefault(stored => stored.Letter.Source.Topic == name && stored.Letter.Form != RejectedForm.Internal);
-        if (letter is not null && letter.Letter.TimeMs >= (window?.ArrivedMs ?? window?.NewestMs ?? 0))
+        var warnings = facts.Issues.Where(note => note.Origin == name && note.Kind is not (StationIssue.DeadLetter or StationIssue.Call)).ToList();
+        var deadLetter = facts.DeadLetters.FirstOrDefault(stored => stored.DeadLetter.Source.Topic == name && stored.DeadLetter.Form != RejectedForm.Internal);
+        if (deadLetter is not null && deadLetter.DeadLetter.TimeMs >= (window?.ArrivedMs ?? window?.NewestMs ?? 0))
         {
-            var (reason, show) = ($"{letter.Letter.Reason}", $"analytics dead-letters show {letter.Id}");
+            var (reason, show) = ($"{deadLetter.DeadLetter.Reason}", $"analytics dead-letters show {deadLetter.Id}");
             // If the window was updated at the same time, the rest of the record was accepted.
-            return window is { IsSkipped: false } && window.ArrivedMs == letter.Letter.TimeMs
+            return window is { IsSkipped: false } && window.ArrivedMs == deadLetter.DeadLetter.TimeMs
                 ? Of(Held, window.ArrivedMs, $"part of the latest record became a dead letter: {reason}", show)
-                : Of(Dead, letter.Letter.TimeMs, reason, show);
+                : Of(Dead, deadLetter.DeadLetter.TimeMs, reason, show);
         }
 
-        if (window?.IsSkipped != false && noted.Find(note => WindowWarnings.IsSkipped(note.Kind)) is { } passed)
+        if (window?.IsSkipped != false && warnings.Find(note => WindowWarnings.IsSkipped(note.Kind)) is { } skipped)
         {
-            var of = passed.RecordMs > 0 ? $"the latest record has the timestamp {RecordTimestamp.Format(passed.RecordMs)}; " : "";
-            var why = passed.Kind == WindowWarnings.TooOldKind && topic.TtlMs is { } ttl
-                ? $"the window starts at {RecordTimestamp.Format(now.ToUnixTimeMilliseconds() - ttl)}, {DurationText.Of(ttl)} ago (\"ttl\")" : passed.Text;
-            return Of(Skipped, window?.ArrivedMs ?? passed.At.ToUnixTimeMilliseconds(), of + why);
+            var of = skipped.RecordMs > 0 ? $"the latest record has the timestamp {RecordTimestamp.Format(skipped.RecordMs)}; " : "";
+            var why = skipped.Kind == WindowWarnings.TooOldKind && topic.TtlMs is { } ttl
+                ? $"the window starts at {RecordTimestamp.Format(now.ToUnixTimeMilliseconds() - ttl)}, {DurationText.Of(ttl)} ago (\"ttl\")" : skipped.Text;
+            return Of(Skipped, window?.ArrivedMs ?? skipped.At.ToUnixTimeMilliseconds(), of + why);
         }
 
         if (window is not { IsEmpty: false }) return Of(Absent, window?.ArrivedMs, "");
         var remark = window.Failure
-            ?? noted.Where(note => note.Kind != WindowWarnings.MissingSeriesKind && now - note.At < WarningMaxAge).Select(note => note.Text).FirstOrDefault()
+            ?? warnings.Where(note => note.Kind != WindowWarnings.MissingSeriesKind && now - note.At < WarningMaxAge).Select(note => note.Text).FirstOrDefault()
             ?? (window.Lacking is { } lacking ? $"the latest row has no {lacking}" : "");
         return Of(Held, window.ArrivedMs, remark);
 
-        TopicStatus Of(string state, long? cameMs, string why, string? next = null) =>
-            new(name, state, cameMs, window?.NewestMs, why, next ?? $"analytics records {topic.SourceName}{only}");
+        TopicStatus Of(string state, long? arrivedMs, string why, string? next = null) =>
+            new(name, state, arrivedMs, window?.NewestMs, why, next ?? $"analytics records {topic.SourceName}{only}");
     }
 
     private ModuleState StateOf(ModuleConfiguration module)
     {
         var name = module.Name;
-        var last = station.Recent.Where(answer => answer.Module == name).Select(answer => (RecentOutcome?)answer).FirstOrDefault();
+        var last = station.Recent.Where(outcome => outcome.Module == name).Select(outcome => (RecentOutcome?)outcome).FirstOrDefault();
         var missing = StationViews.Missing(module, topic => windows.GetValueOrDefault(topic) is { HasInput: true });
         var tryIt = $"analytics modules try {name} --station {id}";
         if (facts.Idle.TryGetValue(name, out var idle)) return Is(NoCode, idle, "analytics modules list");
         if (station.IsPaused) return Is(Paused, "the station is paused", $"analytics station {id} resume");
         if (facts.Issues.FirstOrDefault(call => call.Origin == name && call.Kind == StationIssue.Call) is { } failing)
             return Is(Fails, failing.Text, tryIt, failing.At.ToUnixTimeMilliseconds());
-        if (last is not { Outcome: Outcome.Result } && station.Calls.FirstOrDefault(call => call.Module == name && call.CapturedMs is not null) is { } owed)
-            return Is(Pending, $"{owed.State}, attempt {Math.Max(1, owed.Attempts)}", $"analytics station {id} --watch", owed.CapturedMs);
-        if (last is { Outcome: Outcome.Result }) return Is(Answers, "", $"analytics results {name} --station {id}");
+        if (last is not { Outcome: Outcome.Result } && station.Calls.FirstOrDefault(call => call.Module == name && call.CapturedMs is not null) is { } pending)
+            return Is(Pending, $"{pending.State}, attempt {Math.Max(1, pending.Attempts)}", $"analytics station {id} --watch", pending.CapturedMs);
+        if (last is { Outcome: Outcome.Result }) return Is(Succeeds, "", $"analytics results {name} --station {id}");
         if (missing.Count > 0 && missing.TrueForAll(topic => windows.GetValueOrDefault(topic)?.FirstPeriod is not null))
             return Is(NotCalled, $"it waits for the first period of {string.Join(", ", missing)} to close", $"analytics station {id} --watch");
         if (missing.Exists(topic => pipeline.Topics[topic].OutputOf is null))
@@ -397,8 +398,8 @@ internal sealed class StationDiagnosis
             return Is(Waits, string.Join(", ", missing.Select(topic => pipeline.Topics[topic].OutputOf)), $"analytics station {id}");
         // A result remains valid after its call has left the history, and after a later call has returned no result.
         if (HasResult(module))
-            return Is(Answers, "", $"analytics results {name} --station {id}", windows.GetValueOrDefault(module.OutputTopic)?.NewestMs);
-        if (last is { } answer) return Is(NoResult, answer.Reason, tryIt);
+            return Is(Succeeds, "", $"analytics results {name} --station {id}", windows.GetValueOrDefault(module.OutputTopic)?.NewestMs);
+        if (last is { } outcome) return Is(NoResult, outcome.Reason, tryIt);
         if (facts.Silent.Length > 0) return Is(Unknown, $"node {facts.Silent} is unreachable", "analytics cluster status");
         var callers = module.Topics.Where(topic => pipeline.Triggers(topic, module)).DefaultIfEmpty("its interval");
         return Is(NotCalled, $"it is triggered by {string.Join(", ", callers)}", $"analytics station {id}");

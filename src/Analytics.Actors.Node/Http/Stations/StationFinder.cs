@@ -29,9 +29,9 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         if (await StationApi.FindAsync(node, id, module).ConfigureAwait(false) is { } found) return (found, "");
         if (isForNode || await NodeApi.RunsAsync(node, shard).ConfigureAwait(false)) return (null, "");
 
-        var (owner, answer, silent) = await AskOwnerAsync(shard, $"{Path}?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(module)}", cancellation)
+        var (owner, response, silent) = await AskOwnerAsync(shard, $"{Path}?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(module)}", cancellation)
             .ConfigureAwait(false);
-        if (answer is not null) return (answer, "");
+        if (response is not null) return (response, "");
         if (await StoredAsync(id, shard, owner).ConfigureAwait(false) is not { IsDeviceOnly: false } stored) return (null, silent);
         // While the owner is alive, the store lags behind it by up to one checkpoint interval.
         var age = peers.Rows.FirstOrDefault(row => row.Entry.Node == owner.Name)?.AgeMs / 1000.0;
@@ -52,7 +52,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         var own = await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false);
         if (own["near"] is not null) return (own, silent);
         var (others, _) = await peers.AskAllAsync(
-            path, answer => answer is { Status: StatusCodes.Status200OK } && answer.Body["near"] is not null, cancellation).ConfigureAwait(false);
+            path, response => response is { Status: StatusCodes.Status200OK } && response.Body["near"] is not null, cancellation).ConfigureAwait(false);
         return (others.Count > 0 ? others[0].Body.AsObject() : shown, silent);
     }
 
@@ -61,8 +61,8 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
     {
         var diagnosis = (await ExplainAsync(id, isForNode: false, cancellation).ConfigureAwait(false)).Shown;
         if (StationDiagnosis.IsDevice(diagnosis)) return $" {diagnosis["summary"]}";
-        return await NodeApi.QueryAsync(node, () => StationApi.DeadLettersAsync(admin, id, cancellation)).ConfigureAwait(false) is { Count: > 0 } letters
-            ? $" {StationDiagnosis.DescribeRejected(letters)}"
+        return await NodeApi.QueryAsync(node, () => StationApi.DeadLettersAsync(admin, id, cancellation)).ConfigureAwait(false) is { Count: > 0 } deadLetters
+            ? $" {StationDiagnosis.DescribeRejected(deadLetters)}"
             : (string?)diagnosis["near"] is { } near ? StationDiagnosis.SimilarHint(near) : " Check the id with \"analytics stations\".";
     }
 
@@ -74,8 +74,8 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         if (await StationApi.CaptureAsync(node, id).ConfigureAwait(false) is { IsDeviceOnly: false } here)
             return StationViews.Input(module, here);
         var (shown, _) = await FindAsync(id, module.Name, isForNode: false, cancellation).ConfigureAwait(false);
-        return shown?["input"] is JsonObject members
-            ? ReceivedInput.Of(members, state: shown["state"])
+        return shown?["input"] is JsonObject fields
+            ? ReceivedInput.Of(fields, state: shown["state"])
             : throw new RequestRefusedException(StatusCodes.Status404NotFound, StationDiagnosis.NotFound(id));
     }
 
@@ -84,8 +84,8 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         var shard = node.Options.ShardOf(id);
         if (await NodeApi.RunsAsync(node, shard).ConfigureAwait(false))
             return (await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false), "");
-        var (owner, answer, silent) = await AskOwnerAsync(shard, path, cancellation).ConfigureAwait(false);
-        if (answer is not null) return (answer, "");
+        var (owner, response, silent) = await AskOwnerAsync(shard, path, cancellation).ConfigureAwait(false);
+        if (response is not null) return (response, "");
         var stored = await StoredAsync(id, shard, owner).ConfigureAwait(false) ?? CapturedStation.Unknown(id, shard, owner.Epoch);
         return (await ExplainHereAsync(id, stored, silent, cancellation).ConfigureAwait(false), silent);
     }
@@ -99,16 +99,16 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         var captured = elsewhere ?? await StationApi.CaptureAsync(node, id)
             ?? await NodeApi.AskShardAsync(node, shard, running => StationViews.ShardContext(running, id)) ?? CapturedStation.Unknown(id, shard, default);
         var lags = await NodeApi.QueryAsync(node, node.Progress.LagsAsync);
-        var letters = await NodeApi.QueryAsync(node, () => StationApi.DeadLettersAsync(admin, id, cancellation));
+        var deadLetters = await NodeApi.QueryAsync(node, () => StationApi.DeadLettersAsync(admin, id, cancellation));
         var idle = elsewhere is null
             ? node.Pipeline.Modules.Values.Select(module => (module.Name, Problem: WorkViews.Problem(modules, module)))
                 .Where(module => module.Problem is not null).ToDictionary(module => module.Name, module => module.Problem!, StringComparer.Ordinal)
             : [];
         var count = await NodeApi.CountStationsAsync(node);
         var appeared = node.Observer.NewStations.RecentIfFew(count).FirstOrDefault(station => station.Id == id);
-        var near = appeared is not null || (captured.Windows.Count == 0 && letters.Count == 0) ? await StationApi.SimilarAsync(node, id) : null;
+        var near = appeared is not null || (captured.Windows.Count == 0 && deadLetters.Count == 0) ? await StationApi.SimilarAsync(node, id) : null;
         var twins = await StationApi.LookalikesAsync(node);
-        var facts = new StationFacts(captured, lags.TryGetValue(shard, out var lag) ? lag : null, letters, node.Observer.Issues.Of(id), idle, near, silent)
+        var facts = new StationFacts(captured, lags.TryGetValue(shard, out var lag) ? lag : null, deadLetters, node.Observer.Issues.Of(id), idle, near, silent)
         {
             LagAge = node.Progress.Waiting.AgeOf(shard),
             Stopped = [.. node.Observer.Metrics.StoppedPartitions.Where(stopped => (node.ShardSettings?.ReaderOf(stopped.Key) ?? shard) == shard)],
@@ -120,14 +120,14 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
     }
 
     // Queries the shard's latest owner. The response is null if the owner lacks the station or does not respond. In the second case, Silent is its name.
-    private async Task<(ShardOwner Owner, JsonObject? Answer, string Silent)> AskOwnerAsync(ShardId shard, string path, CancellationToken cancellation)
+    private async Task<(ShardOwner Owner, JsonObject? Response, string Silent)> AskOwnerAsync(ShardId shard, string path, CancellationToken cancellation)
     {
         var owner = await NodeApi.QueryAsync(node, () => node.Stored.OwnerAsync(shard)).ConfigureAwait(false);
         if (owner.Name.Length == 0 || owner.Name == node.Options.NodeId) return (owner, null, "");
-        var answer = await peers.SendAsync(owner.Name, HttpMethod.Get, path, null, peers.Limit, cancellation).ConfigureAwait(false);
-        return answer is { Status: StatusCodes.Status200OK }
-            ? (owner, answer.Body.AsObject(), "")
-            : (owner, null, answer is { Status: StatusCodes.Status404NotFound } ? "" : owner.Name);
+        var response = await peers.SendAsync(owner.Name, HttpMethod.Get, path, null, peers.Limit, cancellation).ConfigureAwait(false);
+        return response is { Status: StatusCodes.Status200OK }
+            ? (owner, response.Body.AsObject(), "")
+            : (owner, null, response is { Status: StatusCodes.Status404NotFound } ? "" : owner.Name);
     }
 
     // Falls back to the store when the owner lacks the station, has lost the shard or does not respond.

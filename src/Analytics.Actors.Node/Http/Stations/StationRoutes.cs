@@ -22,19 +22,19 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        cluster.Get($"{Root}/stations", request => StationApi.ListAsync(node, request), async (picture, request) =>
+        cluster.Get($"{Root}/stations", request => StationApi.ListAsync(node, request), async (responses, request) =>
         {
             var limit = JsonResponses.Limit(request, 1_000);
-            return ClusterMerge.Stations(picture, await StoredAsync(picture, request, limit), limit);
+            return ClusterMerge.Stations(responses, await StoredAsync(responses, request, limit), limit);
         });
-        cluster.Get($"{Root}/stale-stations", request => StationApi.StaleAsync(node, request), async (picture, request) =>
+        cluster.Get($"{Root}/stale-stations", request => StationApi.StaleAsync(node, request), async (responses, request) =>
         {
             var limit = JsonResponses.Limit(request, 50);
-            var stored = await StoredAsync(picture, request, JsonResponses.MaxItems);
-            return ClusterMerge.First(ClusterMerge.Order(picture.Received.SelectMany(ClusterMerge.Take).Concat(stored), "newest", "station"), limit);
+            var stored = await StoredAsync(responses, request, JsonResponses.MaxItems);
+            return ClusterMerge.First(ClusterMerge.Order(responses.Received.SelectMany(ClusterMerge.Take).Concat(stored), "newest", "station"), limit);
         });
         cluster.Get($"{Root}/troubles", request => Task.FromResult(StationViews.Issues(node, JsonResponses.Limit(request, 100))),
-            (picture, request) => new JsonArray([.. picture.Received.SelectMany(ClusterMerge.Take)
+            (responses, request) => new JsonArray([.. responses.Received.SelectMany(ClusterMerge.Take)
                 .OrderByDescending(line => ClusterMerge.Number(line["time"])).Take(JsonResponses.Limit(request, 100))]));
         routes.MapGet($"{Root}/stations/{{**id}}", (HttpRequest request) => ShowAsync(request, IdOf(request))).Needs(Right.Read);
         routes.MapGet($"{Root}/stations/{{id}}{Why}", (HttpRequest request) => ExplainAsync(request, IdOf(request)[..^Why.Length])).Needs(Right.Read);
@@ -43,12 +43,12 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
         routes.MapGet($"{Root}/stations/{{id}}{History}", (HttpRequest request) => HistoryAsync(request, IdOf(request).TrimEnd('/')[..^History.Length]))
             .Needs(Right.Read);
         routes.MapGet($"{Root}/station{History}", (HttpRequest request) => HistoryAsync(request, request.Query["id"].ToString())).Needs(Right.Read);
-        foreach (var order in Enum.GetValues<StationCommand>())
+        foreach (var command in Enum.GetValues<StationCommand>())
         {
-            routes.MapPost($"{Root}/station/{StationApi.Name(order)}", async (HttpRequest request) =>
+            routes.MapPost($"{Root}/station/{StationApi.Name(command)}", async (HttpRequest request) =>
             {
                 var shard = node.Options.ShardOf(node.StationIdOf(await StationApi.StationOfAsync(request)));
-                return await cluster.AtOwnerAsync(request, shard, () => StationApi.ExecuteAsync(admin, history, request, order));
+                return await cluster.AtOwnerAsync(request, shard, () => StationApi.ExecuteAsync(admin, history, request, command));
             }).Needs(Right.Admin);
         }
     }
@@ -100,10 +100,10 @@ internal sealed class StationRoutes(ClusterRoutes cluster, IShardAccess node, IA
     }
 
     /// <summary>Reads the stations of shards whose node does not respond from the store. The limit applies per shard.</summary>
-    private async Task<IReadOnlyList<JsonObject>> StoredAsync(ClusterResponses picture, HttpRequest request, int limit)
+    private async Task<IReadOnlyList<JsonObject>> StoredAsync(ClusterResponses responses, HttpRequest request, int limit)
     {
         List<JsonObject> lines = [];
-        var silent = picture.Silent.ToDictionary(row => row.Entry.Node, row => row.AgeMs / 1000.0);
+        var silent = responses.Silent.ToDictionary(row => row.Entry.Node, row => row.AgeMs / 1000.0);
         for (var number = 0; silent.Count > 0 && number < node.Options.Shards; number++)
         {
             var shard = new ShardId(number);

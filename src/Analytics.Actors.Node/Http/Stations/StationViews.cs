@@ -94,13 +94,13 @@ internal static class StationViews
 
     /// <summary>Returns the recent unresolved station issues, newest first.</summary>
     public static JsonNode Issues(INodeInfo node, int limit) => new JsonArray([.. node.Observer.Issues.Recent().SelectMany(alike => alike)
-        .Where(trouble => trouble.Station.Length > 0).OrderByDescending(trouble => trouble.At).Take(limit).Select(trouble => (JsonNode)new JsonObject
+        .Where(issue => issue.Station.Length > 0).OrderByDescending(issue => issue.At).Take(limit).Select(issue => (JsonNode)new JsonObject
         {
-            ["station"] = trouble.Station,
-            ["of"] = trouble.Origin,
-            ["kind"] = trouble.Kind,
-            ["time"] = trouble.At.ToUnixTimeMilliseconds(),
-            ["text"] = trouble.Text,
+            ["station"] = issue.Station,
+            ["of"] = issue.Origin,
+            ["kind"] = issue.Kind,
+            ["time"] = issue.At.ToUnixTimeMilliseconds(),
+            ["text"] = issue.Text,
         })]);
 
     /// <summary>
@@ -162,7 +162,7 @@ internal static class StationViews
         : null;
 
     /// <summary>Restores the snapshot of a passivated station from its stored rows. Returns null if there are no rows.</summary>
-    public static CapturedStation? Restore(INodeInfo node, CapturedStation surroundings, IReadOnlyList<EntityState> rows)
+    public static CapturedStation? Restore(INodeInfo node, CapturedStation context, IReadOnlyList<EntityState> rows)
     {
         // Pending calls are not restored here, because the shard loads stations with pending calls soon after a takeover.
         if (rows.Count == 0) return null;
@@ -171,14 +171,14 @@ internal static class StationViews
         foreach (var window in windows) window.Expire(nowMs);
         var isPaused = rows.Any(row => row.Kind == EntityKind.Station && StationRows.IsPaused(row));
         var areOfDevice = rows.Where(row => row.Kind == EntityKind.Window).Select(row => StationRows.IsDeviceRow(node.Pipeline, row));
-        return surroundings with
+        return context with
         {
             IsPaused = isPaused,
             Scores = ScoresOf(rows.Select(row => ForecastRows.Read(row, node.Pipeline)).OfType<StationForecast>()),
             States = [.. rows.Select(ModuleStateRows.Read).OfType<ModuleState>()],
             Windows = windows.ConvertAll(Capture),
             IsDeviceOnly = !isPaused && areOfDevice.Distinct().ToList() is [true],
-            DeviceEntries = DeviceViews.Load(node.Pipeline, surroundings.Id, rows),
+            DeviceEntries = DeviceViews.Load(node.Pipeline, context.Id, rows),
         };
     }
 
@@ -262,19 +262,19 @@ internal static class StationViews
                 ["due"] = call.DueMs,
                 ["batches"] = new JsonArray([.. call.Batches.Select(batch => (JsonNode)batch)]),
             })]),
-            ["answers"] = new JsonArray([.. station.Recent.Select(answer => (JsonNode)new JsonObject
+            ["answers"] = new JsonArray([.. station.Recent.Select(outcome => (JsonNode)new JsonObject
             {
-                ["time"] = answer.AtMs,
-                ["module"] = answer.Module,
-                ["batch_id"] = answer.BatchId.Length == 0 ? null : answer.BatchId,
-                ["outcome"] = answer.Outcome.ToString().ToLowerInvariant(),
-                ["reason"] = answer.Reason,
-                ["attempt"] = answer.Attempt,
-                ["began"] = answer.Call is { BeganMs: > 0 and var began } ? began : null,
-                ["took_ms"] = answer.Call?.TookMs,
-                ["took_us"] = answer.Call?.TookUs,
-                ["without"] = new JsonArray([.. (answer.Call?.Without ?? []).Select(topic => (JsonNode)topic)]),
-                ["after"] = new JsonArray([.. Before(node.Pipeline, answer).Select(module => (JsonNode)module)]),
+                ["time"] = outcome.AtMs,
+                ["module"] = outcome.Module,
+                ["batch_id"] = outcome.BatchId.Length == 0 ? null : outcome.BatchId,
+                ["outcome"] = outcome.Outcome.ToString().ToLowerInvariant(),
+                ["reason"] = outcome.Reason,
+                ["attempt"] = outcome.Attempt,
+                ["began"] = outcome.Call is { BeganMs: > 0 and var began } ? began : null,
+                ["took_ms"] = outcome.Call?.TookMs,
+                ["took_us"] = outcome.Call?.TookUs,
+                ["without"] = new JsonArray([.. (outcome.Call?.Without ?? []).Select(topic => (JsonNode)topic)]),
+                ["after"] = new JsonArray([.. Before(node.Pipeline, outcome).Select(module => (JsonNode)module)]),
             })]),
         };
     }
@@ -285,13 +285,14 @@ internal static class StationViews
     public static JsonNode? Parse(ReadOnlyMemory<byte> json) => JsonNode.Parse(json.Span, documentOptions: Deep);
 
     // Returns the modules whose outputs the call waited for. A batch is named after the record that triggered the execution plan.
-    private static IEnumerable<string> Before(PipelineConfiguration pipeline, in RecentOutcome answer)
+    private static IEnumerable<string> Before(PipelineConfiguration pipeline, in RecentOutcome outcome)
     {
-        var (topic, module) = (answer.BatchId.Split(':')[0], answer.Module);
+        var (topic, module) = (outcome.BatchId.Split(':')[0], outcome.Module);
         // The batch of a derived declaration may be named after its source.
         var declarations = pipeline.Topics.Values.Where(declared => declared.IsDerived && declared.SourceName == topic).Select(declared => declared.Name);
-        var wave = declarations.Select(name => pipeline.Plans.Of(name)).FirstOrDefault(plan => plan.Find(module) is not null) ?? pipeline.Plans.Of(topic);
-        return wave.Find(answer.Module)?.WaitsFor.Select(place => wave.Steps[place].Module.Name) ?? [];
+        var plan = declarations.Select(name => pipeline.Plans.Of(name)).FirstOrDefault(candidate => candidate.Find(module) is not null)
+            ?? pipeline.Plans.Of(topic);
+        return plan.Find(outcome.Module)?.WaitsFor.Select(place => plan.Steps[place].Module.Name) ?? [];
     }
 
     // Describes the topics that are currently available to a call of the module.

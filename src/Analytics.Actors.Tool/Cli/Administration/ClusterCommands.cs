@@ -11,7 +11,7 @@ using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 namespace Analytics.Actors.Tool.Cli.Administration;
 
 /// <summary>The <c>cluster show, status, leave, down, tail</c> commands. Any node of the cluster can serve them.</summary>
-internal sealed class ClusterCommands(CliContext desk)
+internal sealed class ClusterCommands(CliContext context)
 {
     private const string Root = "/api/v1";
 
@@ -59,9 +59,9 @@ internal sealed class ClusterCommands(CliContext desk)
     private Command Show()
     {
         var command = new Command("show", "List all nodes with their address, version, roles, state, shards, load and last heartbeat.");
-        var look = new ApiView(desk, command);
+        var view = new ApiView(context, command);
         command.SetAction((parse, cancellation) =>
-            look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/nodes", stop), nodes => Nodes((JsonArray)nodes, look.Now), cancellation));
+            view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/nodes", stop), nodes => Nodes((JsonArray)nodes, view.Now), cancellation));
         return command;
     }
 
@@ -97,9 +97,9 @@ internal sealed class ClusterCommands(CliContext desk)
     private Command Status()
     {
         var command = new Command("status", "Report whether the cluster is healthy. If it is not, list the reasons and exit with code 1.");
-        var look = new ApiView(desk, command);
+        var view = new ApiView(context, command);
         command.SetAction((parse, cancellation) =>
-            look.ShowAsync(parse, GetStatusAsync, status => Describe((JsonObject)status), cancellation,
+            view.ShowAsync(parse, GetStatusAsync, status => Describe((JsonObject)status), cancellation,
                 status => IsTrue(status["healthy"]) ? CommandRoot.Done : CommandRoot.Failed));
         return command;
     }
@@ -114,15 +114,15 @@ internal sealed class ClusterCommands(CliContext desk)
         var absent = nodes.Select(node => (Node: Text(node!["node"]), Why: WhyAbsent(node, statuses.GetValueOrDefault(Text(node["node"]), Unreachable))))
             .Where(node => node.Why is not null).ToList();
         // An absent node is not also reported as unreachable.
-        var unwell = lines.Where(line => Text(line!["status"]) is var status && status is not ("healthy" or "-")
+        var nodeProblems = lines.Where(line => Text(line!["status"]) is var status && status is not ("healthy" or "-")
             && !(status == Unreachable && absent.Exists(node => node.Node == Text(line["node"]))))
             .SelectMany(line =>
                 (line!["problems"] is JsonArray { Count: > 0 } problems
                     ? problems.Select(Text)
                     : [Text(line["status"])]).Select(problem => (Node: Text(line["node"]), Problem: problem)));
         // A cause that all nodes share is one reason. Problems that make a node unhealthy come first, because they probably cause the others.
-        var told = GroupByCause(unwell).ToLookup(reason => reason.Nodes.Any(node => statuses[node] == "unhealthy"), reason => reason.Text);
-        List<string> reasons = [.. told[true], .. absent.Select(node => $"{node.Node}: {node.Why}"), .. told[false]];
+        var causes = GroupByCause(nodeProblems).ToLookup(reason => reason.Nodes.Any(node => statuses[node] == "unhealthy"), reason => reason.Text);
+        List<string> reasons = [.. causes[true], .. absent.Select(node => $"{node.Node}: {node.Why}"), .. causes[false]];
 
         var count = lines.Max(line => (int)Number(line!["shard_count"]));
         var owned = lines.SelectMany(line => line!["shards"] as JsonArray ?? []).Select(shard => (int)Number(shard)).ToHashSet();
@@ -151,7 +151,7 @@ internal sealed class ClusterCommands(CliContext desk)
             ["stations"] = lines.Sum(line => (long)Number(line!["stations"])),
             ["source_lag"] = lines.Sum(line => (long)Number(line!["source_lag"])),
             ["shard_lag"] = lines.Sum(line => (long)Number(line!["shard_lag"])),
-            ["owed"] = SumPending([.. lines.Select(line => line!["owed"]).OfType<JsonObject>().Where(owed => Number(owed["calls"]) > 0)]),
+            ["owed"] = SumPending([.. lines.Select(line => line!["owed"]).OfType<JsonObject>().Where(pending => Number(pending["calls"]) > 0)]),
             ["stuck_calls"] = lines.Sum(line => (line!["stuck_calls"] as JsonArray)?.Count ?? 0),
             ["stores"] = new JsonObject(
                 lines.Where(line => line!["store"] is not null)
@@ -162,16 +162,16 @@ internal sealed class ClusterCommands(CliContext desk)
     // Each node processes its own pending calls, so the slowest node determines the completion time.
     private static JsonObject SumPending(List<JsonObject> nodes) => new()
     {
-        ["calls"] = nodes.Sum(owed => (long)Number(owed["calls"])),
-        ["oldest_seconds"] = nodes.Select(owed => Number(owed["oldest_seconds"])).DefaultIfEmpty().Max(),
-        ["done_in_seconds"] = nodes.Any(owed => owed["done_in_seconds"] is null)
+        ["calls"] = nodes.Sum(pending => (long)Number(pending["calls"])),
+        ["oldest_seconds"] = nodes.Select(pending => Number(pending["oldest_seconds"])).DefaultIfEmpty().Max(),
+        ["done_in_seconds"] = nodes.Any(pending => pending["done_in_seconds"] is null)
             ? null
-            : nodes.Select(owed => Number(owed["done_in_seconds"])).DefaultIfEmpty().Max(),
+            : nodes.Select(pending => Number(pending["done_in_seconds"])).DefaultIfEmpty().Max(),
     };
 
-    private static string Describe(JsonNode owed) => Number(owed["calls"]) == 0 ? "none"
-        : $"{Count(owed["calls"])} module calls, the oldest waiting for {Span(Number(owed["oldest_seconds"]))}; "
-            + (owed["done_in_seconds"] is { } seconds
+    private static string Describe(JsonNode pending) => Number(pending["calls"]) == 0 ? "none"
+        : $"{Count(pending["calls"])} module calls, the oldest waiting for {Span(Number(pending["oldest_seconds"]))}; "
+            + (pending["done_in_seconds"] is { } seconds
                 ? $"done in {Span(Number(seconds))} at the rate of the last minute"
                 : "none completed in the last minute");
 
@@ -182,8 +182,8 @@ internal sealed class ClusterCommands(CliContext desk)
                 + $"If it will not return, run \"analytics cluster down {Text(node["node"])}\"."
         : IsUnreachable(node) ? $"Other nodes cannot reach this node at {node["member_address"]}." : null;
 
-    private static IEnumerable<(IReadOnlyList<string> Nodes, string Text)> GroupByCause(IEnumerable<(string Node, string Text)> said) =>
-        ProblemGroups.Group(said, one => one.Text).Select(alike =>
+    private static IEnumerable<(IReadOnlyList<string> Nodes, string Text)> GroupByCause(IEnumerable<(string Node, string Text)> messages) =>
+        ProblemGroups.Group(messages, one => one.Text).Select(alike =>
         {
             IReadOnlyList<string> nodes = [.. alike.Select(one => one.Node).Distinct()];
             return (nodes, $"{string.Join(", ", nodes)}: {alike[0].Text}");
@@ -219,31 +219,31 @@ internal sealed class ClusterCommands(CliContext desk)
     }
 
     private Command Leave() => AdminCommand("leave", "Shut down a node gracefully. The node hands its shards over to other nodes and exits.", false,
-        (_, answer) => $"{answer["node"]} is leaving. Follow its progress with \"analytics cluster tail\".");
+        (_, response) => $"{response["node"]} is leaving. Follow its progress with \"analytics cluster tail\".");
 
     private Command Down() => AdminCommand("down", "Mark a crashed or frozen node as down. Its shards are fenced immediately, so it cannot write.", true,
-        (name, answer) => answer["shards"] is JsonArray { Count: > 0 } shards
+        (name, response) => response["shards"] is JsonArray { Count: > 0 } shards
             ? $"{name} is down. Fenced shards: {string.Join(", ", shards.Select(Text))}."
             : $"{name} is down. It owned no shards.");
 
-    private Command AdminCommand(string what, string says, bool isAsked, Func<string, JsonObject, string> tell)
+    private Command AdminCommand(string what, string description, bool needsConfirmation, Func<string, JsonObject, string> describe)
     {
         var name = new Argument<string>("NODE") { Description = "Node id, as listed by \"cluster show\"." };
         name.CompletionSources.Add(_ => NodeIds());
         var by = NodeClient.By("Operator name to record in the event log.");
         var yes = ApiView.YesOption();
-        var command = new Command(what, says) { name, by };
-        if (isAsked) command.Add(yes);
-        var look = new ApiView(desk, command, isWatched: false);
+        var command = new Command(what, description) { name, by };
+        if (needsConfirmation) command.Add(yes);
+        var view = new ApiView(context, command, isWatched: false);
         command.SetAction(async (parse, cancellation) =>
         {
             var node = parse.GetValue(name)!;
-            if (isAsked)
-                await look.ConfirmAsync(parse, parse.GetValue(yes), $"{node} will be fenced and will exit as soon as it learns that it is down.",
+            if (needsConfirmation)
+                await view.ConfirmAsync(parse, parse.GetValue(yes), $"{node} will be fenced and will exit as soon as it learns that it is down.",
                     cancellation).ConfigureAwait(false);
-            return await look.ShowAsync(
+            return await view.ShowAsync(
                 parse, (client, stop) => client.PostAsync($"{Root}/cluster/{what}", new JsonObject { ["node"] = node, ["by"] = parse.GetValue(by) }, stop),
-                answer => tell(node, answer as JsonObject ?? []), cancellation).ConfigureAwait(false);
+                response => describe(node, response as JsonObject ?? []), cancellation).ConfigureAwait(false);
         });
         return command;
     }
@@ -261,24 +261,25 @@ internal sealed class ClusterCommands(CliContext desk)
         {
             since, once,
         };
-        var look = new ApiView(desk, command, isWatched: false);
+        var view = new ApiView(context, command, isWatched: false);
         command.SetAction((parse, cancellation) =>
         {
             long spanMs = 0;
             if (parse.GetValue(since) is { } text && !DurationText.TryParse(text, out spanMs))
                 throw new BadArgumentsException($"--since {text}: The value must be a duration such as 30s, 5min or 1h.");
             long? after = null;
-            return look.FollowAsync(parse, async node =>
+            return view.FollowAsync(parse, async node =>
             {
                 var path = after is { } last ? $"{Root}/events?after={last}&limit=10000" : $"{Root}/events?limit={(spanMs > 0 ? 10_000 : 20)}";
                 if (await node.GetAsync(path, cancellation).ConfigureAwait(false) is not JsonArray events) return false;
-                foreach (var happened in events)
+                foreach (var clusterEvent in events)
                 {
-                    var number = (long)Number(happened!["number"]);
-                    var isOld = after is null && spanMs > 0 && Number(happened["time"]) < (look.Now.ToUnixTimeMilliseconds() - spanMs);
-                    if (!isOld) await parse.InvocationConfiguration.Output.WriteLineAsync(look.AsJson(parse) ? Json(happened) : look.Fit(Line(happened)))
+                    var number = (long)Number(clusterEvent!["number"]);
+                    var isOld = after is null && spanMs > 0 && Number(clusterEvent["time"]) < (view.Now.ToUnixTimeMilliseconds() - spanMs);
+                    if (!isOld) await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? Json(clusterEvent)
+                        : view.Fit(Line(clusterEvent)))
                         .ConfigureAwait(false);
-                    if (ReferenceEquals(happened, events[^1])) after = number;
+                    if (ReferenceEquals(clusterEvent, events[^1])) after = number;
                 }
 
                 after ??= 0;
@@ -289,12 +290,13 @@ internal sealed class ClusterCommands(CliContext desk)
         return command;
     }
 
-    private static string Line(JsonNode happened)
+    private static string Line(JsonNode clusterEvent)
     {
-        var shard = happened["shard"] is { } number ? $"shard {number}" : "";
-        var took = happened["duration_ms"] is { } ms ? Span(Number(ms) / 1000) : "";
-        var by = happened["by"] is { } who ? $" (by {who})" : "";
-        return Visible($"{Time(happened["time"])}  {Text(happened["kind"]),-13}  {Text(happened["node"]),-12}  {shard,-9}  {took,6}  {happened["detail"]}{by}")
+        var shard = clusterEvent["shard"] is { } number ? $"shard {number}" : "";
+        var took = clusterEvent["duration_ms"] is { } ms ? Span(Number(ms) / 1000) : "";
+        var by = clusterEvent["by"] is { } who ? $" (by {who})" : "";
+        var start = $"{Time(clusterEvent["time"])}  {Text(clusterEvent["kind"]),-13}  {Text(clusterEvent["node"]),-12}";
+        return Visible($"{start}  {shard,-9}  {took,6}  {clusterEvent["detail"]}{by}")
             .TrimEnd();
     }
 }

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tool.Cli.Administration;
 /// <summary>
 /// The <c>config plan</c>, <c>config apply</c> and <c>config show</c> commands, which manage the pipeline configuration of a running cluster.
 /// </summary>
-internal sealed class ConfigCommands(CliContext desk)
+internal sealed class ConfigCommands(CliContext context)
 {
     private const string Root = "/api/v1/config";
 
@@ -23,11 +23,11 @@ internal sealed class ConfigCommands(CliContext desk)
         var file = FileArgument();
         var command =
             new Command("plan", "Preview the changes that a pipeline file would make to the running cluster, and their effects. Nothing is applied.") { file };
-        var look = new ApiView(desk, command, isWatched: false, ApiView.LoadTimeout);
+        var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) =>
         {
             var text = InputFiles.PipelineText(parse.GetValue(file)!);
-            return look.ShowAsync(parse, (node, stop) => node.PostAsync($"{Root}/plan", new JsonObject { ["text"] = text }, stop), Describe, cancellation,
+            return view.ShowAsync(parse, (node, stop) => node.PostAsync($"{Root}/plan", new JsonObject { ["text"] = text }, stop), Describe, cancellation,
                 ExitCodeOf);
         });
         HelpWithExamples.AddTo(command, """
@@ -52,14 +52,14 @@ internal sealed class ConfigCommands(CliContext desk)
         {
             file, by, comment, expect, wait,
         };
-        var look = new ApiView(desk, command, isWatched: false, ApiView.LoadTimeout);
+        var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) =>
         {
             var text = InputFiles.PipelineText(parse.GetValue(file)!);
             var body = new JsonObject { ["text"] = text, ["by"] = parse.GetValue(by), ["comment"] = parse.GetValue(comment) };
             if (parse.GetValue(expect) is { } version) body["expected"] = version;
             var limit = TimeSpan.FromSeconds(parse.GetValue(wait));
-            return look.ShowAsync(parse, async (node, stop) =>
+            return view.ShowAsync(parse, async (node, stop) =>
             {
                 var applied = await node.PostAsync($"{Root}/apply", body, stop).ConfigureAwait(false);
                 if (applied is not null && IsTrue(applied["applied"]))
@@ -85,11 +85,11 @@ internal sealed class ConfigCommands(CliContext desk)
         var version = new Argument<long?>("VERSION") { Description = "Version number. [default: the current version]", Arity = ArgumentArity.ZeroOrOne };
         var text = new Option<bool>("--text") { Description = "Print only the pipeline file, exactly as it was applied." };
         var command = new Command("show", "Show the cluster's pipeline versions and the version that each node runs.") { version, text };
-        var look = new ApiView(desk, command, isWatched: false);
-        command.SetAction((parse, cancellation) => look.ShowAsync(
+        var view = new ApiView(context, command, isWatched: false);
+        command.SetAction((parse, cancellation) => view.ShowAsync(
             parse, (node, stop) =>
             node.GetAsync(parse.GetValue(version) is { } number ? $"{Root}?version={number.ToString(CultureInfo.InvariantCulture)}" : Root, stop),
-            answer => parse.GetValue(text) ? answer["text"]!.GetValue<string>().TrimEnd('\n') : History(answer), cancellation, isVerbatim: true));
+            response => parse.GetValue(text) ? response["text"]!.GetValue<string>().TrimEnd('\n') : History(response), cancellation, isVerbatim: true));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics config show
@@ -103,36 +103,36 @@ internal sealed class ConfigCommands(CliContext desk)
     // Returns the nodes that still run an older version when the timeout expires.
     private async Task<JsonArray> WaitForNodesAsync(NodeClient node, long version, TimeSpan limit, CancellationToken cancellation)
     {
-        for (var begun = desk.Time.GetTimestamp(); ;)
+        for (var begun = context.Time.GetTimestamp(); ;)
         {
             var shown = await node.GetAsync(Root, cancellation).ConfigureAwait(false);
             var behind = (shown?["nodes"] as JsonArray ?? []).Where(line => Number(line!["version"]) < version).ToList();
-            if ((shown is not null && behind.Count == 0) || desk.Time.GetElapsedTime(begun) >= limit)
+            if ((shown is not null && behind.Count == 0) || context.Time.GetElapsedTime(begun) >= limit)
                 return new JsonArray([.. behind.Select(line => line!.DeepClone())]);
-            await Task.Delay(PollInterval, desk.Time, cancellation).ConfigureAwait(false);
+            await Task.Delay(PollInterval, context.Time, cancellation).ConfigureAwait(false);
         }
     }
 
-    private static int ExitCodeOf(JsonNode answer) =>
-        IsTrue(answer["refused"]) || answer["conflict"] is not null ? CommandRoot.BadArguments : answer["behind"] is JsonArray { Count: > 0 }
+    private static int ExitCodeOf(JsonNode response) =>
+        IsTrue(response["refused"]) || response["conflict"] is not null ? CommandRoot.BadArguments : response["behind"] is JsonArray { Count: > 0 }
             ? CommandRoot.Failed
         : CommandRoot.Done;
 
-    private static string Describe(JsonNode answer)
+    private static string Describe(JsonNode response)
     {
         List<string> lines = [];
-        if (answer["conflict"] is { } other) return $"Nothing was applied, because the current version is {other}. Run \"analytics config plan\" again.";
-        foreach (var problem in answer["problems"]!.AsArray()) lines.Add(Visible($"Rejected: {problem}"));
-        foreach (var refusal in answer["refusals"]!.AsArray()) lines.Add(Visible($"Rejected: {refusal!["what"]}: {refusal["change"]}: {refusal["effect"]}"));
-        foreach (var change in answer["changes"]!.AsArray()) lines.Add(Visible($"{change!["what"]}: {change["change"]}: {change["effect"]}"));
-        if (answer["routing"] is JsonArray { Count: > 0 } rules)
+        if (response["conflict"] is { } other) return $"Nothing was applied, because the current version is {other}. Run \"analytics config plan\" again.";
+        foreach (var problem in response["problems"]!.AsArray()) lines.Add(Visible($"Rejected: {problem}"));
+        foreach (var refusal in response["refusals"]!.AsArray()) lines.Add(Visible($"Rejected: {refusal!["what"]}: {refusal["change"]}: {refusal["effect"]}"));
+        foreach (var change in response["changes"]!.AsArray()) lines.Add(Visible($"{change!["what"]}: {change["change"]}: {change["effect"]}"));
+        if (response["routing"] is JsonArray { Count: > 0 } rules)
             lines.Add(Visible($"Routing rules that change at an offset: {string.Join(", ", rules.Select(rule => rule!["rule"]))}"));
-        foreach (var warning in answer["warnings"]!.AsArray()) lines.Add(Visible($"Warning: {warning}"));
-        if (IsTrue(answer["unchanged"])) lines.Add($"No changes. The file is equivalent to version {answer["current"]}.");
-        else if (IsTrue(answer["refused"])) lines.Add($"Nothing was changed. Version {answer["current"]} remains active.");
-        else if (answer["version"] is { } version)
+        foreach (var warning in response["warnings"]!.AsArray()) lines.Add(Visible($"Warning: {warning}"));
+        if (IsTrue(response["unchanged"])) lines.Add($"No changes. The file is equivalent to version {response["current"]}.");
+        else if (IsTrue(response["refused"])) lines.Add($"Nothing was changed. Version {response["current"]} remains active.");
+        else if (response["version"] is { } version)
         {
-            var froms = answer["from_offsets"]!.AsArray().ToLookup(from => Number(from!["from"]) > 0);
+            var froms = response["from_offsets"]!.AsArray().ToLookup(from => Number(from!["from"]) > 0);
             var (begun, empty) = (froms[true].ToList(), froms[false].Count());
             foreach (var from in begun.Take(OffsetsShown))
                 lines.Add($"{from!["topic"]}[{from["partition"]}]: Version {version} applies from offset {from["from"]}.");
@@ -140,24 +140,24 @@ internal sealed class ConfigCommands(CliContext desk)
                 lines.Add($"{begun.Count - OffsetsShown} more partitions switch at their next record. Use --json to list them.");
             if (empty > 0) lines.Add($"{empty} empty partitions use version {version} from their first record.");
             lines.Add($"Version {version} was applied.");
-            var behind = answer["behind"]!.AsArray();
+            var behind = response["behind"]!.AsArray();
             lines.Add(behind.Count == 0
                 ? "Every node runs it."
                 : $"It is not yet active on {string.Join(", ", behind.Select(line => $"{line!["node"]} (version {line["version"]})"))}. "
                     + "Check /health and the log there.");
         }
-        else lines.Add($"The file can be applied on top of version {answer["current"]}.");
+        else lines.Add($"The file can be applied on top of version {response["current"]}.");
         return string.Join('\n', lines);
     }
 
-    private static string History(JsonNode answer) => string.Join('\n',
+    private static string History(JsonNode response) => string.Join('\n',
     [
-        answer["text"]!.GetValue<string>().TrimEnd('\n'),
+        response["text"]!.GetValue<string>().TrimEnd('\n'),
         "",
         Render([">version", "applied", "by", "comment"],
-            answer["history"]!.AsArray()
+            response["history"]!.AsArray()
                 .Select(line => (IReadOnlyList<string>)[$"{line!["version"]}", Time(line["applied"]), Text(line["by"]), Text(line["comment"])])),
         "",
-        Render(["node", ">version"], answer["nodes"]!.AsArray().Select(line => (IReadOnlyList<string>)[Text(line!["node"]), $"{line["version"]}"])),
+        Render(["node", ">version"], response["nodes"]!.AsArray().Select(line => (IReadOnlyList<string>)[Text(line!["node"]), $"{line["version"]}"])),
     ]);
 }

@@ -9,7 +9,7 @@ using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 namespace Analytics.Actors.Tool.Cli.Administration;
 
 /// <summary>The <c>dead-letters list, show, replay, discard</c> commands.</summary>
-internal sealed class DeadLetterCommands(CliContext desk)
+internal sealed class DeadLetterCommands(CliContext context)
 {
     private const string Root = "/api/v1/dead-letters";
 
@@ -50,7 +50,7 @@ internal sealed class DeadLetterCommands(CliContext desk)
         var after = new Option<string?>("--after") { Description = "List only dead letters older than this id. Use it for paging.", HelpName = "ID" };
         var command = new Command("list", "List the dead letters of the whole cluster, newest first.") { state, after };
         filter.AddTo(command);
-        var look = new ApiView(desk, command, isWatched: false);
+        var view = new ApiView(context, command, isWatched: false);
         command.SetAction((parse, cancellation) =>
         {
             var limit = filter.Limit(parse) ?? 100;
@@ -58,8 +58,8 @@ internal sealed class DeadLetterCommands(CliContext desk)
                 [.. filter.Given(parse), ("state", parse.GetValue(state)!), ("limit", limit.ToString(CultureInfo.InvariantCulture))];
             if (parse.GetValue(after) is { } last) query = query.Append(("after", last));
             var path = $"{Root}?{string.Join('&', query.Select(pair => $"{pair.Name}={Uri.EscapeDataString(pair.Value)}"))}";
-            return look.ShowAsync(parse, (node, stop) => node.GetAsync(path, stop),
-                letters => Table((JsonArray)letters, parse.GetValue(state)!, limit), cancellation);
+            return view.ShowAsync(parse, (node, stop) => node.GetAsync(path, stop),
+                deadLetters => Table((JsonArray)deadLetters, parse.GetValue(state)!, limit), cancellation);
         });
         return command;
     }
@@ -68,11 +68,11 @@ internal sealed class DeadLetterCommands(CliContext desk)
     {
         var id = new Argument<string>("ID") { Description = "Dead letter id, such as 3-17." };
         var command = new Command("show", "Show one dead letter, its payload, and whether it can be replayed.") { id };
-        var look = new ApiView(desk, command, isWatched: false);
+        var view = new ApiView(context, command, isWatched: false);
         command.SetAction((parse, cancellation) =>
         {
             var path = $"{Root}/{Uri.EscapeDataString(Id(parse.GetValue(id)!))}";
-            return look.ShowAsync(parse, (node, stop) => node.GetAsync(path, stop), Describe, cancellation, isVerbatim: true);
+            return view.ShowAsync(parse, (node, stop) => node.GetAsync(path, stop), Describe, cancellation, isVerbatim: true);
         });
         return command;
     }
@@ -81,7 +81,7 @@ internal sealed class DeadLetterCommands(CliContext desk)
     /// Builds the replay or discard command. It exits with 0 if all selected dead letters were handled. Otherwise it prints the reasons and exits
     /// with 1.
     /// </summary>
-    private Command AdminCommand(string what, string says)
+    private Command AdminCommand(string what, string description)
     {
         var ids = new Argument<string[]>("ID")
         {
@@ -91,9 +91,9 @@ internal sealed class DeadLetterCommands(CliContext desk)
         var filter = new Filter("1000");
         var all = new Option<bool>("--all") { Description = "Select all open dead letters." };
         var by = NodeClient.By("Operator name to record in the log and in the dead letter.");
-        var command = new Command(what, says) { ids, all, by };
+        var command = new Command(what, description) { ids, all, by };
         filter.AddTo(command);
-        var look = new ApiView(desk, command, isWatched: false, CommandTimeout);
+        var view = new ApiView(context, command, isWatched: false, CommandTimeout);
         command.SetAction((parse, cancellation) =>
         {
             var named = (parse.GetValue(ids) ?? []).Select(Id).ToList();
@@ -108,10 +108,10 @@ internal sealed class DeadLetterCommands(CliContext desk)
             foreach (var (name, value) in given) body[name] = value;
             if (limit is { } most) body["limit"] = most;
             if (parse.GetValue(all)) body["all"] = true;
-            return look.ShowAsync(parse, (node, stop) => node.PostAsync($"{Root}/{what}", body, stop), DescribeReceipt, cancellation, receipt =>
+            return view.ShowAsync(parse, (node, stop) => node.PostAsync($"{Root}/{what}", body, stop), DescribeReceipt, cancellation, receipt =>
             {
                 var refused = receipt["refused"]!.AsArray();
-                foreach (var refusal in look.AsJson(parse) ? [] : refused)
+                foreach (var refusal in view.AsJson(parse) ? [] : refused)
                     parse.InvocationConfiguration.Error.WriteLine($"{refusal!["letter"]}: {refusal["why"]}");
                 return refused.Count == 0 ? CommandRoot.Done : CommandRoot.Failed;
             });
@@ -131,35 +131,38 @@ internal sealed class DeadLetterCommands(CliContext desk)
             + (IsTrue(receipt["more"]) ? "\nMore dead letters match. Repeat the command or increase --limit." : "");
     }
 
-    private static string Table(JsonArray letters, string state, int limit) => letters.Count == 0
+    private static string Table(JsonArray deadLetters, string state, int limit) => deadLetters.Count == 0
         ? state == "all" ? "No dead letters." : $"No {state} dead letters."
         : Render(
             ["id", "written", "?state", "topic…", "?position", "station…", "reason", "detail…"],
-            letters.Select(letter => (IReadOnlyList<string>)
+            deadLetters.Select(deadLetter => (IReadOnlyList<string>)
             [
-                Text(letter!["id"]), FormatTime(letter["timestamp"]), Text(letter["state"]), Text(letter["topic"]),
-                $"{letter["partition"]}:{letter["offset"]}.{letter["index"]}",
-                Text(letter["station"]), Text(letter["reason"]), $"{letter["detail"]}",
+                Text(deadLetter!["id"]), FormatTime(deadLetter["timestamp"]), Text(deadLetter["state"]), Text(deadLetter["topic"]),
+                $"{deadLetter["partition"]}:{deadLetter["offset"]}.{deadLetter["index"]}",
+                Text(deadLetter["station"]), Text(deadLetter["reason"]), $"{deadLetter["detail"]}",
             ]))
-        + (letters.Count == limit ? $"\nTo list older dead letters, add --after {letters[^1]!["id"]}" : "");
+        + (deadLetters.Count == limit ? $"\nTo list older dead letters, add --after {deadLetters[^1]!["id"]}" : "");
 
-    private static string Describe(JsonNode letter)
+    private static string Describe(JsonNode deadLetter)
     {
         var text = new StringBuilder();
         void Line(string name, string value) => text.Append(CultureInfo.InvariantCulture, $"{name,-10} {value}\n");
-        Line("id", $"{letter["id"]}, {letter["state"]}{(letter["changed_by"] is { } by ? $" by {by} at {FormatTime(letter["changed"])}" : "")}");
+        var changed = deadLetter["changed_by"] is { } by ? $" by {by} at {FormatTime(deadLetter["changed"])}" : "";
+        Line("id", $"{deadLetter["id"]}, {deadLetter["state"]}{changed}");
         Line("source",
-            $"{letter["topic"]} partition {letter["partition"]} offset {letter["offset"]} item {letter["index"]} (incarnation {letter["incarnation"]}), "
-                + $"timestamp {FormatTime(letter["record_timestamp"])}");
-        if (letter["station"] is { } station) Line("station", Visible(Text(station)));
-        Line("reason", $"{letter["reason"]}: {Visible(Text(letter["detail"]))}");
-        Line("written", FormatTime(letter["timestamp"]));
-        if (letter["replay_of"] is { } replayed) Line("replay of", $"{replayed}");
-        Line("replay", letter["not_replayable"] is { } why ? $"cannot be replayed: {why}" : "possible");
-        var bytes = Convert.FromBase64String(letter["bytes"]!.ToString());
+            $"{deadLetter["topic"]} partition {deadLetter["partition"]} offset {deadLetter["offset"]} item {deadLetter["index"]} "
+            + $"(incarnation {deadLetter["incarnation"]}), "
+                + $"timestamp {FormatTime(deadLetter["record_timestamp"])}");
+        if (deadLetter["station"] is { } station) Line("station", Visible(Text(station)));
+        Line("reason", $"{deadLetter["reason"]}: {Visible(Text(deadLetter["detail"]))}");
+        Line("written", FormatTime(deadLetter["timestamp"]));
+        if (deadLetter["replay_of"] is { } replayed) Line("replay of", $"{replayed}");
+        Line("replay", deadLetter["not_replayable"] is { } why ? $"cannot be replayed: {why}" : "possible");
+        var bytes = Convert.FromBase64String(deadLetter["bytes"]!.ToString());
         Line("payload",
-            $"{letter["holds"]}, {letter["length"]} bytes, "
-                + $"crc32c {letter["crc32c"]}{(bytes.Length < letter["length"]!.GetValue<long>() ? $"; truncated to the first {bytes.Length} bytes" : "")}");
+            $"{deadLetter["holds"]}, {deadLetter["length"]} bytes, "
+                + $"crc32c {deadLetter["crc32c"]}"
+                + (bytes.Length < deadLetter["length"]!.GetValue<long>() ? $"; truncated to the first {bytes.Length} bytes" : ""));
         if (bytes.Length == 0) return text.ToString().TrimEnd();
         text.Append('\n').Append(Visible(Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, ShownMax)), keepLines: true));
         if (bytes.Length > ShownMax) text.Append(CultureInfo.InvariantCulture, $"\n... {bytes.Length - ShownMax} more bytes (use --json to see them)");

@@ -8,7 +8,7 @@ using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 namespace Analytics.Actors.Tool.Cli.Administration;
 
 /// <summary>The <c>log tail</c> command: prints the latest log lines of all nodes, merged by time.</summary>
-internal sealed class LogCommand(CliContext desk)
+internal sealed class LogCommand(CliContext context)
 {
     private const int DefaultLimit = 50, LimitMax = 10_000;
 
@@ -29,7 +29,7 @@ internal sealed class LogCommand(CliContext desk)
         {
             node, level, station, limit.Current, limit.Released, follow,
         };
-        var look = new ApiView(desk, tail, isWatched: false);
+        var view = new ApiView(context, tail, isWatched: false);
         tail.SetAction((parse, cancellation) =>
         {
             limit.Require(parse, LimitMax);
@@ -46,7 +46,7 @@ internal sealed class LogCommand(CliContext desk)
             if (parse.GetValue(node) is { } name) query.Add($"node={Uri.EscapeDataString(name)}");
             if (parse.GetValue(station) is { } id) query.Add($"station={Uri.EscapeDataString(id)}");
             var known = new Dictionary<string, long>(StringComparer.Ordinal);
-            return look.FollowAsync(parse, async client =>
+            return view.FollowAsync(parse, async client =>
             {
                 var isFirst = known.Count == 0;
                 var from = isFirst ? $"limit={most}" : $"after={known.Values.Max() - SkewMicroseconds}&limit=10000";
@@ -61,7 +61,7 @@ internal sealed class LogCommand(CliContext desk)
                 foreach (var line in isFirst ? wanted.TakeLast(most) : wanted)
                 {
                     known[Text(line!["node"])] = (long)Number(line["number"]);
-                    await parse.InvocationConfiguration.Output.WriteLineAsync(look.AsJson(parse) ? Json(line) : look.Fit(Line(line))).ConfigureAwait(false);
+                    await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? Json(line) : view.Fit(Line(line))).ConfigureAwait(false);
                 }
 
                 if (known.Count == 0) known[""] = 0;

@@ -10,7 +10,7 @@ using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 namespace Analytics.Actors.Tool.Cli.Administration;
 
 /// <summary>The <c>modules list, try, new, reload</c> commands, for module authors and operators.</summary>
-internal sealed class ModuleCommands(CliContext desk)
+internal sealed class ModuleCommands(CliContext context)
 {
     private const string Root = "/api/v1";
     private const int ShownMax = 140;
@@ -20,7 +20,7 @@ internal sealed class ModuleCommands(CliContext desk)
     {
         var command = new Command("modules", "Create, try, list and reload analysis modules.")
         {
-            List(), new TryCommand(desk).Command(), New(), Reload(),
+            List(), new TryCommand(context).Command(), New(), Reload(),
         };
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -34,8 +34,8 @@ internal sealed class ModuleCommands(CliContext desk)
     private Command List()
     {
         var command = new Command("list", "List the cluster's modules with their state, code, version, calls, errors and mean call duration.");
-        var look = new ApiView(desk, command);
-        command.SetAction((parse, cancellation) => look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/modules", stop), Describe, cancellation));
+        var view = new ApiView(context, command);
+        command.SetAction((parse, cancellation) => view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/modules", stop), Describe, cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics modules list --watch
@@ -94,11 +94,11 @@ internal sealed class ModuleCommands(CliContext desk)
         (module["calls"] as JsonObject ?? []).Where(outcome => outcomes.Length == 0 || outcomes.Contains(outcome.Key)).Select(outcome => Number(outcome.Value));
 
     // Windows are long, so a long list is reduced to its last entry, which is the newest.
-    internal static string Summarize(JsonObject members, string more = "; use --json to see all") => string.Join('\n', members.Select(member =>
+    internal static string Summarize(JsonObject fields, string more = "; use --json to see all") => string.Join('\n', fields.Select(field =>
     {
-        var text = member.Value is JsonArray { Count: > ListMax } list ? $"{list.Count} entries, last: {(list[^1] is { } last ? Json(last) : "null")}"
-            : member.Value is { } value ? Json(value) : "null";
-        return $"  {Visible(member.Key)}: {Visible(text.Length <= ShownMax ? text : $"{text[..ShownMax]}... ({text.Length} characters{more})")}";
+        var text = field.Value is JsonArray { Count: > ListMax } list ? $"{list.Count} entries, last: {(list[^1] is { } last ? Json(last) : "null")}"
+            : field.Value is { } value ? Json(value) : "null";
+        return $"  {Visible(field.Key)}: {Visible(text.Length <= ShownMax ? text : $"{text[..ShownMax]}... ({text.Length} characters{more})")}";
     }));
 
     private Command Reload()
@@ -107,14 +107,14 @@ internal sealed class ModuleCommands(CliContext desk)
         var by = NodeClient.By("Operator name to record in the event log.");
         var command =
             new Command("reload", "Reload a module's code and batch handler on every node. A node that cannot load them keeps the previous code.") { name, by };
-        var look = new ApiView(desk, command, isWatched: false, ApiView.LoadTimeout);
-        command.SetAction((parse, cancellation) => look.ShowAsync(
+        var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
+        command.SetAction((parse, cancellation) => view.ShowAsync(
             parse, (node, stop) =>
             node.PostAsync($"{Root}/modules/reload", new JsonObject { ["module"] = parse.GetValue(name), ["by"] = parse.GetValue(by) }, stop),
-            answer => string.Join('\n',
-                answer["nodes"]!.AsArray()
+            response => string.Join('\n',
+                response["nodes"]!.AsArray()
                     .Select(node => Visible($"{node!["node"]}: {(node["problem"] is { } problem ? $"kept the previous code: {problem}" : "reloaded")}"))),
-            cancellation, answer => answer["nodes"]!.AsArray().All(node => node!["problem"] is null) ? CommandRoot.Done : CommandRoot.Failed));
+            cancellation, response => response["nodes"]!.AsArray().All(node => node!["problem"] is null) ? CommandRoot.Done : CommandRoot.Failed));
         return command;
     }
 

@@ -60,16 +60,16 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     }
 
     /// <summary>Creates a client with the address and the credentials in a command's options.</summary>
-    public static HttpClient Connect(ParseResult parse, TimeSpan answerLimit) => Connect(
+    public static HttpClient Connect(ParseResult parse, TimeSpan timeout) => Connect(
         parse.GetValue<string>(AddressName)!, parse.GetValue(Token) ?? Environment.GetEnvironmentVariable(TokenVariable),
-        parse.GetValue(Ca), parse.GetValue(Certificate), parse.GetValue(Key), CliInvocation.Timeout(parse, answerLimit));
+        parse.GetValue(Ca), parse.GetValue(Certificate), parse.GetValue(Key), CliInvocation.Timeout(parse, timeout));
 
     /// <summary>Creates a client with the token from the environment, if there is one.</summary>
-    public static HttpClient Connect(string address, TimeSpan answerLimit) =>
-        Connect(address, Environment.GetEnvironmentVariable(TokenVariable), null, null, null, answerLimit);
+    public static HttpClient Connect(string address, TimeSpan timeout) =>
+        Connect(address, Environment.GetEnvironmentVariable(TokenVariable), null, null, null, timeout);
 
     /// <exception cref="BadArgumentsException">The address is invalid, or a file cannot be used.</exception>
-    public static HttpClient Connect(string address, string? token, string? ca, string? certificate, string? key, TimeSpan answerLimit)
+    public static HttpClient Connect(string address, string? token, string? ca, string? certificate, string? key, TimeSpan timeout)
     {
         if (key is not null && certificate is null) throw new BadArgumentsException("--key requires --certificate.");
         // A bare number such as 8002 would be parsed as an IPv4 address, which the user does not intend.
@@ -85,7 +85,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         if (certificate is not null)
             handler.SslOptions.ClientCertificateContext = SslStreamCertificateContext.Create(
                 Pem("--certificate", certificate, () => X509Certificate2.CreateFromPemFile(certificate, key)), null, offline: true);
-        var http = new HttpClient(handler) { BaseAddress = uri, Timeout = answerLimit };
+        var http = new HttpClient(handler) { BaseAddress = uri, Timeout = timeout };
         if (string.IsNullOrWhiteSpace(token)) return http;
         // An invalid token cannot be sent, and the message must not show it.
         if (!AccessOptions.IsBearer(token.Trim())) throw new BadArgumentsException($"--token: The value must be a JWT, or {AccessOptions.TokenForm}.");
@@ -124,28 +124,28 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     {
         try
         {
-            using var answer = await request().ConfigureAwait(false);
-            var text = await answer.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
+            using var response = await request().ConfigureAwait(false);
+            var text = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
             var body = JsonNode.Parse(text, documentOptions: Deep);
             // A command may send two requests for one view. The same warning is printed only once, until all nodes respond again.
-            var nowSilent = answer.Headers.TryGetValues(ClusterRoutes.UnreachableHeader, out var silent)
+            var nowSilent = response.Headers.TryGetValues(ClusterRoutes.UnreachableHeader, out var silent)
                 ? string.Join(", ", silent.SelectMany(nodes => nodes.Split(',')))
                 : "";
             if (nowSilent.Length > 0 && nowSilent != reportedUnreachable)
                 await ReportAsync($"No response from {nowSilent}. The affected data comes from the database or is missing.").ConfigureAwait(false);
             reportedUnreachable = nowSilent;
-            if (answer.IsSuccessStatusCode && body is not null) return body;
+            if (response.IsSuccessStatusCode && body is not null) return body;
             var why = body is JsonObject failure ? failure["error"]?.ToString() ?? text : text;
             // A command that fails silently would look like a command that has no output.
             if (string.IsNullOrWhiteSpace(why) || body is null)
-                why = $"The node at {http.BaseAddress} returned HTTP {(int)answer.StatusCode} without a reason. Retry, or try another node with --address.";
-            if (answer.StatusCode == HttpStatusCode.Unauthorized) why = http.DefaultRequestHeaders.Authorization is null
+                why = $"The node at {http.BaseAddress} returned HTTP {(int)response.StatusCode} without a reason. Retry, or try another node with --address.";
+            if (response.StatusCode == HttpStatusCode.Unauthorized) why = http.DefaultRequestHeaders.Authorization is null
                 ? $"The node at {http.BaseAddress} requires authentication. Use --token, {TokenVariable} or --certificate."
                 // For a JWT, the node reports why it was rejected.
-                : answer.Headers.WwwAuthenticate.FirstOrDefault()?.Parameter is { Length: > 0 } wrong
+                : response.Headers.WwwAuthenticate.FirstOrDefault()?.Parameter is { Length: > 0 } wrong
                 ? $"The node at {http.BaseAddress} rejected the token (--token or {TokenVariable}): {wrong}"
                 : $"The node at {http.BaseAddress} rejected the token (--token or {TokenVariable}). Use a token from the node's http.tokens setting.";
-            if (answer.StatusCode == HttpStatusCode.BadRequest) throw new BadArgumentsException(why);
+            if (response.StatusCode == HttpStatusCode.BadRequest) throw new BadArgumentsException(why);
             await ReportAsync(why).ConfigureAwait(false);
         }
         catch (HttpRequestException failure)

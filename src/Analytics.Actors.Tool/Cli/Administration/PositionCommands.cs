@@ -8,7 +8,7 @@ using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 namespace Analytics.Actors.Tool.Cli.Administration;
 
 /// <summary>The <c>positions show</c> and <c>positions set</c> commands.</summary>
-internal sealed class PositionCommands(CliContext desk)
+internal sealed class PositionCommands(CliContext context)
 {
     private const string Path = "/api/v1/positions";
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(60);
@@ -25,8 +25,8 @@ internal sealed class PositionCommands(CliContext desk)
     {
         var command = new Command("show",
             "Show the read offsets and gaps of source topics and shard logs. For a partition that no node reads, show the stored offset.");
-        var look = new ApiView(desk, command, isWatched: false, RequestTimeout);
-        command.SetAction((parse, cancellation) => look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Path}?limit=10000", stop), lines => Render(
+        var view = new ApiView(context, command, isWatched: false, RequestTimeout);
+        command.SetAction((parse, cancellation) => view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Path}?limit=10000", stop), lines => Render(
             ["topic…", ">partition", ">next", "?>end", ">lag", "?>incarnation", "state"],
             ((JsonArray)lines).Select(line => (IReadOnlyList<string>)
             [
@@ -47,7 +47,7 @@ internal sealed class PositionCommands(CliContext desk)
         var partition = new Option<int?>("--partition") { Description = "Change only this partition. [default: all partitions]" };
         var by = NodeClient.By("Operator name to record with the change.");
         var command = new Command("set", "Reset the read offsets of a source topic while the nodes are running.") { topic, to, partition, by };
-        var look = new ApiView(desk, command, isWatched: false, RequestTimeout);
+        var view = new ApiView(context, command, isWatched: false, RequestTimeout);
         command.SetAction((parse, cancellation) =>
         {
             if (!PositionText.TryRead(parse.GetValue(to)!, Core.Times.LocalClock.Utc, out var place))
@@ -55,7 +55,7 @@ internal sealed class PositionCommands(CliContext desk)
             if (place.Kind != StartKind.Latest) parse.InvocationConfiguration.Error.WriteLine(RewindWarning);
             var body = new JsonObject { ["topic"] = parse.GetValue(topic), ["to"] = parse.GetValue(to), ["by"] = parse.GetValue(by) };
             if (parse.GetValue(partition) is { } one) body["partition"] = one;
-            return look.ShowAsync(parse, (node, stop) => node.PostAsync(Path, body, stop), lines => string.Join('\n', ((JsonArray)lines).Select(line =>
+            return view.ShowAsync(parse, (node, stop) => node.PostAsync(Path, body, stop), lines => string.Join('\n', ((JsonArray)lines).Select(line =>
                 $"{line!["topic"]}[{line["partition"]}] resumes at offset {line["next"]}{(line["from"] is { } from ? $" instead of {from}" : "")} "
                     + $"(incarnation {line["incarnation"]}).")), cancellation);
         });

@@ -6,15 +6,15 @@ using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 namespace Analytics.Actors.Tool.Cli.Administration;
 
 /// <summary>The <c>shards</c>, <c>batches</c> and <c>sources</c> commands, which show processing progress.</summary>
-internal sealed class ProgressCommands(CliContext desk)
+internal sealed class ProgressCommands(CliContext context)
 {
     private const string Root = "/api/v1";
 
     public Command Shards()
     {
         var command = new Command("shards", "List all shards with their owner, phase, stations, lag and pending work.");
-        var look = new ApiView(desk, command);
-        command.SetAction((parse, cancellation) => look.ShowAsync(parse, GetShardsAsync, shards => Render(
+        var view = new ApiView(context, command);
+        command.SetAction((parse, cancellation) => view.ShowAsync(parse, GetShardsAsync, shards => Render(
             [
                 ">shard", "node…", "phase", "?>epoch", ">stations", "?>in memory", ">lag", ">waiting", ">calls", "?>batches", "?>outbox", "?>checkpoint",
                 "state",
@@ -47,13 +47,13 @@ internal sealed class ProgressCommands(CliContext desk)
         {
             module, open, limit,
         };
-        var look = new ApiView(desk, command);
+        var view = new ApiView(context, command);
         command.SetAction((parse, cancellation) =>
         {
             var most = parse.GetValue(limit);
             OptionRange.Require("--limit", most, 10_000);
             var isAll = parse.GetValue(module) is null && !parse.GetValue(open);
-            return look.ShowAsync(parse, async (node, stop) =>
+            return view.ShowAsync(parse, async (node, stop) =>
             {
                 var found = await node.GetAsync($"{Root}/batches?limit={(isAll ? most : 10_000)}", stop).ConfigureAwait(false) as JsonArray;
                 return found is null
@@ -69,8 +69,8 @@ internal sealed class ProgressCommands(CliContext desk)
                 [
                     Text(batch!["batch_id"]), Text(batch["module"]), Text(batch["node"]), Text(batch["shard"]),
                     batch["handler"] is { } state ? Text(state) : batch["ended"] is not null ? "closed" : IsTrue(batch["open"]) ? "open" : "not announced",
-                    Text(batch["answered"]), Text(batch["expected"]), Ago(batch["opened"], look.Now),
-                    Until(batch["deadline"], look.Now),
+                    Text(batch["answered"]), Text(batch["expected"]), Ago(batch["opened"], view.Now),
+                    Until(batch["deadline"], view.Now),
                     Text(batch["revision"]), string.Join(' ', batch["waits_for"]!.AsArray().Select(Text)),
                 ])), cancellation);
         });
@@ -85,13 +85,13 @@ internal sealed class ProgressCommands(CliContext desk)
     public Command Sources()
     {
         var command = new Command("sources", "List all source partitions with their node, position, end offset, lag, last record and rate.");
-        var look = new ApiView(desk, command);
-        command.SetAction((parse, cancellation) => look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/sources", stop), sources => Render(
+        var view = new ApiView(context, command);
+        command.SetAction((parse, cancellation) => view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/sources", stop), sources => Render(
             ["topic…", ">partition", "node…", ">position", "?>end", ">lag", "?last record", ">age", ">records/s", "state"],
             ((JsonArray)sources).Select(source => (IReadOnlyList<string>)
             [
                 Text(source!["topic"]), Text(source["partition"]), Text(source["node"]), Text(source["position"]), Text(source["end"]), Count(source["lag"]),
-                Time(source["last_record"]), AgeOf(source["last_record"], look.Now), Count(source["records_per_second"]),
+                Time(source["last_record"]), AgeOf(source["last_record"], view.Now), Count(source["records_per_second"]),
                 source["stopped"] is { } stopped ? $"STOPPED: {stopped}"
                     : Number(source["warm"]) > 0 ? $"warming: {Count(source["warm"])} records left"
                     : source["gap"] is { } gap ? $"gap at {Time(gap["at"])}: {gap["reason"]}" : Stale(source),

@@ -10,7 +10,7 @@ using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 namespace Analytics.Actors.Tool.Cli.Administration;
 
 /// <summary>The <c>stations</c> and <c>station ID [why|pause|resume|forget]</c> commands.</summary>
-internal sealed class StationCommands(CliContext desk)
+internal sealed class StationCommands(CliContext context)
 {
     private const string Root = "/api/v1";
 
@@ -28,7 +28,7 @@ internal sealed class StationCommands(CliContext desk)
         {
             prefix, shard, stale, after, limit,
         };
-        var look = new ApiView(desk, command);
+        var view = new ApiView(context, command);
         command.SetAction((parse, cancellation) =>
         {
             var most = parse.GetValue(limit);
@@ -40,7 +40,7 @@ internal sealed class StationCommands(CliContext desk)
             if (parse.GetValue(shard) is { } one) query.Add($"shard={one.ToString(CultureInfo.InvariantCulture)}");
             if (parse.GetValue(after) is { } last) query.Add("after=" + Uri.EscapeDataString(last));
             var path = $"{Root}/{(parse.GetValue(stale) ? "stale-stations" : "stations")}?{string.Join('&', query)}";
-            return look.ShowAsync(parse, (node, stop) => node.GetAsync(path, stop), answer => List(answer, look.Now), cancellation);
+            return view.ShowAsync(parse, (node, stop) => node.GetAsync(path, stop), response => List(response, view.Now), cancellation);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -54,35 +54,35 @@ internal sealed class StationCommands(CliContext desk)
     public Command Station()
     {
         var id = new Argument<string>("ID") { Description = "Station id. The actions why and forget also accept the id of a device in a lookup." };
-        var order = new Argument<string?>("ACTION")
+        var action = new Argument<string?>("ACTION")
         {
             Description = "One of why (diagnose the station), pause, resume or forget. Omit it to show the station.",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        order.AcceptOnlyFromAmong("why", "pause", "resume", "forget");
+        action.AcceptOnlyFromAmong("why", "pause", "resume", "forget");
         var by = NodeClient.By("Your name, for the audit log.");
         var yes = ApiView.YesOption();
         var command = new Command("station",
             "Show a station's windows, module inputs, pending calls and recent outcomes, or diagnose, pause, resume or forget the station.")
         {
-            id, order, by, yes,
+            id, action, by, yes,
         };
-        var look = new ApiView(desk, command);
+        var view = new ApiView(context, command);
         command.SetAction(async (parse, cancellation) =>
         {
             var station = parse.GetValue(id)!;
-            if (parse.GetValue(order) is not { } what)
-                return await look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/station?id={Uri.EscapeDataString(station)}", stop),
-                    answer => Describe(answer, look.Now), cancellation).ConfigureAwait(false);
+            if (parse.GetValue(action) is not { } what)
+                return await view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/station?id={Uri.EscapeDataString(station)}", stop),
+                    response => Describe(response, view.Now), cancellation).ConfigureAwait(false);
             if (what == "why")
-                return await look.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/station/why?id={Uri.EscapeDataString(station)}", stop),
-                    answer => Explain(answer, look.Now), cancellation).ConfigureAwait(false);
+                return await view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/station/why?id={Uri.EscapeDataString(station)}", stop),
+                    response => Explain(response, view.Now), cancellation).ConfigureAwait(false);
             if (what == "forget")
-                await look.ConfirmAsync(parse, parse.GetValue(yes), $"All state of station \"{Visible(station)}\" will be deleted.", cancellation)
+                await view.ConfirmAsync(parse, parse.GetValue(yes), $"All state of station \"{Visible(station)}\" will be deleted.", cancellation)
                     .ConfigureAwait(false);
-            return await look.ShowAsync(
+            return await view.ShowAsync(
                 parse, (node, stop) => node.PostAsync($"{Root}/station/{what}", new JsonObject { ["id"] = station, ["by"] = parse.GetValue(by) }, stop),
-                answer => $"Station \"{Visible(station)}\" (shard {answer["shard"]} on {answer["node"]}) {DescribeEffect(what, answer)}",
+                response => $"Station \"{Visible(station)}\" (shard {response["shard"]} on {response["node"]}) {DescribeEffect(what, response)}",
                 cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
@@ -102,27 +102,27 @@ internal sealed class StationCommands(CliContext desk)
         return command;
     }
 
-    internal static string Explain(JsonNode answer, DateTimeOffset now)
+    internal static string Explain(JsonNode response, DateTimeOffset now)
     {
-        List<string> text = [Visible(Text(answer["summary"]))];
-        foreach (var findings in (answer["findings"] as JsonArray ?? []).GroupBy(finding => Text(finding!["severity"]) == "info" ? "Notes:" : "Problems:"))
+        List<string> text = [Visible(Text(response["summary"]))];
+        foreach (var findings in (response["findings"] as JsonArray ?? []).GroupBy(finding => Text(finding!["severity"]) == "info" ? "Notes:" : "Problems:"))
         {
             text.AddRange(["", findings.Key]);
             foreach (var finding in findings)
             {
                 text.Add($"- {Visible(Text(finding!["what"]))}");
                 foreach (var more in (string[])["detail", "next"])
-                    if (finding[more]?.ToString() is { Length: > 0 } said) text.Add($"  {Visible(said)}");
+                    if (finding[more]?.ToString() is { Length: > 0 } line) text.Add($"  {Visible(line)}");
             }
         }
 
-        var topics = (answer["topics"] as JsonArray ?? []).ToLookup(topic => Text(topic!["state"]) != "nothing");
+        var topics = (response["topics"] as JsonArray ?? []).ToLookup(topic => Text(topic!["state"]) != "nothing");
         if (topics[true].Any()) text.AddRange(["", Render(
             ["topic…", "latest record", ">received", ">latest entry"],
             topics[true].Select(topic => (IReadOnlyList<string>)
                 [Text(topic!["topic"]), Label(topic["state"]), Since(topic["came"]), Since(topic["newest"])]))]);
         if (topics[false].Any()) text.Add($"No data: {string.Join(", ", topics[false].Select(topic => Text(topic!["topic"])))}");
-        var modules = answer["modules"] as JsonArray ?? [];
+        var modules = response["modules"] as JsonArray ?? [];
         if (modules.Count > 0) text.AddRange(["", Render(
             ["module", "state", ">latest call", "detail"],
             modules.Select(module => (IReadOnlyList<string>)[Text(module!["module"]), Label(module["state"]), Since(module["time"]), Text(module["why"])]))]);
@@ -148,11 +148,11 @@ internal sealed class StationCommands(CliContext desk)
         var other => other,
     };
 
-    private static string List(JsonNode answer, DateTimeOffset now)
+    private static string List(JsonNode response, DateTimeOffset now)
     {
-        var lines = answer as JsonArray ?? answer["stations"] as JsonArray ?? [];
+        var lines = response as JsonArray ?? response["stations"] as JsonArray ?? [];
         List<string> text = [];
-        if (answer is JsonObject all)
+        if (response is JsonObject all)
             text.Add($"{Count(all["station_count"])} {(Number(all["station_count"]) == 1 ? "station" : "stations")}"
                 + (lines.Count == 0 && Number(all["station_count"]) > 0 ? " in total, none listed for these options" : ""));
         else if (lines.Count == 0) text.Add("No stations found.");
@@ -168,15 +168,15 @@ internal sealed class StationCommands(CliContext desk)
                 ])));
         }
 
-        if ((answer as JsonObject)?["next"] is { } next) text.Add($"Next page: --after {Visible(Text(next))}");
+        if ((response as JsonObject)?["next"] is { } next) text.Add($"Next page: --after {Visible(Text(next))}");
         return string.Join('\n', text);
     }
 
-    private static string DescribeEffect(string order, JsonNode answer) => order switch
+    private static string DescribeEffect(string action, JsonNode response) => action switch
     {
         "pause" => "is paused. Its windows are still updated, but module calls are skipped.",
         "resume" => "was resumed. Its next record triggers module calls again.",
-        _ when IsTrue(answer["history_deleted"]) => "was deleted with its history. Its next record re-creates it.",
+        _ when IsTrue(response["history_deleted"]) => "was deleted with its history. Its next record re-creates it.",
         _ => "was deleted. Its next record re-creates it.",
     };
 
@@ -232,33 +232,34 @@ internal sealed class StationCommands(CliContext desk)
                 Text(call!["module"]), Text(call["state"]), Text(call["attempts"]), call["captured"] is { } taken ? Ago(taken, now) + " ago" : "-",
                 Until(call["due"], now), Names(call["batches"]),
             ]), TableWidth))]);
-        var answers = station["answers"] as JsonArray ?? [];
-        text.AddRange(LastCalls([.. answers.Select(answer => (JsonObject)answer!)]));
-        if (answers.Count > 0) text.AddRange(["", "recent outcomes", Indented(Render(
+        var outcomes = station["answers"] as JsonArray ?? [];
+        text.AddRange(LastCalls([.. outcomes.Select(outcome => (JsonObject)outcome!)]));
+        if (outcomes.Count > 0) text.AddRange(["", "recent outcomes", Indented(Render(
             ["completed", "module…", "outcome", "?>attempt", "?batch…", "reason"],
-            answers.Select(answer =>
-                (IReadOnlyList<string>)[Ago(answer!["time"], now) + " ago", Text(answer["module"]), Label(answer["outcome"]), Text(answer["attempt"]),
-                    Text(answer["batch_id"]), Text(answer["reason"])]), TableWidth))]);
+            outcomes.Select(outcome =>
+                (IReadOnlyList<string>)[Ago(outcome!["time"], now) + " ago", Text(outcome["module"]), Label(outcome["outcome"]), Text(outcome["attempt"]),
+                    Text(outcome["batch_id"]), Text(outcome["reason"])]), TableWidth))]);
         return string.Join('\n', text);
     }
 
     // Lists the module calls of the latest record that has a batch, in execution order.
-    private static IEnumerable<string> LastCalls(IReadOnlyList<JsonObject> answers)
+    private static IEnumerable<string> LastCalls(IReadOnlyList<JsonObject> outcomes)
     {
-        if (answers.Select(answer => answer["batch_id"]).FirstOrDefault(batch => batch is not null)?.GetValue<string>() is not { } record) return [];
+        if (outcomes.Select(outcome => outcome["batch_id"]).FirstOrDefault(batch => batch is not null)?.GetValue<string>() is not { } record) return [];
         // The newest outcome comes first, and two calls may start in the same millisecond.
-        var wave = answers.Where(answer => Text(answer["batch_id"]) == record).Reverse().OrderBy(answer => Number(answer["began"] ?? answer["time"])).ToList();
-        var first = Number(wave[0]["began"] ?? wave[0]["time"]);
+        var plan = outcomes.Where(outcome => Text(outcome["batch_id"]) == record).Reverse().OrderBy(outcome => Number(outcome["began"] ?? outcome["time"]))
+            .ToList();
+        var first = Number(plan[0]["began"] ?? plan[0]["time"]);
         static string Milliseconds(double ms) => ms < 1 ? "<1 ms" : ms.ToString("0 ms", CultureInfo.InvariantCulture);
         return ["", $"modules called for {Visible(record)}", Indented(Render(
             ["module…", "after…", ">start offset", ">duration", "outcome", "missing topics…"],
-            wave.Select(answer => (IReadOnlyList<string>)
+            plan.Select(outcome => (IReadOnlyList<string>)
             [
-                Text(answer["module"]), Names(answer["after"]), answer["began"] is { } began ? Milliseconds(Number(began) - first) : "-",
+                Text(outcome["module"]), Names(outcome["after"]), outcome["began"] is { } began ? Milliseconds(Number(began) - first) : "-",
                 // Nodes of earlier releases report only took_ms.
-                answer["took_us"] is { } us ? ModuleCommands.CallDuration(Number(us) / 1_000)
-                    : answer["took_ms"] is { } ms ? Milliseconds(Number(ms)) : "-",
-                Label(answer["outcome"]), Names(answer["without"]),
+                outcome["took_us"] is { } us ? ModuleCommands.CallDuration(Number(us) / 1_000)
+                    : outcome["took_ms"] is { } ms ? Milliseconds(Number(ms)) : "-",
+                Label(outcome["outcome"]), Names(outcome["without"]),
             ]), TableWidth))];
     }
 

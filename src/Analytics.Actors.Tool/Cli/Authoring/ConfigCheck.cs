@@ -34,17 +34,17 @@ internal static class ConfigCheck
         var node = NodeConfiguration.ReadWith(pipelinePath, nodeConfigPath, environment, []);
         var file = pipelinePath ?? node.Options?.Pipeline ?? InputFiles.DefaultPipeline;
         var pipeline = ConfigurationFile.ReadPipeline(file);
-        List<ConfigurationProblem> problems = [.. pipeline.Problems, .. node.Problems], doubts = [.. pipeline.Configuration?.Warnings ?? []];
+        List<ConfigurationProblem> problems = [.. pipeline.Problems, .. node.Problems], softProblems = [.. pipeline.Configuration?.Warnings ?? []];
         if (pipeline.Configuration is { } read && node.Options is { } options)
         {
             // A pipeline that is specified without a node configuration may be meant for other nodes, so a mismatch is only a warning.
-            (pipelinePath is null || node.IsChosen ? problems : doubts).AddRange(PipelineCheck.Compare(file, read, options));
+            (pipelinePath is null || node.IsChosen ? problems : softProblems).AddRange(PipelineCheck.Compare(file, read, options));
             if (problems.Count == 0) problems.AddRange(CheckCode(file, read, options.Code));
         }
 
         IReadOnlyList<string> warnings =
         [
-            .. doubts.Select(doubt => $"{doubt.File}: {doubt.Path}: warning: value \"{doubt.Value}\": {doubt.Rule}"),
+            .. softProblems.Select(problem => $"{problem.File}: {problem.Path}: warning: value \"{problem.Value}\": {problem.Rule}"),
             .. (pipeline.Configuration is { } given ? ModuleCatalog.WithoutCode(given) : []).Select(name =>
                 $"{file}: modules.{name}: warning: the module is enabled but has no \"code\" and is not built in, so it returns no results "
                 + $"({CallOutcome.NoCode})"),

@@ -121,10 +121,10 @@ internal static class ConfigImport
         string nodeFile, string pipelineFile, ImportResult imported, IReadOnlyList<UnparsedLine> rest, IReadOnlyList<ImportRemark> remarks, bool hasBrokers,
         TextWriter output)
     {
-        foreach (var (fate, title) in new[] { (KeyOutcome.Taken, "Imported"), (KeyOutcome.NotNeeded, "Not needed"),
+        foreach (var (outcome, title) in new[] { (KeyOutcome.Taken, "Imported"), (KeyOutcome.NotNeeded, "Not needed"),
             (KeyOutcome.Refused, "Cannot be imported"), (KeyOutcome.NotKnown, "Value unknown, not written") })
         {
-            var keys = imported.Keys.Where(key => key.Fate == fate).ToList();
+            var keys = imported.Keys.Where(key => key.Outcome == outcome).ToList();
             if (keys.Count == 0) continue;
             output.WriteLine($"{title}:");
             foreach (var key in keys) output.WriteLine($"  {key.Key}: {key.Text}");
@@ -151,7 +151,13 @@ internal static class ConfigImport
         ["keys"] = new JsonArray([.. imported.Keys.Select(key => (JsonNode)new JsonObject
         {
             ["key"] = key.Key,
-            ["fate"] = key.Fate switch { KeyOutcome.Taken => "taken", KeyOutcome.NotNeeded => "not_needed", KeyOutcome.Refused => "refused", _ => "not_known" },
+            ["fate"] = key.Outcome switch
+            {
+                KeyOutcome.Taken => "taken",
+                KeyOutcome.NotNeeded => "not_needed",
+                KeyOutcome.Refused => "refused",
+                _ => "not_known",
+            },
             ["text"] = key.Text,
         })]),
         ["look_through"] = new JsonArray([.. remarks.Select(remark => (JsonNode)new JsonObject { ["line"] = remark.Line, ["text"] = remark.Text })]),

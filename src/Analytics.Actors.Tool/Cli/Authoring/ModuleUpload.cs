@@ -67,13 +67,13 @@ internal sealed record ModuleUpload(
     public ModuleUpload? Of(string station)
     {
         if (Payload is not null) return Names(Payload, station) ? this : null;
-        var its = this with
+        var filtered = this with
         {
             Results = [.. Results.Where(result => result.Key == station)],
             Failed = [.. Failed.Where(failed => failed == station)],
             Missing = [.. Missing.Where(missing => missing == station)],
         };
-        return its.Results.Count + its.Failed.Count + its.Missing.Count == 0 ? null : its;
+        return filtered.Results.Count + filtered.Failed.Count + filtered.Missing.Count == 0 ? null : filtered;
     }
 
     // A handler may use some of the standard names, and its other fields must not be hidden then.
@@ -112,9 +112,9 @@ internal sealed record ModuleUpload(
         switch (value.ValueKind)
         {
             case JsonValueKind.Object:
-                var members = new JsonObject();
-                foreach (var member in value.EnumerateObject()) members[member.Name] = Read(member.Value);
-                return members;
+                var fields = new JsonObject();
+                foreach (var field in value.EnumerateObject()) fields[field.Name] = Read(field.Value);
+                return fields;
             case JsonValueKind.Array:
                 return new JsonArray([.. value.EnumerateArray().Select(Read)]);
             default:

@@ -20,7 +20,7 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
     private const long RecordWaitMs = 3_600_000;
     private const int StationsMax = 10_000;
 
-    private readonly HashSet<string> stations = new(StringComparer.Ordinal), answered = new(StringComparer.Ordinal);
+    private readonly HashSet<string> stations = new(StringComparer.Ordinal), manualModules = new(StringComparer.Ordinal);
     private IOfflineObserver? trace;
     private ModuleInput? latest, found;
     private string? whyNotCalled;
@@ -32,10 +32,10 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
     public ModuleInput Find(PastRecords past, TextWriter error, CancellationToken cancellation)
     {
         OfflineRun.Run(past with { Lines = Lines(past.Lines) }, this, error, cancellation);
-        if (answered.Count == 0) return found ?? throw NotFound();
+        if (manualModules.Count == 0) return found ?? throw NotFound();
 
         // Only a trace lets calls wait for the "answer" lines of a file.
-        answered.UnionWith(past.Lines.Select(AnsweredModule).OfType<string>());
+        manualModules.UnionWith(past.Lines.Select(ManualModuleOf).OfType<string>());
         (found, latest, whyNotCalled, isClosed) = (null, null, null, false);
         TraceFile.RunTimed(pipeline, new Dictionary<string, IModule>(), past.File ?? "records", past.Lines, TextWriter.Null,
             settleMs: OfflineRunner.SettleMs, decorate: inner =>
@@ -51,27 +51,27 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
         if (isClosed) return PastCalls.Skipped;
         var isWanted = call.Module.Name == module.Name;
         if (isWanted) Note(call.Input);
-        return trace is not null && answered.Contains(call.Module.Name) ? trace.OnCall(runner, call)
+        return trace is not null && manualModules.Contains(call.Module.Name) ? trace.OnCall(runner, call)
             : isWanted && !calls.IsCalledInLeadIn(module.Name) ? PastCalls.Skipped
             : calls.Run(call);
     }
 
     public void OnRecord(in LogRecord record) => hasReachedRecord |= batch?.Record == new RecordAddress(record.Partition, record.Offset);
 
-    public void OnEvent(OfflineRunner runner, ShardEvent happened)
+    public void OnEvent(OfflineRunner runner, ShardEvent shardEvent)
     {
-        if (isClosed || batch is not { IsFoundByTime: false } || happened is not LocalOutcomeReported { Answer: var answer }) return;
-        if (answer.Module != module.Name || answer.BatchId != batch.Id) return;
-        if (stations.Count < StationsMax) stations.Add(answer.Station);
-        if (answer.Station != station) return;
+        if (isClosed || batch is not { IsFoundByTime: false } || shardEvent is not LocalOutcomeReported { Message: var outcome }) return;
+        if (outcome.Module != module.Name || outcome.BatchId != batch.Id) return;
+        if (stations.Count < StationsMax) stations.Add(outcome.Station);
+        if (outcome.Station != station) return;
         // The outcome belongs to the station's latest call, which may have served several batches.
-        if (answer.Attempt > 0) Found(latest!, answer.HasWindowStartMs ? KafkaLeadIn.BatchSpanMs(module) + module.Batch.RetentionMs : null);
-        else whyNotCalled = answer.Reason;
+        if (outcome.Attempt > 0) Found(latest!, outcome.HasWindowStartMs ? KafkaLeadIn.BatchSpanMs(module) + module.Batch.RetentionMs : null);
+        else whyNotCalled = outcome.Reason;
     }
 
-    private static string? AnsweredModule(RecordedLine line) =>
-        line.Answer is not { } answer ? null
-        : answer.ValueKind == System.Text.Json.JsonValueKind.Object && answer.TryGetProperty("module", out var name) ? name.ToString() : "";
+    private static string? ManualModuleOf(RecordedLine line) =>
+        line.Outcome is not { } outcome ? null
+        : outcome.ValueKind == System.Text.Json.JsonValueKind.Object && outcome.TryGetProperty("module", out var name) ? name.ToString() : "";
 
     private void Note(ModuleInput input)
     {
@@ -96,8 +96,8 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
     {
         foreach (var line in lines)
         {
-            if (AnsweredModule(line) is { } name) answered.Add(name);
-            isClosed |= answered.Count > 0 || line.VirtualTimeMs > endMs;
+            if (ManualModuleOf(line) is { } name) manualModules.Add(name);
+            isClosed |= manualModules.Count > 0 || line.VirtualTimeMs > endMs;
             if (isClosed) yield break;
             yield return line;
             if (hasReachedRecord) endMs = Math.Min(endMs, line.VirtualTimeMs + RecordWaitMs);

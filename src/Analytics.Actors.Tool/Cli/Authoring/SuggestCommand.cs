@@ -34,14 +34,14 @@ internal sealed class SuggestCommand
         {
             source, topic, limit.Current, limit.Released, write, encoding,
         };
-        var platform = new KafkaTarget.Options(command);
+        var kafka = new KafkaTarget.Options(command);
         TableOptions.AddTo(command);
         command.SetAction(async (parse, cancellation) =>
         {
             var given = parse.GetValue(source)!;
             var (pipeline, name, records) = given == "-" || File.Exists(given)
-                ? OfFile(parse, platform.PipelineFile(parse), given)
-                : await OfKafkaAsync(parse, platform, given, cancellation).ConfigureAwait(false);
+                ? OfFile(parse, kafka.PipelineFile(parse), given)
+                : await OfKafkaAsync(parse, kafka, given, cancellation).ConfigureAwait(false);
             if (records.Count == 0) throw new BadArgumentsException($"{given} contains no records to sample.");
             // Times without a zone use the time zone of the file that receives the declaration.
             var clock = parse.GetValue(write) is not { } into ? pipeline.TimeZone
@@ -52,10 +52,10 @@ internal sealed class SuggestCommand
             await output.WriteLineAsync($"{suggested.Text}\n").ConfigureAwait(false);
             foreach (var (declaration, input) in suggested.Inputs)
             {
-                var members = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
-                members.Remove("_data_quality");
+                var fields = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
+                fields.Remove("_data_quality");
                 var title = $"Window of station {Tables.Visible(input.Station)}{(suggested.Names.Count > 1 ? $" in {declaration}" : "")}";
-                await output.WriteLineAsync($"{title}\n{ModuleCommands.Summarize(members, "")}\n").ConfigureAwait(false);
+                await output.WriteLineAsync($"{title}\n{ModuleCommands.Summarize(fields, "")}\n").ConfigureAwait(false);
             }
 
             await output.WriteLineAsync(HelpText.AsTyped(parse.GetValue(write) is { } file
@@ -104,12 +104,12 @@ internal sealed class SuggestCommand
     private async Task<(PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records)> OfKafkaAsync(
         ParseResult parse, KafkaTarget.Options options, string name, CancellationToken cancellation)
     {
-        using var platform = await options.FindAsync(parse, "analytics-suggest", cancellation).ConfigureAwait(false);
-        var found = await RecordsCommand.ReadAsync(platform, name, SampleSize(parse), null, record => record,
+        using var kafka = await options.FindAsync(parse, "analytics-suggest", cancellation).ConfigureAwait(false);
+        var found = await RecordsCommand.ReadAsync(kafka, name, SampleSize(parse), null, record => record,
             parse.InvocationConfiguration.Error, cancellation)
             .ConfigureAwait(false);
         using var lines = new MemoryStream(Encoding.UTF8.GetBytes(string.Join('\n', found.Select(record => record.Line))));
-        return (platform.Pipeline, name, [.. new RecordedLines(name).Read(lines)]);
+        return (kafka.Pipeline, name, [.. new RecordedLines(name).Read(lines)]);
     }
 
     /// <summary>Adds the declarations to a pipeline file. The file stays unchanged if it has them already, or if they conflict with its content.</summary>

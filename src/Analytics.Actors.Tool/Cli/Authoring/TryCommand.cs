@@ -51,23 +51,23 @@ internal sealed class TryCommand
     {
         Description = "Call the module again whenever its code, code next to it or one of its \"files\" is saved.",
     };
-    private readonly CliContext desk;
-    private readonly ApiView look;
+    private readonly CliContext context;
+    private readonly ApiView apiView;
     private readonly Command command;
     private readonly KafkaTarget.Options kafka;
 
     // Standard input can be read only once.
     private PastRecords? piped;
 
-    public TryCommand(CliContext desk)
+    public TryCommand(CliContext context)
     {
-        this.desk = desk;
+        this.context = context;
         command = new Command("try", "Call a module once locally and print its input and its result or traceback. Nothing is uploaded.")
         {
             name, records, encoding, topic, station, at, watch, pipeline, config, set,
         };
         TableOptions.AddTo(command);
-        look = new ApiView(desk, command, isWatched: false);
+        apiView = new ApiView(context, command, isWatched: false);
         kafka = new KafkaTarget.Options(command);
     }
 
@@ -127,7 +127,7 @@ internal sealed class TryCommand
 
                 await error.WriteLineAsync("\nWaiting for file changes. Press Ctrl-C to stop.").ConfigureAwait(false);
                 await error.FlushAsync(cancellation).ConfigureAwait(false);
-                var file = await saved.NextAsync(desk.Time, cancellation).ConfigureAwait(false);
+                var file = await saved.NextAsync(context.Time, cancellation).ConfigureAwait(false);
                 await error.WriteLineAsync($"\n{Visible(Path.GetRelativePath(".", file))} was saved.").ConfigureAwait(false);
             }
         }, cancellation);
@@ -140,7 +140,7 @@ internal sealed class TryCommand
         var error = parse.InvocationConfiguration.Error;
         using var target = isRecorded || parse.GetValue(at) is null ? null
             : await kafka.FindAsync(parse, "analytics-try", cancellation, parse.GetValue(set)).ConfigureAwait(false);
-        var nowMs = desk.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var nowMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var log = target is null ? null : new KafkaRecordSource(target, nowMs, error);
         var configured = target?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
         if (!configured.Modules.ContainsKey(wanted))
@@ -165,13 +165,13 @@ internal sealed class TryCommand
         else
         {
             var id = parse.GetValue(station)!;
-            var shown = await look.WithNodeAsync(parse, async node =>
+            var shown = await apiView.WithNodeAsync(parse, async node =>
             {
                 try
                 {
-                    var answer = await node.GetAsync(
+                    var response = await node.GetAsync(
                         $"/api/v1/station?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(wanted)}", cancellation).ConfigureAwait(false);
-                    if (answer?["input"] is JsonObject members) given = ReceivedInput.Of(members, state: answer["state"]);
+                    if (response?["input"] is JsonObject fields) given = ReceivedInput.Of(fields, state: response["state"]);
                     return given is null ? CommandRoot.Failed : CommandRoot.Done;
                 }
                 catch (BadArgumentsException refused)
@@ -187,7 +187,7 @@ internal sealed class TryCommand
         }
 
         var limit = TimeSpan.FromMilliseconds(configured.Modules[wanted].CallTimeoutMs);
-        var view = new CallView(look.AsJson(parse), parse.InvocationConfiguration.Output, error) { StopsAtState = isPast && !stateful.Contains(wanted) };
+        var view = new CallView(apiView.AsJson(parse), parse.InvocationConfiguration.Output, error) { StopsAtState = isPast && !stateful.Contains(wanted) };
         if (await CallAsync(module, given!, limit, view, cancellation).ConfigureAwait(false) is { } code) return code;
         await error.WriteLineAsync($"{wanted} keeps private state. Repeating its earlier calls, from an empty state at the oldest record.")
             .ConfigureAwait(false);

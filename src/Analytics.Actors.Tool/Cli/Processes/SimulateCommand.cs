@@ -19,19 +19,19 @@ internal static class SimulateCommand
     private const int UnacknowledgedMax = 10_000, RecordsAtOnce = 2_000;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5), ReportInterval = TimeSpan.FromSeconds(10), Limit = TimeSpan.FromSeconds(10);
 
-    public static async Task<int> RunAsync(SimulateRequest request, KafkaTarget platform, TextWriter output, CancellationToken cancellation)
+    public static async Task<int> RunAsync(SimulateRequest request, KafkaTarget target, TextWriter output, CancellationToken cancellation)
     {
-        var partitions = await TopicsAsync(platform.Kafka, output, cancellation).ConfigureAwait(false);
-        using var room = new SemaphoreSlim(UnacknowledgedMax, UnacknowledgedMax);
-        using var producer = new StationProducer(platform.Kafka, topic => partitions[topic]);
+        var partitions = await TopicsAsync(target.Kafka, output, cancellation).ConfigureAwait(false);
+        using var capacity = new SemaphoreSlim(UnacknowledgedMax, UnacknowledgedMax);
+        using var producer = new StationProducer(target.Kafka, topic => partitions[topic]);
         await producer.PrepareAsync(partitions.Keys, Limit).ConfigureAwait(false);
         var fleet = new StationFleet(new FleetOptions
         {
-            StartMs = DemoFeed.NowMs, Stations = request.Stations, Seed = request.Seed, RecordsPerSecond = request.Rate, TimeZone = platform.Pipeline.TimeZone,
+            StartMs = DemoFeed.NowMs, Stations = request.Stations, Seed = request.Seed, RecordsPerSecond = request.Rate, TimeZone = target.Pipeline.TimeZone,
             // Only the demo sends invalid records. Here they would distract users from their own errors.
             BadRecordEveryMs = 0,
         });
-        var (begun, said) = (Stopwatch.StartNew(), Stopwatch.StartNew());
+        var (begun, sinceReport) = (Stopwatch.StartNew(), Stopwatch.StartNew());
         long sent = 0, acknowledged = 0;
         string? refusal = null;
         try
@@ -40,19 +40,19 @@ internal static class SimulateCommand
             {
                 foreach (var record in fleet.Next(DemoFeed.NowMs, RecordsAtOnce))
                 {
-                    await room.WaitAsync(cancellation).ConfigureAwait(false);
+                    await capacity.WaitAsync(cancellation).ConfigureAwait(false);
                     sent++;
                     producer.Send(record, (_, outcome) =>
                     {
                         if (outcome.Result == SendResult.Sent) Interlocked.Increment(ref acknowledged);
                         else Volatile.Write(ref refusal, $"{record.Topic}: {outcome.Error}");
-                        room.Release();
+                        capacity.Release();
                     });
                 }
 
-                if (said.Elapsed >= ReportInterval)
+                if (sinceReport.Elapsed >= ReportInterval)
                 {
-                    said.Restart();
+                    sinceReport.Restart();
                     await output.WriteLineAsync(FormatProgress(Volatile.Read(ref acknowledged), begun.Elapsed)).ConfigureAwait(false);
                 }
 

@@ -37,7 +37,7 @@ internal static class StoreCommands
         await output.WriteLineAsync("shard           epoch  checkpoint  owner").ConfigureAwait(false);
         foreach (var shard in found.Shards)
         {
-            var owner = shard.Owner.Length == 0 ? "-" : shard.ReleasedInOrder ? $"{shard.Owner} (released)" : shard.Owner;
+            var owner = shard.Owner.Length == 0 ? "-" : shard.ReleasedGracefully ? $"{shard.Owner} (released)" : shard.Owner;
             await output.WriteLineAsync($"{shard.Shard.Value,5}  {shard.Epoch.Value,14}  {shard.CheckpointNumber,10}  {owner}").ConfigureAwait(false);
         }
 
@@ -86,7 +86,7 @@ internal static class StoreCommands
     }
 
     public static async Task<int> ReshardAsync(
-        string? config, IReadOnlyList<string> settings, int shards, TimeSpan limit, IReadOnlyList<string> passedOver, TextWriter output, TextWriter error,
+        string? config, IReadOnlyList<string> settings, int shards, TimeSpan limit, IReadOnlyList<string> skippedTopics, TextWriter output, TextWriter error,
         CancellationToken stop)
     {
         if (shards is < 1 or > NodeOptions.ShardsMax)
@@ -97,7 +97,7 @@ internal static class StoreCommands
         using var logging = LoggerFactory.Create(builder => builder.SetMinimumLevel(LogLevel.Warning).AddFilter("Analytics.Actors.Kafka", LogLevel.None)
             .AddProvider(new PlainLog(error)));
         var resharder = new Resharder(options, () => new NodePlan(options, pipeline).Dependencies(options.Store.Connect(), logging), TimeProvider.System);
-        var before = await resharder.RunAsync(shards, limit, passedOver, output.WriteLine, stop).ConfigureAwait(false);
+        var before = await resharder.RunAsync(shards, limit, skippedTopics, output.WriteLine, stop).ConfigureAwait(false);
         var next = options.Shards == shards ? "Start the nodes."
             : $"Set \"shards\" to {shards} in the configuration of every node (or ANALYTICS__Shards={shards}), then start the nodes.";
         await output.WriteLineAsync($"The store was resharded from {before} to {shards} shards. {next}").ConfigureAwait(false);
@@ -136,7 +136,7 @@ internal static class StoreCommands
             ["epoch"] = shard.Epoch.Value,
             ["checkpoint"] = shard.CheckpointNumber,
             ["owner"] = shard.Owner,
-            ["released"] = shard.ReleasedInOrder,
+            ["released"] = shard.ReleasedGracefully,
         })]),
     };
 }

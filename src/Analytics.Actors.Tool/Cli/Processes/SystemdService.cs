@@ -53,21 +53,21 @@ internal sealed class SystemdService : IAsyncDisposable
             ? TimeSpan.FromMicroseconds(microseconds)
             : LongestInterval * 3;
         var interval = watchdog / 3 < LongestInterval ? watchdog / 3 : LongestInterval;
-        var isTold = false;
+        var isReadyReported = false;
         while (!stopping.IsCancellationRequested)
         {
-            if (!isTold && started.Task.IsCompleted)
+            if (!isReadyReported && started.Task.IsCompleted)
             {
                 notifier.Notify(ServiceState.Ready);
-                isTold = true;
+                isReadyReported = true;
             }
 
             var reason = node.FailureReason;
             if (reason is null) notifier.Notify(new ServiceState("WATCHDOG=1"));
             reason ??= await node.IsReadyAsync().ConfigureAwait(false) ? "All shards of this node are running."
-                : isTold ? "Some shards of this node are not running. Run \"analytics cluster status\"." : "Starting.";
+                : isReadyReported ? "Some shards of this node are not running. Run \"analytics cluster status\"." : "Starting.";
             notifier.Notify(new ServiceState($"STATUS={reason.ReplaceLineEndings(" ")}"));
-            await Task.WhenAny(Task.Delay(interval, stopping.Token), isTold ? Task.Delay(Timeout.Infinite, stopping.Token) : started.Task)
+            await Task.WhenAny(Task.Delay(interval, stopping.Token), isReadyReported ? Task.Delay(Timeout.Infinite, stopping.Token) : started.Task)
                 .ConfigureAwait(false);
         }
     }

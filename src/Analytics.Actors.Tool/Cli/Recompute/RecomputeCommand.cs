@@ -144,8 +144,8 @@ internal sealed class RecomputeCommand
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         if (!parse.GetValue(yes))
         {
-            var answer = await Task.Run(Console.In.ReadLine, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
-            if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
+            var reply = await Task.Run(Console.In.ReadLine, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+            if (reply?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
         }
 
         try

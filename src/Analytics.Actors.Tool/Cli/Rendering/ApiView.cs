@@ -48,16 +48,16 @@ internal sealed class ApiView
     /// <summary>The timeout for requests that make every node load module code.</summary>
     public static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(90);
 
-    private readonly CliContext desk;
+    private readonly CliContext context;
     private readonly Option<string> address = NodeClient.Address();
     private readonly Option<bool> json = NodeClient.Json();
     private readonly Option<double?>? watch;
     private readonly TimeSpan limit;
 
     /// <param name="limit">The request timeout. Null means 30 seconds.</param>
-    public ApiView(CliContext desk, Command command, bool isWatched = true, TimeSpan? limit = null)
+    public ApiView(CliContext context, Command command, bool isWatched = true, TimeSpan? limit = null)
     {
-        this.desk = desk;
+        this.context = context;
         this.limit = limit ?? DefaultTimeout;
         command.Add(address);
         command.Add(json);
@@ -77,24 +77,24 @@ internal sealed class ApiView
     /// <summary>
     /// Prepares text from a node for display. Commands get the program name that the user typed, and long lines are wrapped at word boundaries.
     /// </summary>
-    public string Fit(string text) => Screen.Fit(HelpText.AsTyped(text, desk.Program), desk.Width);
+    public string Fit(string text) => Screen.Fit(HelpText.AsTyped(text, context.Program), context.Width);
 
-    public DateTimeOffset Now => desk.Time.GetUtcNow();
+    public DateTimeOffset Now => context.Time.GetUtcNow();
 
     /// <summary>Queries a node and prints the response. Returns 1 if no node responded. With <c>--watch</c>, a failed query is retried.</summary>
     /// <param name="show">Formats the response as human-readable text.</param>
-    /// <param name="judge">Returns the exit code for a response. Null means success.</param>
+    /// <param name="exitCodeOf">Returns the exit code for a response. Null means success.</param>
     public Task<int> ShowAsync(
-        ParseResult parse, Func<NodeClient, CancellationToken, Task<JsonNode?>> ask, Func<JsonNode, string> show, CancellationToken cancellation,
-        Func<JsonNode, int>? judge = null, bool isVerbatim = false) =>
+        ParseResult parse, Func<NodeClient, CancellationToken, Task<JsonNode?>> query, Func<JsonNode, string> show, CancellationToken cancellation,
+        Func<JsonNode, int>? exitCodeOf = null, bool isVerbatim = false) =>
         WithNodeAsync(parse, async node =>
         {
             var output = parse.InvocationConfiguration.Output;
             if (watch is null || parse.GetResult(watch) is null)
             {
-                if (await ask(node, cancellation).ConfigureAwait(false) is not { } answer) return CommandRoot.Failed;
-                await output.WriteLineAsync(AsJson(parse) ? Tables.Json(answer) : isVerbatim ? show(answer) : Fit(show(answer))).ConfigureAwait(false);
-                return judge?.Invoke(answer) ?? CommandRoot.Done;
+                if (await query(node, cancellation).ConfigureAwait(false) is not { } response) return CommandRoot.Failed;
+                await output.WriteLineAsync(AsJson(parse) ? Tables.Json(response) : isVerbatim ? show(response) : Fit(show(response))).ConfigureAwait(false);
+                return exitCodeOf?.Invoke(response) ?? CommandRoot.Done;
             }
 
             var interval = TimeSpan.FromSeconds(parse.GetValue(watch) ?? WatchSecondsDefault);
@@ -102,9 +102,9 @@ internal sealed class ApiView
             {
                 while (true)
                 {
-                    if (await ask(node, cancellation).ConfigureAwait(false) is { } answer)
-                        await DrawAsync(output, AsJson(parse) ? Tables.Json(answer) : Fit(show(answer)), AsJson(parse)).ConfigureAwait(false);
-                    await Task.Delay(interval, desk.Time, cancellation).ConfigureAwait(false);
+                    if (await query(node, cancellation).ConfigureAwait(false) is { } response)
+                        await DrawAsync(output, AsJson(parse) ? Tables.Json(response) : Fit(show(response)), AsJson(parse)).ConfigureAwait(false);
+                    await Task.Delay(interval, context.Time, cancellation).ConfigureAwait(false);
                 }
             }, cancellation).ConfigureAwait(false);
         });
@@ -119,7 +119,7 @@ internal sealed class ApiView
             {
                 while (true)
                 {
-                    await Task.Delay(TimeSpan.FromSeconds(1), desk.Time, cancellation).ConfigureAwait(false);
+                    await Task.Delay(TimeSpan.FromSeconds(1), context.Time, cancellation).ConfigureAwait(false);
                     await writeNew(node).ConfigureAwait(false);
                 }
             }, cancellation).ConfigureAwait(false);
@@ -132,13 +132,13 @@ internal sealed class ApiView
     }
 
     /// <summary>Requires confirmation of a destructive action, either with --yes or at an interactive prompt.</summary>
-    public async Task ConfirmAsync(ParseResult parse, bool isSaid, string question, CancellationToken cancellation)
+    public async Task ConfirmAsync(ParseResult parse, bool isConfirmed, string question, CancellationToken cancellation)
     {
-        if (isSaid) return;
-        if (!desk.IsInteractive) throw new BadArgumentsException($"{question} Add --yes to confirm.");
+        if (isConfirmed) return;
+        if (!context.IsInteractive) throw new BadArgumentsException($"{question} Add --yes to confirm.");
         await parse.InvocationConfiguration.Output.WriteAsync($"{question} Continue? [y/N] ").ConfigureAwait(false);
-        var answer = await Console.In.ReadLineAsync(cancellation).ConfigureAwait(false);
-        if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
+        var reply = await Console.In.ReadLineAsync(cancellation).ConfigureAwait(false);
+        if (reply?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
     }
 
     public static Option<bool> YesOption() => new("--yes") { Description = "Do not ask for confirmation." };
@@ -161,7 +161,7 @@ internal sealed class ApiView
     {
         if (isJson) await output.WriteLineAsync(text).ConfigureAwait(false);
         // Move to the top left, and clear the remains of the previous frame: the rest of each line and everything below.
-        else if (desk.IsRedrawn)
+        else if (context.IsRedrawn)
             await output.WriteAsync($"\u001b[H{Cut(text).Replace("\n", "\u001b[K\n", StringComparison.Ordinal)}\u001b[K\n\u001b[J").ConfigureAwait(false);
         else await output.WriteLineAsync($"{Now.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture)}\n{text}\n").ConfigureAwait(false);
         await output.FlushAsync().ConfigureAwait(false);
@@ -171,7 +171,7 @@ internal sealed class ApiView
     private string Cut(string text)
     {
         var lines = text.Split('\n');
-        return desk.Height is not { } height || lines.Length < height ? text
+        return context.Height is not { } height || lines.Length < height ? text
             : string.Join('\n',
                 lines.Take(Math.Max(1, height - 2)).Append($"... {lines.Length - Math.Max(1, height - 2)} more lines (omit --watch or enlarge the terminal)"));
     }

@@ -53,7 +53,7 @@ internal static class Tables
         if (leftOut.Count > 0) below.Add($"Hidden columns: {string.Join(", ", leftOut.Select(column => heading[column]))} (widen the terminal or use --json)");
         var gap = Needed(Gap) > screen && Needed(1) <= screen ? 1 : Gap;
         // A long text in the last column is wrapped within that column, if there is space for a few words per line.
-        var room = (int)Math.Min(int.MaxValue, screen - Needed(gap) + widths[shown[^1]]);
+        var space = (int)Math.Min(int.MaxValue, screen - Needed(gap) + widths[shown[^1]]);
         return string.Join('\n', cells.SelectMany(Lines).Concat(below.SelectMany(line => Screen.Wrap(line, screen, Indent))));
 
         long Needed(int between) => shown.Sum(column => (long)widths[column] + between) - between;
@@ -74,7 +74,7 @@ internal static class Tables
             var line = new StringBuilder();
             foreach (var column in shown.SkipLast(1)) line.Append(Padded(row[column], column)).Append(' ', gap);
             var (before, last) = (Screen.Cells(line.ToString()), Padded(row[shown[^1]], shown[^1]).TrimEnd());
-            return (room < FoldedLeast ? [last] : Screen.Wrap(last, room))
+            return (space < FoldedLeast ? [last] : Screen.Wrap(last, space))
                 .Select((part, index) => ((index == 0 ? line.ToString() : new string(' ', before)) + part).TrimEnd());
         }
 

@@ -192,7 +192,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
         // Fails fast, because the client library would wait for brokers indefinitely.
         private static async Task RequireAsync(KafkaClientOptions kafka, string? from, TimeSpan probeLimit, CancellationToken cancellation)
         {
-            var lastWords = "";
+            var lastWarning = "";
             try
             {
                 if (kafka.Common.GetValueOrDefault("security.protocol") is null or "plaintext" or "PLAINTEXT")
@@ -204,12 +204,12 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
                 }
 
                 using var lookup = new PositionLookup(kafka, "none",
-                    entry => lastWords = entry.Level >= ClientLogLevel.Warning ? $": {entry.Message}" : lastWords, BrokerLimit);
+                    entry => lastWarning = entry.Level >= ClientLogLevel.Warning ? $": {entry.Message}" : lastWarning, BrokerLimit);
                 await lookup.PartitionCountsAsync().WaitAsync(cancellation).ConfigureAwait(false);
             }
             catch (BrokerUnavailableException away)
             {
-                var what = lastWords.Length > 0 ? $"No broker responds at {kafka.BootstrapServers}{lastWords}" : away.Message;
+                var what = lastWarning.Length > 0 ? $"No broker responds at {kafka.BootstrapServers}{lastWarning}" : away.Message;
                 throw new BrokerUnavailableException(from is null ? what : $"{what}\nThe address comes from {from}. Use --bootstrap to override it.", away);
             }
         }

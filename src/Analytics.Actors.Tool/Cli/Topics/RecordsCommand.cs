@@ -38,12 +38,12 @@ internal sealed class RecordsCommand
         {
             topic, limit.Current, limit.Released, station, since,
         };
-        var platform = new KafkaTarget.Options(command);
+        var kafka = new KafkaTarget.Options(command);
         topic.CompletionSources.Add(_ => KafkaTarget.Options.Names(KafkaTarget.TopicNames));
         command.SetAction(async (parse, cancellation) =>
         {
             limit.Require(parse, LimitMax);
-            using var found = await platform.FindAsync(parse, "analytics-records", cancellation).ConfigureAwait(false);
+            using var found = await kafka.FindAsync(parse, "analytics-records", cancellation).ConfigureAwait(false);
             var sinceMs = TimeRangeOptions.Time(since.Name, parse.GetValue(since), found.Pipeline.TimeZone, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             var most = limit.Read(parse) ?? (sinceMs is null ? DefaultLimit : LimitMax);
             return await WriteAsync(parse, found, most, sinceMs, cancellation).ConfigureAwait(false);
@@ -65,11 +65,11 @@ internal sealed class RecordsCommand
     /// <summary>Returns the latest records of a topic that match the filter, oldest first.</summary>
     /// <exception cref="BadArgumentsException">The topic does not exist.</exception>
     public static async Task<IReadOnlyList<RecordLine>> ReadAsync(
-        KafkaTarget platform, string topic, int most, long? sinceMs, Func<LogRecord, LogRecord?> take, TextWriter error, CancellationToken cancellation)
+        KafkaTarget target, string topic, int most, long? sinceMs, Func<LogRecord, LogRecord?> take, TextWriter error, CancellationToken cancellation)
     {
-        await using var tail = new TopicTail<RecordLine>(platform.Kafka, platform.Group, "records", topic, (record, headers) =>
+        await using var tail = new TopicTail<RecordLine>(target.Kafka, target.Group, "records", topic, (record, headers) =>
             take(record with { Headers = RecordHeader.AsText(headers) }) is { } wanted ? RecordLine.Of(wanted, headers) : null);
-        var newest = await tail.NewestAsync(most, cancellation, sinceMs).ConfigureAwait(false) ?? throw platform.NoTopic(topic, tail.Topics);
+        var newest = await tail.NewestAsync(most, cancellation, sinceMs).ConfigureAwait(false) ?? throw target.NoTopic(topic, tail.Topics);
         if (newest.Count == 0)
         {
             var span = sinceMs is null ? "" : $" since {RecordTimestamp.Format(sinceMs.Value)}";
@@ -88,18 +88,18 @@ internal sealed class RecordsCommand
         return [.. ordered.OrderBy(entry => entry.Record.Place with { TimeMs = entry.NewestMs }).TakeLast(most).Select(entry => entry.Record)];
     }
 
-    private async Task<int> WriteAsync(ParseResult parse, KafkaTarget platform, int most, long? sinceMs, CancellationToken cancellation)
+    private async Task<int> WriteAsync(ParseResult parse, KafkaTarget target, int most, long? sinceMs, CancellationToken cancellation)
     {
         var name = parse.GetValue(topic)!;
         Func<LogRecord, LogRecord?> take = parse.GetValue(station) is { } id
-            ? platform.Pipeline.Sources.ContainsKey(name)
-                ? new SourceFilter(platform.Pipeline, id).Take
-                : new StationFilter(platform.Pipeline.FindKafkaTopic(name), id).Take
+            ? target.Pipeline.Sources.ContainsKey(name)
+                ? new SourceFilter(target.Pipeline, id).Take
+                : new StationFilter(target.Pipeline.FindKafkaTopic(name), id).Take
             : record => record;
         var output = parse.InvocationConfiguration.Output;
-        var records = await ReadAsync(platform, name, most, sinceMs, take, parse.InvocationConfiguration.Error, cancellation).ConfigureAwait(false);
+        var records = await ReadAsync(target, name, most, sinceMs, take, parse.InvocationConfiguration.Error, cancellation).ConfigureAwait(false);
         if (records.Count == 0 && parse.GetValue(station) is not null
-            && platform.Pipeline.Topics.Values.FirstOrDefault(declared => declared.SourceName == name && declared.Lookup is { Entries: null }) is { } byLookup)
+            && target.Pipeline.Topics.Values.FirstOrDefault(declared => declared.SourceName == name && declared.Lookup is { Entries: null }) is { } byLookup)
         {
             await parse.InvocationConfiguration.Error.WriteLineAsync(
                 $"The records of {name} name devices, and only the cluster has the entries of lookup \"{byLookup.Lookup!.Name}\". "
@@ -152,20 +152,20 @@ internal sealed class RecordsCommand
             if (topic is null) return IsAnywhere(record.Value.Span) ? record : null;
             RecordSplitter.Split(topic, record.Value, split, key: record.Key ?? default);
             if (split.IsGlobal) return record;
-            var place = split.Events.FindIndex(part => part.Station.Span.SequenceEqual(id));
+            var place = split.Events.FindIndex(stationEvent => stationEvent.Station.Span.SequenceEqual(id));
             return place < 0 ? null : split.Events.Count == 1 ? record : record with { Value = WithItems(record.Value, split.ItemsOf(split.Events[place])) };
         }
 
         // Keeps the envelope, so that resending the record has the same effect on this station.
         private ReadOnlyMemory<byte> WithItems(ReadOnlyMemory<byte> value, ReadOnlySpan<ReadOnlyMemory<byte>> items)
         {
-            var members = JsonNode.Parse(value.Span) as JsonObject;
+            var fields = JsonNode.Parse(value.Span) as JsonObject;
             var list = new JsonArray();
             foreach (var item in items) list.Add(JsonNode.Parse(item.Span));
-            var name = topic!.Envelope.Select(form => form.Member).FirstOrDefault(member => member is not null && members?[member] is JsonArray);
-            if (members is null || name is null) return JsonSerializer.SerializeToUtf8Bytes(list, Readable);
-            members[name] = list;
-            return JsonSerializer.SerializeToUtf8Bytes(members, Readable);
+            var name = topic!.Envelope.Select(form => form.Member).FirstOrDefault(field => field is not null && fields?[field] is JsonArray);
+            if (fields is null || name is null) return JsonSerializer.SerializeToUtf8Bytes(list, Readable);
+            fields[name] = list;
+            return JsonSerializer.SerializeToUtf8Bytes(fields, Readable);
         }
 
         private bool IsAnywhere(ReadOnlySpan<byte> value)

@@ -34,14 +34,14 @@ internal sealed class ResultsCommand
         {
             module, limit.Current, limit.Released, station, times.Since, times.Until, recomputed, follow, json,
         };
-        var platform = new KafkaTarget.Options(command);
+        var kafka = new KafkaTarget.Options(command);
         module.CompletionSources.Add(_ => KafkaTarget.Options.Names(pipeline => pipeline.Modules.Keys));
         command.SetAction(async (parse, cancellation) =>
         {
             limit.Require(parse, LimitMax);
             if (parse.GetValue(follow) && parse.GetValue(times.Until) is not null)
                 throw new BadArgumentsException("--follow cannot be combined with --until, because it prints new results without an end. Remove one of them.");
-            using var found = await platform.FindAsync(parse, "analytics-results", cancellation).ConfigureAwait(false);
+            using var found = await kafka.FindAsync(parse, "analytics-results", cancellation).ConfigureAwait(false);
             var name = parse.GetValue(module)!;
             var known = found.Pipeline.Modules;
             if (!known.TryGetValue(name, out var configured))
@@ -69,21 +69,21 @@ internal sealed class ResultsCommand
         return command;
     }
 
-    private async Task<int> ShowAsync(ParseResult parse, KafkaTarget platform, ModuleConfiguration configured, CancellationToken cancellation)
+    private async Task<int> ShowAsync(ParseResult parse, KafkaTarget target, ModuleConfiguration configured, CancellationToken cancellation)
     {
         var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
         var (only, isFollowed, isRecomputed, asJson) = (parse.GetValue(station), parse.GetValue(follow), parse.GetValue(recomputed), parse.GetValue(json));
-        var range = times.Read(parse, platform.Pipeline.TimeZone, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
+        var range = times.Read(parse, target.Pipeline.TimeZone, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
         var most = limit.Read(parse) ?? (range.SinceMs is null ? DefaultLimit : LimitMax);
         await using var reader = new TopicTail<ModuleUpload>(
-            platform.Kafka, platform.Group, "results", configured.OutputTopic,
+            target.Kafka, target.Group, "results", configured.OutputTopic,
             (record, headers) => range.Contains(record.TimestampMs)
                 && ModuleUpload.Read(record, FetchedRecord.Find(headers, Core.Outputs.Header.Batch)) is { } upload && upload.IsRecomputed == isRecomputed
                 ? only is null ? upload : upload.Of(only)
                 : null);
         var newest = await reader.NewestAsync(most, cancellation, range.SinceMs, range.UntilMs).ConfigureAwait(false);
         var shown = Cut(newest ?? [], most);
-        var failures = isRecomputed ? [] : await FailingAsync(platform, configured.Name, only, most, cancellation).ConfigureAwait(false);
+        var failures = isRecomputed ? [] : await FailingAsync(target, configured.Name, only, most, cancellation).ConfigureAwait(false);
         foreach (var (timeMs, failing, reason) in failures.Where(failure => range.Contains(failure.TimeMs)))
             await output.WriteLineAsync(asJson
                 ? Json(Line(timeMs, null, 1, failing, "failed", null, reason))
@@ -91,7 +91,7 @@ internal sealed class ResultsCommand
         if (shown.Count == 0 && newest is not null && (range.IsLimited || isRecomputed))
             await error.WriteLineAsync(ExplainEmptyRange(configured, only, range, isRecomputed, reader.IsTruncated)).ConfigureAwait(false);
         else if (shown.Count == 0)
-            await error.WriteLineAsync(HelpText.AsTyped(ExplainEmpty(platform, configured, only, newest is null, reader.IsTruncated))).ConfigureAwait(false);
+            await error.WriteLineAsync(HelpText.AsTyped(ExplainEmpty(target, configured, only, newest is null, reader.IsTruncated))).ConfigureAwait(false);
         foreach (var upload in isFollowed ? shown.Reverse() : shown) await WriteAsync(upload).ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         if (range.SinceMs is not null && limit.Read(parse) is null && shown is [.., var oldest]
@@ -129,9 +129,9 @@ internal sealed class ResultsCommand
     // Asks the cluster for the stations whose last call failed. An upload lists failed stations without the reason, and a batch in which all stations
     // failed is not uploaded.
     private static async Task<IEnumerable<(long TimeMs, string Station, string Reason)>> FailingAsync(
-        KafkaTarget platform, string module, string? only, int most, CancellationToken cancellation)
+        KafkaTarget target, string module, string? only, int most, CancellationToken cancellation)
     {
-        if (platform.Node is not { } node || await KafkaTarget.Options.AskAsync(node, "modules", cancellation).ConfigureAwait(false) is not JsonArray all)
+        if (target.Node is not { } node || await KafkaTarget.Options.AskAsync(node, "modules", cancellation).ConfigureAwait(false) is not JsonArray all)
             return [];
         return (all.FirstOrDefault(line => Text(line!["module"]) == module)?["failing"] as JsonArray ?? [])
             .Select(call => ((long)Number(call!["time"]), Text(call["station"]), Text(call["reason"])))
@@ -158,14 +158,14 @@ internal sealed class ResultsCommand
         + (range.SinceMs is { } since ? $" since {RecordTimestamp.Format(since)}" : "")
         + (range.UntilMs is { } until ? $" before {RecordTimestamp.Format(until)}." : ".");
 
-    private static string ExplainEmpty(KafkaTarget platform, ModuleConfiguration module, string? station, bool isWithoutTopic, bool isCutShort)
+    private static string ExplainEmpty(KafkaTarget target, ModuleConfiguration module, string? station, bool isWithoutTopic, bool isCutShort)
     {
         var why = isWithoutTopic
-            ? $"No results for {module.Name}: topic {module.OutputTopic} does not exist at {platform.Kafka.BootstrapServers} yet. A node creates it at startup."
+            ? $"No results for {module.Name}: topic {module.OutputTopic} does not exist at {target.Kafka.BootstrapServers} yet. A node creates it at startup."
             : $"No results for {module.Name}{(station is null ? "" : $" and station {station}")} "
                 + (isCutShort ? $"in the latest records of {module.OutputTopic}." : $"in {module.OutputTopic} yet.");
         var because = !module.Enabled ? " The module is disabled in the pipeline."
-            : ModuleCatalog.WithoutCode(platform.Pipeline).Contains(module.Name) ? " The pipeline specifies no code for the module."
+            : ModuleCatalog.WithoutCode(target.Pipeline).Contains(module.Name) ? " The pipeline specifies no code for the module."
             : module.Handler is null ? "" : " The module has a batch handler, which uploads nothing if it returns no value or fails.";
         return $"""
             {why}{because}
@@ -248,8 +248,8 @@ internal sealed class ResultsCommand
         result.Count == 0
         ? "{}"
         : string.Join(", ",
-            result.Where(member => member.Value is not null || result.All(other => other.Value is null))
-                .Select(member => $"{member.Key} {Brief(member.Value)}"));
+            result.Where(field => field.Value is not null || result.All(other => other.Value is null))
+                .Select(field => $"{field.Key} {Brief(field.Value)}"));
 
     private static string Brief(JsonNode? value)
     {

@@ -19,7 +19,7 @@ namespace Analytics.Actors.Tool.Cli.Topics;
 /// <summary>The <c>send</c> command: produces records from a file or a pipe to Kafka.</summary>
 internal sealed class SendCommand
 {
-    private readonly Argument<string[]> places = new("TOPIC FILE")
+    private readonly Argument<string[]> arguments = new("TOPIC FILE")
     {
         Description = "Target topic and input file. Use - for standard input. "
             + "Omit the topic if the records specify their own, or if the columns of a table identify it.",
@@ -45,38 +45,38 @@ internal sealed class SendCommand
 
     public Command Command()
     {
-        var command = new Command("send", "Send records from a file or a pipe to Kafka.") { places, form, encoding, key, create, now, warm };
+        var command = new Command("send", "Send records from a file or a pipe to Kafka.") { arguments, form, encoding, key, create, now, warm };
         TableOptions.AddTo(command);
-        var platform = new KafkaTarget.Options(command);
+        var kafka = new KafkaTarget.Options(command);
         form.AcceptOnlyFromAmong("values", "records", "lines");
         // The argument after the topic is a file, which the shell completes itself.
-        places.CompletionSources.Add(context => context.ParseResult.GetResult(places) is { } given
+        arguments.CompletionSources.Add(context => context.ParseResult.GetResult(arguments) is { } given
             && given.Tokens.Count > Math.Min(1, context.WordToComplete.Length)
             ? [] : KafkaTarget.Options.Names(KafkaTarget.TopicNames));
         command.SetAction(async (parse, cancellation) =>
         {
-            var (topic, file) = parse.GetValue(places) is [var first, var second] ? (first, second) : (null, parse.GetValue(places)![0]);
+            var (topic, file) = parse.GetValue(arguments) is [var first, var second] ? (first, second) : (null, parse.GetValue(arguments)![0]);
             if (file != "-" && !File.Exists(file))
                 throw new BadArgumentsException(
                     $"File {file} was not found.{(topic is null ? " After a topic, specify a file, or - for standard input." : "")}");
             if (parse.GetValue(create) is < 1 or > 10_000)
                 throw new BadArgumentsException($"--create {parse.GetValue(create)}: The number of partitions must be between 1 and 10000.");
-            var order = new SendRequest(topic, file, FormOf(parse.GetValue(form)), parse.GetValue(key), parse.GetValue(create), parse.GetValue(now),
+            var request = new SendRequest(topic, file, FormOf(parse.GetValue(form)), parse.GetValue(key), parse.GetValue(create), parse.GetValue(now),
                 parse.GetValue(warm));
             // Waiting for standard input must not delay an interruption.
-            using var input = await Task.Run(() => new SendInput(file, parse.GetValue(encoding), order.Form == RecordedForm.ByForm), cancellation)
+            using var input = await Task.Run(() => new SendInput(file, parse.GetValue(encoding), request.Form == RecordedForm.ByForm), cancellation)
                 .WaitAsync(cancellation).ConfigureAwait(false);
             var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
-            var values = () => new RecordedLines(order.Name, topic, order.Form, isSent: true).Read(input.Open());
+            var values = () => new RecordedLines(request.Name, topic, request.Form, isSent: true).Read(input.Open());
             // Validate the whole file first, so that an error on the last line is found before the first record is sent.
-            var topics = file == "-" || input.Format != FileFormat.Json ? [] : Check(order, values());
-            using var found = await platform.FindAsync(parse, "analytics-send", cancellation).ConfigureAwait(false);
+            var topics = file == "-" || input.Format != FileFormat.Json ? [] : Check(request, values());
+            using var found = await kafka.FindAsync(parse, "analytics-send", cancellation).ConfigureAwait(false);
             using var table = input.Format == FileFormat.Json
                 ? null
                 : TableRecords.Read(found.Pipeline, input.File!, input.Format, TableOptions.Read(parse, null, topic, cancellation));
-            var records = table is null ? values : () => Rows(table, order, found, error);
-            if (table?.Count == 0) throw new BadArgumentsException($"{order.Name} contains no records.");
-            using var sending = new SendSession(found, order, output, error);
+            var records = table is null ? values : () => Rows(table, request, found, error);
+            if (table?.Count == 0) throw new BadArgumentsException($"{request.Name} contains no records.");
+            using var sending = new SendSession(found, request, output, error);
             return await sending.RunAsync(table is null ? topics : [table.Topic], records, cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
@@ -105,36 +105,36 @@ internal sealed class SendCommand
     };
 
     // The station is the key of a row, so that the rows of a station share a partition and keep their order.
-    private static IEnumerable<RecordedLine> Rows(TableRecords table, SendRequest order, KafkaTarget platform, TextWriter error)
+    private static IEnumerable<RecordedLine> Rows(TableRecords table, SendRequest request, KafkaTarget target, TextWriter error)
     {
         var retainedFromMs = DateTimeOffset.UtcNow.AddDays(-7).ToUnixTimeMilliseconds();
-        if (!order.IsNow && table.Records().First().TimestampMs is { } firstMs && firstMs < retainedFromMs)
+        if (!request.IsNow && table.Records().First().TimestampMs is { } firstMs && firstMs < retainedFromMs)
         {
             error.WriteLine($"The first row is from {RecordTimestamp.Format(firstMs)}. Brokers delete records that are older than the topic's retention.ms "
                 + "(7 days by default) within minutes. Keep the nodes running while you send, or pass --now.");
         }
 
-        var hasOtherKey = order.Key is not null || platform.Pipeline.FindKafkaTopic(table.Topic) is { Keyed: true };
+        var hasOtherKey = request.Key is not null || target.Pipeline.FindKafkaTopic(table.Topic) is { Keyed: true };
         return hasOtherKey ? table.Records().Select(row => row with { Key = null }) : table.Records();
     }
 
     // Validates the records and returns their topics.
-    private static IReadOnlyCollection<string> Check(SendRequest order, IEnumerable<RecordedLine> records)
+    private static IReadOnlyCollection<string> Check(SendRequest request, IEnumerable<RecordedLine> records)
     {
         var count = 0;
         var topics = new SortedSet<string>(StringComparer.Ordinal);
         foreach (var record in records)
         {
             if (!record.IsRecord) continue;
-            topics.Add(record.Topic ?? throw NoTopic(order, record));
+            topics.Add(record.Topic ?? throw NoTopic(request, record));
             count++;
         }
 
-        return count > 0 ? topics : throw new BadArgumentsException($"{order.File} contains no records.");
+        return count > 0 ? topics : throw new BadArgumentsException($"{request.File} contains no records.");
     }
 
-    private static BadArgumentsException NoTopic(SendRequest order, RecordedLine record) =>
-        new($"{order.Name}:{record.Line}: The record does not specify a topic. Put the topic before the file: analytics send TOPIC {order.File}");
+    private static BadArgumentsException NoTopic(SendRequest request, RecordedLine record) =>
+        new($"{request.Name}:{record.Line}: The record does not specify a topic. Put the topic before the file: analytics send TOPIC {request.File}");
 
     /// <summary>The parsed arguments of the <c>send</c> command.</summary>
     private sealed record SendRequest(string? Topic, string File, RecordedForm Form, string? Key, int? Create, bool IsNow, bool IsWarm)
@@ -157,13 +157,13 @@ internal sealed class SendCommand
 
         private static readonly RecordHeader WarmHeader = new(Header.Warm, "true"u8.ToArray());
 
-        private readonly KafkaTarget platform;
-        private readonly SendRequest order;
+        private readonly KafkaTarget target;
+        private readonly SendRequest request;
         private readonly TextWriter output;
         private readonly TextWriter error;
         private readonly PartitionProducer producer;
         private readonly PositionLookup lookup;
-        private readonly SemaphoreSlim room = new(InFlightMax, InFlightMax);
+        private readonly SemaphoreSlim capacity = new(InFlightMax, InFlightMax);
         private readonly StickyPartitioner unkeyed = new();
         private readonly SplitRecord split = new();
         private SourceItems? derived;
@@ -177,14 +177,14 @@ internal sealed class SendCommand
         private long skippedCount;
         private readonly List<ReadyRecord> refusedTogether = [];
 
-        public SendSession(KafkaTarget platform, SendRequest order, TextWriter output, TextWriter error)
+        public SendSession(KafkaTarget target, SendRequest request, TextWriter output, TextWriter error)
         {
-            (this.platform, this.order, this.output, this.error) = (platform, order, output, error);
+            (this.target, this.request, this.output, this.error) = (target, request, output, error);
             // Allow one request at a time, so that a retry cannot reorder records.
-            var kafka = platform.Kafka with
+            var kafka = target.Kafka with
             {
                 Producer =
-                    new Dictionary<string, string>(platform.Kafka.Producer) { ["max.in.flight.requests.per.connection"] = "1" },
+                    new Dictionary<string, string>(target.Kafka.Producer) { ["max.in.flight.requests.per.connection"] = "1" },
             };
             producer = new PartitionProducer(kafka);
             lookup = new PositionLookup(kafka, "none");
@@ -220,7 +220,7 @@ internal sealed class SendCommand
         {
             producer.Dispose();
             lookup.Dispose();
-            room.Dispose();
+            capacity.Dispose();
         }
 
         private async Task SendAllAsync(IEnumerable<RecordedLine> records, CancellationToken cancellation)
@@ -258,25 +258,25 @@ internal sealed class SendCommand
                 return;
             }
 
-            var topic = record.Topic ?? throw NoTopic(order, record);
+            var topic = record.Topic ?? throw NoTopic(request, record);
             var count = partitions.TryGetValue(topic, out var known)
                 ? known
                 : partitions[topic] = await FindTopicAsync(topic, cancellation).ConfigureAwait(false);
             if (record.Partition >= count)
                 throw new BadArgumentsException(
-                    $"{order.Name}:{record.Line}: Partition {record.Partition} does not exist. Topic {topic} has {count} partitions, numbered from 0.");
-            await room.WaitAsync(cancellation).ConfigureAwait(false);
+                    $"{request.Name}:{record.Line}: Partition {record.Partition} does not exist. Topic {topic} has {count} partitions, numbered from 0.");
+            await capacity.WaitAsync(cancellation).ConfigureAwait(false);
             Send(record, topic, count);
         }
 
         private void Send(RecordedLine record, string topic, int count)
         {
-            var key = record.Key ?? ((order.Key ?? StationOf(record, topic)) is { } named ? Encoding.UTF8.GetBytes(named) : null);
+            var key = record.Key ?? ((request.Key ?? StationOf(record, topic)) is { } named ? Encoding.UTF8.GetBytes(named) : null);
             var partition = record.Partition ?? (key is null ? unkeyed.Next(topic, count, record.Value?.Length ?? 0) : Murmur2.Partition(key, count));
             var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-            var timestampMs = order.IsNow ? nowMs : record.TimestampMs ?? nowMs - (record.AgoMs ?? 0);
+            var timestampMs = request.IsNow ? nowMs : record.TimestampMs ?? nowMs - (record.AgoMs ?? 0);
             Send(new ReadyRecord(record.Line, new TopicPartition(topic, partition), key, record.Value is null ? default(ReadOnlyMemory<byte>?) : record.Value,
-                order.IsWarm ? [.. record.Headers.Where(header => header.Name != Header.Warm), WarmHeader] : record.Headers, timestampMs), isAlone: false);
+                request.IsWarm ? [.. record.Headers.Where(header => header.Name != Header.Warm), WarmHeader] : record.Headers, timestampMs), isAlone: false);
         }
 
         private void Send(ReadyRecord record, bool isAlone) => producer.Send(
@@ -286,10 +286,10 @@ internal sealed class SendCommand
             {
                 if (outcome.Result == SendResult.Sent) sent[record.To.Topic] = sent.GetValueOrDefault(record.To.Topic) + 1;
                 else if (outcome.Result == SendResult.Impossible && !isAlone) refusedTogether.Add(record);
-                else if (refusedCount++ < NamedMax) refused.Add($"{order.Name}:{record.Line}: Not sent to {record.To.Topic}: {Explain(outcome, record)}");
+                else if (refusedCount++ < NamedMax) refused.Add($"{request.Name}:{record.Line}: Not sent to {record.To.Topic}: {Explain(outcome, record)}");
             }
 
-            room.Release();
+            capacity.Release();
         });
 
         // A broker rejects the whole batch that contains an invalid record. Resending each record alone identifies the invalid one.
@@ -299,7 +299,7 @@ internal sealed class SendCommand
             lock (gate) again = [.. refusedTogether.OrderBy(record => record.Line)];
             foreach (var record in again)
             {
-                room.Wait();
+                capacity.Wait();
                 Send(record, isAlone: true);
                 if (!producer.Flush(Limit)) return false;
             }
@@ -310,8 +310,8 @@ internal sealed class SendCommand
         // In a keyed topic, a station's records belong in its shard's partition. A record without a station is still read.
         private string? StationOf(RecordedLine record, string topic)
         {
-            if (platform.Pipeline.FindKafkaTopic(topic) is not { Keyed: true } declared) return null;
-            if (declared.IsDerived) return (derived ??= new SourceItems(platform.Pipeline)).Of(topic, record) is [var first, ..] ? first.Id : null;
+            if (target.Pipeline.FindKafkaTopic(topic) is not { Keyed: true } declared) return null;
+            if (declared.IsDerived) return (derived ??= new SourceItems(target.Pipeline)).Of(topic, record) is [var first, ..] ? first.Id : null;
             RecordSplitter.Split(declared, record.Value, split);
             return split.Events.Count == 0 ? null : split.Events[0].StationText;
         }
@@ -320,7 +320,7 @@ internal sealed class SendCommand
             outcome.IsTooLarge ? string.Create(
                 CultureInfo.InvariantCulture,
                 $"The record has {record.Value?.Length ?? 0:#,0} bytes, which exceeds the topic's max.message.bytes or "
-                    + $"maxRecordBytes ({platform.Kafka.MaxRecordBytes:#,0}).")
+                    + $"maxRecordBytes ({target.Kafka.MaxRecordBytes:#,0}).")
             : outcome.IsTimestampRefused
                 ? $"The topic rejects the timestamp {RecordTimestamp.Format(record.TimestampMs)} (message.timestamp.after.max.ms, "
                     + "message.timestamp.before.max.ms). "
@@ -338,10 +338,10 @@ internal sealed class SendCommand
                 return count;
             }
 
-            if (order.Create is not { } wanted || platform.SourceOf(topic) is not null)
-                throw platform.NoTopic(topic, all.Keys, " Use --create 4 to create it with 4 partitions.");
+            if (request.Create is not { } wanted || target.SourceOf(topic) is not null)
+                throw target.NoTopic(topic, all.Keys, " Use --create 4 to create it with 4 partitions.");
 
-            using var admin = new TopicAdmin(platform.Kafka);
+            using var admin = new TopicAdmin(target.Kafka);
             await admin.EnsureTopicAsync(topic, wanted, cancellation: cancellation).ConfigureAwait(false);
             await error.WriteLineAsync($"Created topic {topic} with {wanted} partitions.").ConfigureAwait(false);
             await AwaitReaderAsync(topic, cancellation).ConfigureAwait(false);
@@ -352,10 +352,10 @@ internal sealed class SendCommand
         // at its "start" setting.
         private async Task AwaitReaderAsync(string topic, CancellationToken cancellation)
         {
-            if (platform.Node is null || platform.Pipeline.FindKafkaTopic(topic) is null) return;
+            if (target.Node is null || target.Pipeline.FindKafkaTopic(topic) is null) return;
             for (var attempt = 0; attempt < 30; attempt++)
             {
-                if (await KafkaTarget.Options.AskAsync(platform.Node, "sources", cancellation)
+                if (await KafkaTarget.Options.AskAsync(target.Node, "sources", cancellation)
                     .ConfigureAwait(false) is System.Text.Json.Nodes.JsonArray sources
                     && sources.Any(source => source?["topic"]?.ToString() == topic)) return;
                 await Task.Delay(TimeSpan.FromSeconds(1), cancellation).ConfigureAwait(false);
@@ -367,15 +367,15 @@ internal sealed class SendCommand
 
         private async Task<int> ReportAsync(bool isFlushed)
         {
-            List<string> said = [], failed;
+            List<string> summaries = [], failed;
             long more;
             lock (gate)
             {
-                said.AddRange(sent.Select(topic => $"{topic.Value} {(topic.Value == 1 ? "record" : "records")} sent to {topic.Key}"));
+                summaries.AddRange(sent.Select(topic => $"{topic.Value} {(topic.Value == 1 ? "record" : "records")} sent to {topic.Key}"));
                 (failed, more) = ([.. refused], refusedCount - refused.Count);
             }
 
-            foreach (var line in said.DefaultIfEmpty("No records were sent.")) await output.WriteLineAsync(line).ConfigureAwait(false);
+            foreach (var line in summaries.DefaultIfEmpty("No records were sent.")) await output.WriteLineAsync(line).ConfigureAwait(false);
             if (skippedCount > 0)
                 await error.WriteLineAsync($"Skipped {skippedCount} lines that apply only to trace (\"advance\", \"answer\").").ConfigureAwait(false);
             foreach (var line in failed) await error.WriteLineAsync(line).ConfigureAwait(false);
@@ -384,7 +384,7 @@ internal sealed class SendCommand
             {
                 await error.WriteLineAsync(
                     $"{producer.InFlightCount} records were not acknowledged within {Limit.TotalSeconds:0} s, but may have been written. "
-                    + $"A broker of {platform.Kafka.BootstrapServers} is down, or its advertised address is not reachable from here.").ConfigureAwait(false);
+                    + $"A broker of {target.Kafka.BootstrapServers} is down, or its advertised address is not reachable from here.").ConfigureAwait(false);
             }
 
             return failed.Count == 0 && isFlushed ? CommandRoot.Done : CommandRoot.Failed;

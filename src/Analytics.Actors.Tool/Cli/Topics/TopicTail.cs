@@ -36,7 +36,7 @@ internal sealed class TopicTail<T>(
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     private readonly PositionLookup lookup = new(kafka, $"{group}.{role}", timeout: TimeSpan.FromSeconds(5));
-    private readonly Channel<T> coming = Channel.CreateUnbounded<T>();
+    private readonly Channel<T> incoming = Channel.CreateUnbounded<T>();
     private readonly List<PartitionTail> tails = [];
     private readonly AclErrors rights = new();
     private readonly SchemaDecoder? schemas = SchemaDecoder.For(kafka, null, _ => { }, TimeProvider.System);
@@ -79,13 +79,13 @@ internal sealed class TopicTail<T>(
             tails.Add(new PartitionTail(partition, low, Math.Max(low, high)));
         }
 
-        consumer = new DataConsumer(kafka, $"{group}.{role}", new RangeSink(null, 0, 0, (_, _) => { }), role: role, rights: rights);
+        consumer = new DataConsumer(kafka, $"{group}.{role}", new RangeSink(null, 0, 0, (_, _) => { }), role: role, aclErrors: rights);
         for (var step = Math.Max(FirstStep, least); ; step = Math.Min(step * StepGrowth, ScannedMax))
         {
             // Any single partition may contain all of the newest items.
-            var wanting = tails.Where(tail => tail.Count < least && tail.From > tail.Low && tail.High - tail.From < ScannedMax).ToList();
-            if (wanting.Count == 0) break;
-            await Task.WhenAll(wanting.Select(tail => ReadBackAsync(tail, step))).WaitAsync(cancellation).ConfigureAwait(false);
+            var incomplete = tails.Where(tail => tail.Count < least && tail.From > tail.Low && tail.High - tail.From < ScannedMax).ToList();
+            if (incomplete.Count == 0) break;
+            await Task.WhenAll(incomplete.Select(tail => ReadBackAsync(tail, step))).WaitAsync(cancellation).ConfigureAwait(false);
         }
 
         return [.. tails.SelectMany(tail => tail.Found).OrderByDescending(found => found.Place)];
@@ -95,7 +95,7 @@ internal sealed class TopicTail<T>(
     public IAsyncEnumerable<T> FollowAsync(CancellationToken cancellation)
     {
         foreach (var tail in tails) Follow(tail.Partition, tail.High);
-        return coming.Reader.ReadAllAsync(cancellation);
+        return incoming.Reader.ReadAllAsync(cancellation);
     }
 
     public async ValueTask DisposeAsync()
@@ -112,7 +112,7 @@ internal sealed class TopicTail<T>(
 
         void Take(LogRecord record, IReadOnlyList<RecordHeader> headers)
         {
-            if (read(record, headers) is { } found) coming.Writer.TryWrite(found);
+            if (read(record, headers) is { } found) incoming.Writer.TryWrite(found);
         }
     }
 
@@ -120,14 +120,14 @@ internal sealed class TopicTail<T>(
     {
         var from = Math.Max(tail.Low, tail.From - step);
         List<T> found = [];
-        var part = new RangeSink(schemas, from, tail.From, (record, headers) =>
+        var sink = new RangeSink(schemas, from, tail.From, (record, headers) =>
         {
             if (read(record, headers) is { } wanted) found.Add(wanted);
         });
-        await consumer!.Assign(tail.Partition, from, part).ConfigureAwait(false);
+        await consumer!.Assign(tail.Partition, from, sink).ConfigureAwait(false);
         try
         {
-            await part.Done.WaitAsync(Limit).ConfigureAwait(false);
+            await sink.Done.WaitAsync(Limit).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

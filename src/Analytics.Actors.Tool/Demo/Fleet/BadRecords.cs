@@ -66,14 +66,14 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
     }
 
     private DemoRecord BetweenGoodItems(
-        BadRecordKind kind, string topic, string? member, string code, string badItem,
+        BadRecordKind kind, string topic, string? field, string code, string badItem,
         SimulatedStation first, SimulatedStation second, long nowMs, Action<SimulatedStation, long> write)
     {
-        payloads.BeginList(member);
+        payloads.BeginList(field);
         write(first, nowMs);
         payloads.Json.WriteRawValue(Encoding.UTF8.GetBytes(badItem));
         write(second, nowMs);
-        payloads.EndList(member);
+        payloads.EndList(field);
         return new DemoRecord(topic, null, nowMs, payloads.Take(), new Expectation
         {
             Bad = kind,
@@ -106,7 +106,7 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
     {
         const int rowsAfter = 5;
         payloads.BeginList("realTimeData");
-        payloads.Realtime(station, nowMs - rowsAfter * 3_600_000L, options.PushHours - rowsAfter);
+        payloads.Realtime(station, nowMs - rowsAfter * 3_600_000L, options.HoursPerPush - rowsAfter);
         payloads.RealtimeRow(station, nowMs / 3_600_000, "the hour before");
         payloads.Realtime(station, nowMs, rowsAfter);
         payloads.EndList("realTimeData");
@@ -114,7 +114,7 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
         {
             Bad = BadRecordKind.BadSendTime,
             Events = [new ExpectedEvent(station.Id, 0)],
-            Rejections = [new ExpectedRejection(options.PushHours - rowsAfter, "bad-time")],
+            Rejections = [new ExpectedRejection(options.HoursPerPush - rowsAfter, "bad-time")],
         });
     }
 }

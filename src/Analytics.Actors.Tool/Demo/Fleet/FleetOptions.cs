@@ -44,5 +44,5 @@ internal sealed record FleetOptions
     public int RealtimeRecordBytesMax { get; init; } = 300_000;
 
     /// <summary>The hours of history in a push.</summary>
-    public int PushHours { get; init; } = 168;
+    public int HoursPerPush { get; init; } = 168;
 }

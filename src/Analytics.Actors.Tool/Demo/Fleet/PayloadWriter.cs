@@ -40,31 +40,31 @@ internal sealed class PayloadWriter(int decimals = 0)
         return Take();
     }
 
-    /// <summary>Writes a list with one object per station. If <paramref name="member"/> is given, the list is in that field of an object.</summary>
-    public byte[] List(IEnumerable<SimulatedStation> stations, long nowMs, string? member, Action<SimulatedStation, long> write)
+    /// <summary>Writes a list with one object per station. If <paramref name="field"/> is given, the list is in that field of an object.</summary>
+    public byte[] List(IEnumerable<SimulatedStation> stations, long nowMs, string? field, Action<SimulatedStation, long> write)
     {
-        BeginList(member);
+        BeginList(field);
         foreach (var station in stations) write(station, nowMs);
-        EndList(member);
+        EndList(field);
         return Take();
     }
 
-    public void BeginList(string? member)
+    public void BeginList(string? field)
     {
-        if (member is null)
+        if (field is null)
         {
             json.WriteStartArray();
             return;
         }
 
         json.WriteStartObject();
-        json.WriteStartArray(Encoding.UTF8.GetBytes(member));
+        json.WriteStartArray(Encoding.UTF8.GetBytes(field));
     }
 
-    public void EndList(string? member)
+    public void EndList(string? field)
     {
         json.WriteEndArray();
-        if (member is not null) json.WriteEndObject();
+        if (field is not null) json.WriteEndObject();
     }
 
     public void Param(SimulatedStation station, long nowMs)

@@ -29,7 +29,7 @@ internal sealed class StationFleet
     private readonly int[] credits = new int[Mix.Length];
     private readonly int[] stationCursors = new int[Mix.Length];
     private readonly long flowFromMs;
-    private long scheduled, flowed, sessions, orders, badOnes, pvRecords, lastDueMs;
+    private long scheduled, flowed, sessions, orders, badCount, pvRecords, lastDueMs;
     private int gunCursor, badCursor;
 
     /// <param name="options">See <see cref="FleetOptions"/>.</param>
@@ -120,10 +120,10 @@ internal sealed class StationFleet
         return ScheduleBurst(punctual, options.StartMs);
     }
 
-    private long ScheduleBurst(SimulatedStation[] members, long fromMs)
+    private long ScheduleBurst(SimulatedStation[] selected, long fromMs)
     {
         var dueMs = fromMs;
-        foreach (var group in members.Chunk(options.StationsPerList))
+        foreach (var group in selected.Chunk(options.StationsPerList))
         {
             Schedule(dueMs, 0, due => List(ScheduleTopics.Pv, group, due, "photovoltaicMessage", payloads.Pv));
             Schedule(dueMs, options.SlowTopicsEveryMs, due => List(ScheduleTopics.StationParam, group, due, null, payloads.Param));
@@ -136,7 +136,7 @@ internal sealed class StationFleet
         }
 
         // The first push is part of the burst. Later pushes are spread over the period.
-        var groups = RealtimeGroups(members).ToArray();
+        var groups = RealtimeGroups(selected).ToArray();
         for (var index = 0; index < groups.Length; index++)
         {
             var group = groups[index];
@@ -150,11 +150,11 @@ internal sealed class StationFleet
         return dueMs;
     }
 
-    private IEnumerable<SimulatedStation[]> RealtimeGroups(SimulatedStation[] members)
+    private IEnumerable<SimulatedStation[]> RealtimeGroups(SimulatedStation[] selected)
     {
         var group = new List<SimulatedStation>();
         var bytes = 0L;
-        foreach (var station in members)
+        foreach (var station in selected)
         {
             var more = RealtimeBytes(station);
             if (group.Count > 0 && (bytes + more > options.RealtimeRecordBytesMax || group.Count == options.StationsPerList))
@@ -172,25 +172,25 @@ internal sealed class StationFleet
     }
 
     // An upper bound: the row's fixed fields, plus the number and two power values of each gun.
-    private long RealtimeBytes(SimulatedStation station) => options.PushHours * (250L + station.Guns.Count * 19L);
+    private long RealtimeBytes(SimulatedStation station) => options.HoursPerPush * (250L + station.Guns.Count * 19L);
 
     private static SimulatedStation[] Active(SimulatedStation[] group, long nowMs) =>
         Array.TrueForAll(group, station => station.IsActiveAt(nowMs)) ? group : [.. group.Where(station => station.IsActiveAt(nowMs))];
 
-    private DemoRecord? List(string topic, SimulatedStation[] group, long dueMs, string? member, Action<SimulatedStation, long> write, int itemsEach = 1)
+    private DemoRecord? List(string topic, SimulatedStation[] group, long dueMs, string? field, Action<SimulatedStation, long> write, int itemsEach = 1)
     {
-        var talking = Active(group, dueMs);
-        return talking.Length == 0 ? null : new DemoRecord(topic, null, dueMs, payloads.List(talking, dueMs, member, write), OneItemEach(talking, itemsEach));
+        var active = Active(group, dueMs);
+        return active.Length == 0 ? null : new DemoRecord(topic, null, dueMs, payloads.List(active, dueMs, field, write), OneItemEach(active, itemsEach));
     }
 
     private DemoRecord? Realtime(SimulatedStation[] group, long dueMs)
     {
-        var talking = Active(group, dueMs);
-        if (talking.Length == 0) return null;
+        var active = Active(group, dueMs);
+        if (active.Length == 0) return null;
         payloads.BeginList("realTimeData");
-        foreach (var station in talking) payloads.Realtime(station, dueMs, options.PushHours);
+        foreach (var station in active) payloads.Realtime(station, dueMs, options.HoursPerPush);
         payloads.EndList("realTimeData");
-        return new DemoRecord(ScheduleTopics.RealtimeData, null, dueMs, payloads.Take(), OneItemEach(talking, options.PushHours));
+        return new DemoRecord(ScheduleTopics.RealtimeData, null, dueMs, payloads.Take(), OneItemEach(active, options.HoursPerPush));
     }
 
     private DemoRecord? Host(SimulatedStation station, int host, long dueMs) => !station.IsActiveAt(dueMs) ? null : new DemoRecord(
@@ -206,7 +206,7 @@ internal sealed class StationFleet
         var first = NextActive(ref badCursor, dueMs);
         var second = NextActive(ref badCursor, dueMs);
         // Kinds that need two different stations are skipped if only one is active.
-        var kind = BadRecords.KindOf((int)badOnes++);
+        var kind = BadRecords.KindOf((int)badCount++);
         if (first is null || second is null
             || (first == second && kind is BadRecordKind.MissingId or BadRecordKind.NullId or BadRecordKind.BooleanId or BadRecordKind.ItemNotObject))
             return null;
@@ -272,7 +272,7 @@ internal sealed class StationFleet
         }
 
         // A gateway sends several orders as a list. A station may appear in it with more than one gun.
-        var parts = new List<ExpectedEvent>();
+        var events = new List<ExpectedEvent>();
         var count = 2 + random.Next(options.StationsPerList - 1);
         payloads.BeginList(null);
         var index = 0;
@@ -280,12 +280,12 @@ internal sealed class StationFleet
         {
             Order(gun, dueMs);
             var id = gun.Station.Id;
-            if (!parts.Exists(part => part.Station == id)) parts.Add(new ExpectedEvent(id, index));
+            if (!events.Exists(expected => expected.Station == id)) events.Add(new ExpectedEvent(id, index));
             gun = NextCharging(dueMs);
         }
 
         payloads.EndList(null);
-        return new DemoRecord(ScheduleTopics.CarOrder, null, dueMs, payloads.Take(), new Expectation { Events = parts });
+        return new DemoRecord(ScheduleTopics.CarOrder, null, dueMs, payloads.Take(), new Expectation { Events = events });
     }
 
     private SimulatedGun? NextCharging(long nowMs)

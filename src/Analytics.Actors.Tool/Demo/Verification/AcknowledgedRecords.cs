@@ -54,8 +54,8 @@ internal sealed class AcknowledgedRecords
         foreach (var (offset, record) in records)
         {
             if (record.Expectation.IsGlobal) yield return new EventOffset(offset, 0, 0);
-            foreach (var part in record.Expectation.Events)
-                if (Murmur2.Partition(part.Station, shardCount) == shard) yield return new EventOffset(offset, part.Index, 0);
+            foreach (var expected in record.Expectation.Events)
+                if (Murmur2.Partition(expected.Station, shardCount) == shard) yield return new EventOffset(offset, expected.Index, 0);
         }
     }
 }

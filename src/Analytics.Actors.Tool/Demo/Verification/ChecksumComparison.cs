@@ -16,9 +16,9 @@ internal readonly record struct AppliedChecksum(int Shard, string Topic, int Par
         new(shard.Value, source.Topic, source.Partition, count, hash);
 
     /// <summary>Creates a checksum from an entry of <c>/api/v1/marks</c>.</summary>
-    public static AppliedChecksum Of(JsonNode mark) => new(
-        (int)mark["shard"]!, (string)mark["topic"]!, (int)mark["partition"]!, (long)mark["applied_count"]!,
-        ulong.Parse((string)mark["applied_hash"]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
+    public static AppliedChecksum Of(JsonNode entry) => new(
+        (int)entry["shard"]!, (string)entry["topic"]!, (int)entry["partition"]!, (long)entry["applied_count"]!,
+        ulong.Parse((string)entry["applied_hash"]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture));
 }
 
 /// <summary>Identifies a checksum by shard and source partition.</summary>
@@ -52,9 +52,9 @@ internal static class ChecksumComparison
         var differences = new List<ChecksumMismatch>();
         foreach (var key in expected.Keys.Union(applied.Keys))
         {
-            var should = expected.GetValueOrDefault(key);
-            var was = applied.GetValueOrDefault(key);
-            if (should != was) differences.Add(Explain(key, should, was, places));
+            var expectedSum = expected.GetValueOrDefault(key);
+            var appliedSum = applied.GetValueOrDefault(key);
+            if (expectedSum != appliedSum) differences.Add(Explain(key, expectedSum, appliedSum, places));
         }
 
         differences.Sort((left, right) =>
@@ -63,22 +63,22 @@ internal static class ChecksumComparison
     }
 
     /// <summary>Combines the checksums of each shard and partition across incarnations and logs. Only source topics are included.</summary>
-    public static Dictionary<ChecksumKey, EventChecksum> Sum(IEnumerable<AppliedChecksum> marks, Func<string, bool> isSource)
+    public static Dictionary<ChecksumKey, EventChecksum> Sum(IEnumerable<AppliedChecksum> checksums, Func<string, bool> isSource)
     {
         var sum = new Dictionary<ChecksumKey, EventChecksum>();
-        foreach (var mark in marks)
+        foreach (var checksum in checksums)
         {
-            if (!isSource(mark.Topic) || mark is { Count: 0, Hash: 0 }) continue;
-            ref var witness = ref CollectionsMarshal.GetValueRefOrAddDefault(sum, new ChecksumKey(mark.Shard, mark.Topic, mark.Partition), out _);
-            witness = new EventChecksum(witness.Count + mark.Count, witness.Hash ^ mark.Hash);
+            if (!isSource(checksum.Topic) || checksum is { Count: 0, Hash: 0 }) continue;
+            ref var total = ref CollectionsMarshal.GetValueRefOrAddDefault(sum, new ChecksumKey(checksum.Shard, checksum.Topic, checksum.Partition), out _);
+            total = new EventChecksum(total.Count + checksum.Count, total.Hash ^ checksum.Hash);
         }
 
         return sum;
     }
 
-    private static ChecksumMismatch Explain(ChecksumKey key, EventChecksum should, EventChecksum was, PlacesOf places)
+    private static ChecksumMismatch Explain(ChecksumKey key, EventChecksum expected, EventChecksum applied, PlacesOf places)
     {
-        var more = was.Count - should.Count;
+        var more = applied.Count - expected.Count;
         var lost = Math.Max(0, -more);
         var duplicated = Math.Max(0, more);
         var explanation = "";
@@ -89,7 +89,7 @@ internal static class ChecksumComparison
         else if (more is 1 or -1)
         {
             // One missing or duplicated event changes the XOR by exactly its own hash.
-            var hash = should.Hash ^ was.Hash;
+            var hash = expected.Hash ^ applied.Hash;
             var (known, areAll) = places(key);
             var found = known.Where(place => place.Hash() == hash).Take(1).ToArray();
             if (found.Length == 1)
@@ -108,6 +108,6 @@ internal static class ChecksumComparison
             }
         }
 
-        return new ChecksumMismatch(key, should, was, lost, duplicated, explanation);
+        return new ChecksumMismatch(key, expected, applied, lost, duplicated, explanation);
     }
 }

@@ -14,10 +14,10 @@ internal readonly record struct DeadLetterKey(string Topic, int Partition, long 
         try
         {
             var reader = new Utf8JsonReader(value);
-            var letter = JsonElement.ParseValue(ref reader);
+            var deadLetter = JsonElement.ParseValue(ref reader);
             key = new DeadLetterKey(
-                letter.GetProperty("topic").GetString()!, letter.GetProperty("partition").GetInt32(), letter.GetProperty("offset").GetInt64(),
-                letter.GetProperty("index").GetInt32(), letter.GetProperty("reason").GetString()!);
+                deadLetter.GetProperty("topic").GetString()!, deadLetter.GetProperty("partition").GetInt32(), deadLetter.GetProperty("offset").GetInt64(),
+                deadLetter.GetProperty("index").GetInt32(), deadLetter.GetProperty("reason").GetString()!);
             return key is { Topic: not null, Code: not null };
         }
         catch (Exception failure) when (failure is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)

@@ -19,7 +19,7 @@ internal sealed class DemoLedger
     private const int ExamplesKept = 10, ExamplesShown = 20;
 
     // The reason code of a result that arrived after its batch's deadline. It indicates an overloaded machine and not an invalid record.
-    private const string LateAnswer = "late-answer";
+    private const string LateOutcomeCode = "late-answer";
     private const int DeadLettersKept = 200_000;
     private const int PendingKept = 200_000;
 
@@ -43,8 +43,8 @@ internal sealed class DemoLedger
     private readonly List<string> produceFailures = [];
     private readonly LatencyDetails latency = new();
     private readonly BurstLatency bursts = new();
-    private long recordsIn, recordsRejected, partsExpected, deadLetterReads, uploadsRead, uploadRepeats, uploadsUnchecked, resultsRead;
-    private long lateAnswers;
+    private long recordsIn, recordsRejected, eventsExpected, deadLetterReads, uploadsRead, uploadRepeats, uploadsUnchecked, resultsRead;
+    private long lateOutcomes;
     private long produceFailed, faultCount, waitingCount, sweptAtMs;
 
     /// <param name="pipeline">Defines the enabled modules, their required topics and their output topics.</param>
@@ -69,14 +69,14 @@ internal sealed class DemoLedger
 
     private sealed class LedgerModule
     {
-        private readonly ExecutionPlans waves;
+        private readonly ExecutionPlans plans;
 
         public LedgerModule(ModuleConfiguration configuration, int index, PipelineConfiguration pipeline, Dictionary<string, int> topicIndexes)
         {
             Configuration = configuration;
             Index = index;
             Required = [.. configuration.RequiredTopics.Select(topic => topicIndexes[topic])];
-            waves = pipeline.Plans;
+            plans = pipeline.Plans;
         }
 
         public ModuleConfiguration Configuration { get; }
@@ -86,7 +86,7 @@ internal sealed class DemoLedger
         public bool IsLegacy => Configuration.UploadFormat == UploadFormat.Legacy;
 
         /// <summary>Returns the module's entry in the topic's execution plan, or null if the topic does not trigger the module.</summary>
-        public PlanStep? InPlanOf(string topic) => waves.Of(topic).Find(Configuration.Name);
+        public PlanStep? InPlanOf(string topic) => plans.Of(topic).Find(Configuration.Name);
     }
 
     private sealed class LedgerStation(int shard, int topics, int modules)
@@ -127,10 +127,10 @@ internal sealed class DemoLedger
                 GlobalArrived(record.Topic, ackMs);
             }
 
-            foreach (var part in expectation.Events)
+            foreach (var stationEvent in expectation.Events)
             {
-                var station = Station(part.Station);
-                Expect(new ChecksumKey(station.Shard, record.Topic, partition), new EventOffset(offset, part.Index, 0));
+                var station = Station(stationEvent.Station);
+                Expect(new ChecksumKey(station.Shard, record.Topic, partition), new EventOffset(offset, stationEvent.Index, 0));
                 Arrived(station, record.Topic, ackMs);
                 if (IsOrders(record.Topic)) (station.Orders ??= new OrderSeconds()).Acknowledged(record.TimestampMs, ackMs);
             }
@@ -219,9 +219,9 @@ internal sealed class DemoLedger
         lock (gate)
         {
             if (origin is not null && IsDuplicate(topic, origin, key.ToString())) return;
-            if (key.Code == LateAnswer)
+            if (key.Code == LateOutcomeCode)
             {
-                lateAnswers++;
+                lateOutcomes++;
                 return;
             }
 
@@ -239,7 +239,7 @@ internal sealed class DemoLedger
     /// </summary>
     public long LateOutcomes
     {
-        get { lock (gate) return lateAnswers; }
+        get { lock (gate) return lateOutcomes; }
     }
 
     /// <summary>The counters so far.</summary>
@@ -259,23 +259,23 @@ internal sealed class DemoLedger
     /// <summary>
     /// Returns true if the shards have applied every acknowledged record and all expected dead letters have been read, so the demo can end.
     /// </summary>
-    public bool IsReconciled(IReadOnlyList<AppliedChecksum> marks)
+    public bool IsReconciled(IReadOnlyList<AppliedChecksum> checksums)
     {
         lock (gate)
         {
-            var applied = ChecksumComparison.Sum(marks, IsSource);
+            var applied = ChecksumComparison.Sum(checksums, IsSource);
             return expected.Count == applied.Count
-                && expected.All(entry => applied.TryGetValue(entry.Key, out var witness) && witness == entry.Value)
+                && expected.All(entry => applied.TryGetValue(entry.Key, out var checksum) && checksum == entry.Value)
                 && deadLettersExpected.All(deadLettersRead.ContainsKey);
         }
     }
 
     /// <summary>Compares the acknowledged records with the results. Call it after processing has finished.</summary>
-    public DemoReport Report(IReadOnlyList<AppliedChecksum> marks)
+    public DemoReport Report(IReadOnlyList<AppliedChecksum> checksums)
     {
         lock (gate)
         {
-            var applied = ChecksumComparison.Sum(marks, IsSource);
+            var applied = ChecksumComparison.Sum(checksums, IsSource);
             var differences = ChecksumComparison.Compare(expected, applied, PlacesOf);
             var deadLetters = DeadLetterComparison.Compare(deadLettersExpected, deadLettersRead);
             foreach (var (batchId, uploads) in waiting)
@@ -295,8 +295,8 @@ internal sealed class DemoLedger
                 RecordsApplied = Math.Max(0, recordsIn - recordsRejected - lost),
                 RecordsLost = lost,
                 RecordsDuplicated = duplicated,
-                PartsExpected = partsExpected,
-                PartsApplied = applied.Values.Sum(witness => witness.Count),
+                PartsExpected = eventsExpected,
+                PartsApplied = applied.Values.Sum(checksum => checksum.Count),
                 Stations = stations.Count,
                 Uploads = uploadsRead,
                 ResultsRead = resultsRead,
@@ -340,7 +340,7 @@ internal sealed class DemoLedger
                 produceFailed == 0 ? $"{recordsIn} acknowledged" : $"{produceFailed} failed: {string.Join("; ", produceFailures)}"),
             new("every station event was applied exactly once", differences.Count == 0,
                 differences.Count == 0
-                    ? $"{partsExpected} events"
+                    ? $"{eventsExpected} events"
                     : $"{lost} lost, {duplicated} duplicated: {string.Join("; ", differences.Take(ExamplesKept).Select(Describe))}"),
             new("the dead letters match the invalid records", deadLetters.Total == 0,
                 deadLetters.Total == 0
@@ -354,7 +354,7 @@ internal sealed class DemoLedger
         };
         foreach (var share in shares)
         {
-            checks.Add(new LedgerCheck(CustomModuleCheck.CheckOf(share), share.CalledShare >= ModuleReport.Least,
+            checks.Add(new LedgerCheck(CustomModuleCheck.CheckOf(share), share.CalledShare >= ModuleReport.MinShare,
                 share.ReadyStations == 0
                     ? "no station was ready"
                     : string.Create(CultureInfo.InvariantCulture, $"{share.CalledStations} of {share.ReadyStations} ({share.CalledShare:P1})")));
@@ -396,9 +396,9 @@ internal sealed class DemoLedger
 
     private void Expect(ChecksumKey key, EventOffset place)
     {
-        ref var witness = ref CollectionsMarshal.GetValueRefOrAddDefault(expected, key, out _);
-        witness = witness.With(place);
-        partsExpected++;
+        ref var checksum = ref CollectionsMarshal.GetValueRefOrAddDefault(expected, key, out _);
+        checksum = checksum.With(place);
+        eventsExpected++;
     }
 
     private LedgerStation Station(string id)
@@ -472,7 +472,7 @@ internal sealed class DemoLedger
         var batchId = upload.BatchId!;
         var colon = batchId.IndexOf(':', StringComparison.Ordinal);
         var topic = colon < 0 ? "" : batchId[..colon];
-        if (module.InPlanOf(topic) is not { } member)
+        if (module.InPlanOf(topic) is not { } step)
         {
             Fault("a batch comes from a topic that does not trigger the module", $"{module.Configuration.Name} {batchId}");
             return true;
@@ -511,8 +511,8 @@ internal sealed class DemoLedger
         }
 
         var named = record.Expectation.Events;
-        Settle(upload, module, topic, named.Count == 1 ? [named[0].Station] : [.. named.Select(part => part.Station)], ref record,
-            readMs, member.WaitsFor.Length > 0);
+        Settle(upload, module, topic, named.Count == 1 ? [named[0].Station] : [.. named.Select(stationEvent => stationEvent.Station)], ref record,
+            readMs, step.WaitsFor.Length > 0);
         return true;
     }
 

@@ -13,7 +13,7 @@ internal sealed record LedgerCheck(string Name, bool Passed, string Detail);
 internal sealed record ModuleReport(string Module, int ReadyStations, int CalledStations)
 {
     /// <summary>The minimum share with which a demo passes.</summary>
-    public const double Least = 0.95;
+    public const double MinShare = 0.95;
 
     /// <summary>The share of ready stations that were called. It is 1.0 if no station was ready.</summary>
     public double CalledShare => ReadyStations == 0 ? 1 : Math.Round((double)CalledStations / ReadyStations, 4);

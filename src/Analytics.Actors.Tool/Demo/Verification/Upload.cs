@@ -40,25 +40,25 @@ internal sealed record Upload
     private static (Upload? Upload, string? Fault) Read(JsonElement json)
     {
         if (json.ValueKind != JsonValueKind.Object) return (null, "an upload is not a JSON object");
-        var results = Member("stations", "results");
+        var results = Field("stations", "results");
         var stations = StationsOf(results);
         if (results.ValueKind != JsonValueKind.Undefined && stations is null) return (null, "an upload has a result without station_id");
         return (new Upload
         {
-            BatchId = Text(Member("batch_id")),
-            Module = Text(Member("module")),
-            HasTimestamp = Member("timestamp").ValueKind == JsonValueKind.Number,
+            BatchId = Text(Field("batch_id")),
+            Module = Text(Field("module")),
+            HasTimestamp = Field("timestamp").ValueKind == JsonValueKind.Number,
             Stations = stations,
-            StationCount = Number(Member("station_count", "stations_count")),
-            ExpectedCount = Number(Member("expected_count")),
-            Failed = StationsOf(Member("failed")),
-            Missing = StationsOf(Member("missing")),
-            Revision = Number(Member("revision")),
-            SingleStation = Text(Member("station_id")),
+            StationCount = Number(Field("station_count", "stations_count")),
+            ExpectedCount = Number(Field("expected_count")),
+            Failed = StationsOf(Field("failed")),
+            Missing = StationsOf(Field("missing")),
+            Revision = Number(Field("revision")),
+            SingleStation = Text(Field("station_id")),
         }, null);
 
-        JsonElement Member(string name, string orElse = "") =>
-            json.TryGetProperty(name, out var member) || json.TryGetProperty(orElse, out member) ? member : default;
+        JsonElement Field(string name, string orElse = "") =>
+            json.TryGetProperty(name, out var field) || json.TryGetProperty(orElse, out field) ? field : default;
     }
 
     private static string? Text(JsonElement value) => value.ValueKind is JsonValueKind.String or JsonValueKind.Number ? value.ToString() : null;

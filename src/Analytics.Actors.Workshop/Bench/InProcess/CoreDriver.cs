@@ -48,7 +48,7 @@ internal sealed class CoreDriver : IAsyncDisposable
     private readonly RunBuilder reader;
     private readonly Dictionary<TopicPartition, SourceOpening> openings = [];
     private readonly List<RoutedRun> runs = [];
-    private List<NodeEffect> effects = [], carrying = [];
+    private List<NodeEffect> effects = [], executing = [];
     private int unsettled;
 
     /// <summary>Takes over all shards and returns when all of them are running.</summary>
@@ -120,9 +120,9 @@ internal sealed class CoreDriver : IAsyncDisposable
             Core.Settle(nowMs, effects);
             Core.TakeEvents(events);
             events.Clear();
-            (effects, carrying) = (carrying, effects);
-            foreach (var effect in carrying) Execute(effect, nowMs);
-            carrying.Clear();
+            (effects, executing) = (executing, effects);
+            foreach (var effect in executing) Execute(effect, nowMs);
+            executing.Clear();
         }
         while (effects.Count > 0);
     }
@@ -131,7 +131,7 @@ internal sealed class CoreDriver : IAsyncDisposable
 
     private void Execute(NodeEffect effect, long nowMs)
     {
-        if ((store is null ? NullStore.Respond(effect) : CallStore(store, effect)) is { } answer) Core.Handle(answer, nowMs, effects);
+        if ((store is null ? NullStore.Respond(effect) : CallStore(store, effect)) is { } response) Core.Handle(response, nowMs, effects);
         switch (effect)
         {
             case Commit commit:

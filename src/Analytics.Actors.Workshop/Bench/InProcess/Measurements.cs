@@ -34,10 +34,10 @@ internal static class Measurements
         for (var run = -1; run < runs; run++)
         {
             cancellation.ThrowIfCancellationRequested();
-            var (measured, held) = (value(), limit());
+            var (measured, baseline) = (value(), limit());
             if (run < 0) continue;
             values.Add(measured);
-            limits.Add(held);
+            limits.Add(baseline);
         }
 
         return Medians.Figure(scenario, variant, values, unit, limits, goal);

@@ -77,7 +77,7 @@ internal sealed class ScaleScenario : InProcessScenario
             // Use huge pages, as a node with a large heap does.
             var collections = GC.CollectionCount(GC.MaxGeneration);
             var hugePages = new HugePages();
-            if (hugePages.IsDue(GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes, collections)) hugePages.Gather(TimeSpan.MaxValue, collections);
+            if (hugePages.IsDue(GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes, collections)) hugePages.CollapseHeap(TimeSpan.MaxValue, collections);
         }
 
         public double BytesPerStation { get; }

@@ -16,7 +16,7 @@ internal abstract class StationWorkload(int stations, WorkloadOptions options) :
     private const int Decimals = 4;
 
     // The station with index 2 omits no optional fields. Codes and serial numbers are padded to give the records their specified size.
-    private readonly SimulatedStation speaker = new(
+    private readonly SimulatedStation simulated = new(
         new FleetOptions { StartMs = options.StartMs }, index: 2, new Random(options.Seed),
         new StationPlan(Hosts, "H" + new string('0', 13), ModulesPerHost: 20, Guns, Storages, Decimals, Load: 0.657));
 
@@ -29,9 +29,9 @@ internal abstract class StationWorkload(int stations, WorkloadOptions options) :
     private protected WorkloadRecord Device(string topic, int station, int choice, long timeMs)
     {
         SelectStation(station);
-        if (topic == ScheduleTopics.CarOrder) Payloads.Order(speaker.Guns[choice % Guns], car, car.SocAt(timeMs), ended: false, timeMs);
-        else Payloads.Device(topic, speaker, choice, timeMs);
-        return Record(topic, speaker.Id, timeMs, Payloads.Take());
+        if (topic == ScheduleTopics.CarOrder) Payloads.Order(simulated.Guns[choice % Guns], car, car.SocAt(timeMs), ended: false, timeMs);
+        else Payloads.Device(topic, simulated, choice, timeMs);
+        return Record(topic, simulated.Id, timeMs, Payloads.Take());
     }
 
     /// <summary>Returns a station's hourly history up to the current hour.</summary>
@@ -39,11 +39,11 @@ internal abstract class StationWorkload(int stations, WorkloadOptions options) :
         List(ScheduleTopics.RealtimeData, station, timeMs, "realTimeData", (one, nowMs) => Payloads.Realtime(one, nowMs, hours));
 
     /// <summary>Returns a list record that contains only this station.</summary>
-    private protected WorkloadRecord List(string topic, int station, long timeMs, string? member, Action<SimulatedStation, long> write)
+    private protected WorkloadRecord List(string topic, int station, long timeMs, string? field, Action<SimulatedStation, long> write)
     {
         SelectStation(station);
-        return Record(topic, speaker.Id, timeMs, Payloads.List([speaker], timeMs, member, write));
+        return Record(topic, simulated.Id, timeMs, Payloads.List([simulated], timeMs, field, write));
     }
 
-    private void SelectStation(int station) => speaker.Reassign(StationId(station), Draw(station, 0));
+    private void SelectStation(int station) => simulated.Reassign(StationId(station), Draw(station, 0));
 }

@@ -84,7 +84,7 @@ internal abstract class Workload(int stations, WorkloadOptions options)
 
     private static void Keep(JsonObject section, IReadOnlyList<string> names)
     {
-        foreach (var name in section.Select(member => member.Key).Except(names).ToList()) section.Remove(name);
+        foreach (var name in section.Select(field => field.Key).Except(names).ToList()) section.Remove(name);
     }
 }
 

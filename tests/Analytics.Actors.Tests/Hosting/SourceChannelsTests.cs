@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Analytics.Actors.Tests.Hosting;
 
 /// <summary>Tests how a node's consumers divide partitions among threads, and how many bytes they fetch under backpressure.</summary>
-public sealed class SourceLanesTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
+public sealed class SourceChannelsTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     private const int Batches = 120, RecordsPerBatch = 100, RecordBytes = 400, Count = Batches * RecordsPerBatch;
 
@@ -24,14 +24,14 @@ public sealed class SourceLanesTests(BrokerFixture fixture) : IClassFixture<Brok
     [InlineData(3, false)]
     [InlineData(2, true)]
     [Trait("Tier", "Full")]
-    public async Task A_backlog_under_backpressure_is_fetched_once_and_divided_evenly(int lanes, bool isBehind)
+    public async Task A_backlog_under_backpressure_is_fetched_once_and_divided_evenly(int channels, bool isBehind)
     {
         var stream = isBehind ? FetchStream.Behind : FetchStream.Front;
         var partitions = FetchCounter.Fill(fixture, 6, Batches, RecordsPerBatch, RecordBytes);
         var (counter, finished) = (new FetchCounter(fixture), new EventLog<string>());
         var positions = new ConcurrentDictionary<TopicPartition, long>();
         SourceConsumers consumers = null!;
-        await using var disposed = consumers = Create(counter.Options, partitions[0].Topic, counter.Log, lanes, out var observer, run =>
+        await using var disposed = consumers = Create(counter.Options, partitions[0].Topic, counter.Log, channels, out var observer, run =>
         {
             var partition = run.Partition;
             run.From.ShouldBe(positions.GetValueOrDefault(partition));
@@ -47,7 +47,8 @@ public sealed class SourceLanesTests(BrokerFixture fixture) : IClassFixture<Brok
         // Each record has 9 bytes of framing.
         (counter.Bytes / (partitions.Count * Count * (RecordBytes + 9.0))).ShouldBeInRange(0.99, 1.05);
         observer.Metrics.FetchedBytes.ShouldBeInRange(partitions.Count * Count * RecordBytes, counter.Bytes);
-        if (lanes > 1) finished.All.CountBy(thread => thread[^1]).Select(lane => lane.Value).ShouldBe(Enumerable.Repeat(partitions.Count / lanes, lanes));
+        if (channels > 1)
+            finished.All.CountBy(thread => thread[^1]).Select(channel => channel.Value).ShouldBe(Enumerable.Repeat(partitions.Count / channels, channels));
     }
 
     [Fact]
@@ -75,12 +76,12 @@ public sealed class SourceLanesTests(BrokerFixture fixture) : IClassFixture<Brok
     [Fact]
     public void Each_topic_is_spread_evenly_and_a_stopped_partition_frees_its_place()
     {
-        var lanes = new PartitionLanes(3);
+        var channels = new PartitionChannels(3);
         string[] topics = ["a", "b", "a", "b", "a", "b", "c", "d", "e"];
-        topics.Select(topic => lanes.Add(topic, FetchStream.Front)).ToList().ShouldBe([0, 1, 2, 0, 1, 2, 0, 1, 2]);
-        lanes.Remove("a", FetchStream.Front, 1);
-        lanes.Add("a", FetchStream.Front).ShouldBe(1);
-        ((int[])[1, 2, 4, 8, 64]).Select(SourceConsumers.LanesFor).ShouldBe([1, 1, 2, 4, 8]);
+        topics.Select(topic => channels.Add(topic, FetchStream.Front)).ToList().ShouldBe([0, 1, 2, 0, 1, 2, 0, 1, 2]);
+        channels.Remove("a", FetchStream.Front, 1);
+        channels.Add("a", FetchStream.Front).ShouldBe(1);
+        ((int[])[1, 2, 4, 8, 64]).Select(SourceConsumers.ChannelsFor).ShouldBe([1, 1, 2, 4, 8]);
     }
 
     // The records of a partition with one reader stay unparsed.
@@ -88,7 +89,7 @@ public sealed class SourceLanesTests(BrokerFixture fixture) : IClassFixture<Brok
         new(new SourceOpening(partition, 0, 0, 0, null, new SourceRules(partition, 0, [new RulesFrom(0, 0)])) { Reader = new ShardId(0) }, stream, 0);
 
     private static SourceConsumers Create(
-        KafkaClientOptions options, string topic, ClientLog? log, int lanes, out NodeObserver observer, Action<RoutedRun> take)
+        KafkaClientOptions options, string topic, ClientLog? log, int channels, out NodeObserver observer, Action<RoutedRun> take)
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.Build($$""" "{{topic}}": { "envelope": "list", "fields": ["value"] } """, ""));
         var settings = new ShardSettings { Pipeline = pipeline, Group = "g", ShardCount = 4, StoreId = "c0decafe0123" };
@@ -97,6 +98,6 @@ public sealed class SourceLanesTests(BrokerFixture fixture) : IClassFixture<Brok
         {
             take(arrived.Run);
             arrived.Run.Release();
-        }, lost => throw new InvalidOperationException($"{lost} was reported as lost."), _ => true, observer, new AclErrors(), log, lanes: lanes);
+        }, lost => throw new InvalidOperationException($"{lost} was reported as lost."), _ => true, observer, new AclErrors(), log, channels: channels);
     }
 }
