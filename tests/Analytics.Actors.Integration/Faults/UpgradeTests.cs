@@ -103,7 +103,8 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
         foreach (var node in cluster.Nodes)
         {
             node.AllLines.Count(line => line.Contains("\"event\":\"Relay", StringComparison.Ordinal)).ShouldBeLessThan(10, node.Name);
-            node.Logged("MemberRemoved: ").ShouldBe(0, node.Name);
+            // A node logs this event only about itself, so a killed process does not log its removal.
+            node.AllLines.Where(line => line.Contains("MemberRemoved: ", StringComparison.Ordinal)).ShouldBeEmpty(node.Name);
         }
 
         async Task AwaitResultsAsync()

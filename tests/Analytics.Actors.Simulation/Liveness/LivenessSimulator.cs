@@ -3,7 +3,7 @@ namespace Analytics.Actors.Simulation;
 /// <summary>Runs one seed with the liveness workload. The run continues long after its faults, until every idle timer has fired.</summary>
 internal static class LivenessSimulator
 {
-    // The longest grace time after a broker outage covers the restarts and the fallbacks from streams too.
+    // The longest grace time after a broker outage also covers the restarts.
     private const int RecoveryMs = 35_000;
     private const int PollMs = 500;
 

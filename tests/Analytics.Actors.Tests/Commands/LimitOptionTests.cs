@@ -47,6 +47,9 @@ public sealed class LimitOptionTests
     [InlineData("log tail --limit 0", "--limit 0: The value must be between 1 and 10000.")]
     [InlineData("log tail --lines 0", "--lines 0: The value must be between 1 and 10000.")]
     [InlineData("results m --limit 10001", "--limit 10001: The value must be between 1 and 10000.")]
+    [InlineData("config suggest - --limit 0", "--limit 0: The value must be between 1 and 2147483647.")]
+    [InlineData("config suggest - --last -1", "--last -1: The value must be between 1 and 2147483647.")]
+    [InlineData("config suggest - --last 1 --limit 2", "--last is another name for --limit. Pass only --limit.")]
     [InlineData("records T --last few", "--last few: The value must be a whole number.")]
     [InlineData("records T --last 1 --limit 2", "--last is another name for --limit. Pass only --limit.")]
     public async Task An_error_names_the_option_as_it_was_typed(string line, string message)

@@ -116,6 +116,42 @@ public sealed class PositionNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
+    public async Task Setting_a_position_forward_skips_the_records_in_between()
+    {
+        var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);
+        using var broker = LiveNode.StartBroker(pipeline);
+        await using var platform = new Platform(broker, pipeline);
+        await using (var first = NewNode(broker, pipeline))
+        {
+            await first.StartAsync();
+            await first.WaitReadyAsync();
+            await platform.SendAsync(Meter, """{"stationId": "before", "meterPower": 1}""");
+            await first.WaitAppliedAsync(Meter, 1);
+            await first.Host.StopAsync();
+        }
+
+        for (var count = 0; count < 3; count++) await platform.SendAsync(Meter, """{"stationId": "skipped", "meterPower": 2}""");
+        // A node without shards leaves these records unread.
+        var options = LiveNode.Options(broker.BootstrapServers, folder.FullName) with { Roles = new NodeRoles(Router: false, Shard: false, Api: true) };
+        await using (var api = new LiveNode(options, pipeline))
+        {
+            await api.StartAsync();
+            await api.WaitReadyAsync();
+            (await RunAsync("set", Meter, "--to", "latest", "--partition", "0", "--address", api.Address)).ShouldContain("resumes at offset 4 instead of 1");
+            await api.Host.StopAsync();
+        }
+
+        await platform.SendAsync(Meter, """{"stationId": "after", "meterPower": 3}""");
+        await using var node = NewNode(broker, pipeline);
+        await node.StartAsync();
+        await node.WaitReadyAsync();
+        await node.WaitUntilAsync("all shards have passed the last record", async () => (long?)(await Positions(node, Meter))[0]["next"] == 5);
+        await node.WaitAppliedAsync(Meter, 1);
+        (await node.ReadAsync("/api/v1/counters"))["parts_applied"]![Meter]!.GetValue<long>().ShouldBe(1);
+    }
+
+    [Fact]
     public async Task An_invalid_position_request_is_rejected_with_the_expected_form()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);

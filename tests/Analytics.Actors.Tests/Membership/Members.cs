@@ -60,12 +60,11 @@ internal sealed class Members : IAsyncDisposable
     /// <param name="certificate">A user-provided certificate.</param>
     /// <param name="host">The address at which the other members reach the node.</param>
     /// <param name="prepare">Called before the node joins.</param>
-    /// <param name="roles">The Akka roles. The default is the shard role alone, as on a node of an earlier release.</param>
     public async Task<Member> StartAsync(
         string node, bool isOwnSeed = false, string settings = "", X509Certificate2? certificate = null, string host = "127.0.0.1",
-        Action<Member>? prepare = null, IReadOnlyList<string>? roles = null)
+        Action<Member>? prepare = null)
     {
-        var member = new Member(node, Database, clock, Events, isOwnSeed, settings, certificate ?? NodeCertificate.Create(node), host, roles ?? ["shard"]);
+        var member = new Member(node, Database, clock, Events, isOwnSeed, settings, certificate ?? NodeCertificate.Create(node), host);
         members.Add(member);
         prepare?.Invoke(member);
         member.Membership.Start();
@@ -156,8 +155,8 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
     private bool isDisposed;
 
     public Member(
-        string node, MemoryCheckpointStore database, TimeProvider time, EventLog<ShardNotification> events, bool isOwnSeed, string more, X509Certificate2 certificate, string host,
-        IReadOnlyList<string> roles)
+        string node, MemoryCheckpointStore database, TimeProvider time, EventLog<ShardNotification> events, bool isOwnSeed, string more,
+        X509Certificate2 certificate, string host)
     {
         List<DnsEndPoint> seeds = [];
         this.node = node;
@@ -170,7 +169,7 @@ internal sealed class Member : IShardOwner, IAsyncDisposable
         Registrar.SetState(NodeState.Running);
         Registrar.Start();
         var settings = new ClusterSystemSettings(
-            new TransportSetup(TransportSetup.AnyAddress, host, 0, certificate, 16 << 20, Registrar.IsTrustedAsync), roles, Members.Shards,
+            new TransportSetup(TransportSetup.AnyAddress, host, 0, certificate, 16 << 20, Registrar.IsTrustedAsync), ["shard"], Members.Shards,
             Waiting.Timeout, Store, logging,
             // This adapter lets a test drop messages between members.
             builder => builder.WithTestTimeouts().AddHocon($"akka.remote.nodes.applied-adapters = [trttl]\n{more}", HoconAddMode.Prepend).AddStartup((started, _) =>

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Tests.Http;
 
@@ -30,6 +31,21 @@ public class NodeTransportTests
         one.Log.Of("StrangerRefused").Count.ShouldBe(1);
         await members.StartAsync("two");
         await members.AwaitShared("one", "two");
+    }
+
+    [Fact]
+    public async Task A_server_with_an_unregistered_certificate_is_rejected()
+    {
+        using var certificate = NodeCertificate.Create("one");
+        await using var members = new Members();
+        await using var strangers = new Members();
+        var one = await members.StartAsync("one", certificate: certificate);
+        var stranger = await strangers.StartAsync("stranger");
+        var client = new NodeTls(certificate, one.Registrar.IsTrustedAsync);
+
+        await using var trusted = await client.ConnectAsync(one.Address, default);
+        var failure = await Should.ThrowAsync<AuthenticationException>(() => client.ConnectAsync(stranger.Address, default));
+        failure.Message.ShouldContain("does not belong to any node of this cluster");
     }
 
     /// <summary>A node of release 978e3610 requests this protocol if it mistakes the node for an earlier member at the same address.</summary>

@@ -38,6 +38,7 @@ internal sealed class SuggestCommand
         TableOptions.AddTo(command);
         command.SetAction(async (parse, cancellation) =>
         {
+            limit.Require(parse, int.MaxValue);
             var given = parse.GetValue(source)!;
             var (pipeline, name, records) = given == "-" || File.Exists(given)
                 ? OfFile(parse, kafka.PipelineFile(parse), given)
