@@ -69,7 +69,7 @@ public partial class VocabularyTests
         foreach (var name in Identifier().Matches(CommentOrLiteral().Replace(code, " ")).Select(match => match.Value).Distinct())
         {
             if (Kept.Contains(name)) continue;
-            var words = Word().Matches(StandardLetter().Replace(name, "_")).Select(match => match.Value.ToLowerInvariant());
+            var words = Word().Matches(StandardUse().Replace(name, "_")).Select(match => match.Value.ToLowerInvariant());
             if (words.FirstOrDefault(Terms.ContainsKey) is { } word) yield return $"{name}: write \"{Terms[word]}\" instead of \"{word}\"";
         }
     }
@@ -87,5 +87,5 @@ public partial class VocabularyTests
     private static partial Regex Word();
 
     [GeneratedRegex("(?i:dead_?letters?)|^Is(Ascii)?Letter(OrDigit|Lower|Upper)?$")]
-    private static partial Regex StandardLetter();
+    private static partial Regex StandardUse();
 }
