@@ -18,6 +18,7 @@ internal sealed class BoundsChecker(Cluster cluster)
     private const int CheckpointWithinMs = 8_000;
 
     private readonly Dictionary<(object Receiver, TopicPartition Source), (int Count, long LastMs, long Progress)> readWhileFull = [];
+    private readonly Dictionary<(SimulatedProcess Process, TopicPartition Source), long> discardsUntilMs = [];
     private readonly Dictionary<(string Station, long Trigger), int> deaths = [];
     private readonly Dictionary<(string Process, ShardId Shard, Epoch Epoch), long> dirtySince = [];
 
@@ -25,9 +26,15 @@ internal sealed class BoundsChecker(Cluster cluster)
     public void Read(SimulatedProcess process, SimulatedExecutor executor, RoutedRun run, Action<Finding> report) =>
         CountWhileFull(process, executor, executor.Core.Running, run, report);
 
-    /// <summary>The hub receives a run from Kafka.</summary>
-    public void Fetched(SimulatedProcess process, RoutedRun run, Action<Finding> report) =>
-        CountWhileFull(process, process.Hub, process.Executors.Running, run, report);
+    /// <summary>The hub receives a run from Kafka after <paramref name="delayMs"/>.</summary>
+    public void Fetched(SimulatedProcess process, RoutedRun run, long delayMs, Action<Finding> report)
+    {
+        // The hub discards the runs that overtake a delayed run, and fetches them again after its wait. Until then, no shard has a run to be busy with.
+        var key = (process, run.Partition);
+        var nowMs = cluster.World.NowMs;
+        if (delayMs > 0) discardsUntilMs[key] = Math.Max(discardsUntilMs.GetValueOrDefault(key), nowMs + delayMs + cluster.Scenario.Fetching.WaitMs);
+        if (nowMs > discardsUntilMs.GetValueOrDefault(key)) CountWhileFull(process, process.Hub, process.Executors.Running, run, report);
+    }
 
     private void CountWhileFull(SimulatedProcess process, object receiver, IEnumerable<Shard> shards, RoutedRun run, Action<Finding> report)
     {

@@ -170,7 +170,7 @@ internal sealed class Checkers(Cluster cluster)
 
     public void Read(SimulatedProcess process, SimulatedExecutor executor, RunArrived read) => bounds.Read(process, executor, read.Run, Report);
 
-    public void Fetched(SimulatedProcess process, RoutedRun run) => bounds.Fetched(process, run, Report);
+    public void Fetched(SimulatedProcess process, RoutedRun run, long delayMs) => bounds.Fetched(process, run, delayMs, Report);
 
     public void Killed(string station, long trigger) => bounds.Killed(station, trigger, Report);
 

@@ -256,8 +256,9 @@ internal sealed class SourceHost
     private void Give(RoutedRun run, FetchStream stream)
     {
         World.Log(() => $"{process.Name} has read {run.Partition} {run.From} to {run.To}, {stream}");
-        cluster.Checkers.Fetched(process, run);
-        if (World.Chance(cluster.Faults.RunLate)) World.After(World.Between(1, 2_000), () => process.Hub.Handle(new RunFetched(run, stream)));
+        var delayMs = World.Chance(cluster.Faults.RunLate) ? World.Between(1, 2_000) : 0;
+        cluster.Checkers.Fetched(process, run, delayMs);
+        if (delayMs > 0) World.After(delayMs, () => process.Hub.Handle(new RunFetched(run, stream)));
         else process.Hub.Handle(new RunFetched(run, stream));
     }
 
