@@ -69,6 +69,7 @@ internal sealed class FetchHub(FetchLimits limits)
                 break;
             case ReaderStopped stopped: Change(stopped.Partition)?.Remove(executor, shard); break;
             case ReadinessChanged readiness: Change(readiness.Partition)?.Find(executor, shard)?.IsReady = readiness.IsReady; break;
+            case ShardEnded: paces.Remove((executor, shard)); break;
             case ReaderProgressed: PaceOf(executor, shard).Progressed(nowMs); break;
             default: throw new ArgumentOutOfRangeException(nameof(report), report, "Unknown reader report type.");
         }

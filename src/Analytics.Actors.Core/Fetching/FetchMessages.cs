@@ -25,6 +25,9 @@ internal sealed record ReadinessChanged(ShardId Shard, TopicPartition Partition,
 /// <summary>The shard has taken another <see cref="FetchLimits.ProgressBytes"/> from all its partitions together.</summary>
 internal sealed record ReaderProgressed(ShardId Shard) : ReaderReport(Shard);
 
+/// <summary>The shard has stopped on this executor. If it starts again, it has no penalty for having been slow.</summary>
+internal sealed record ShardEnded(ShardId Shard) : ReaderReport(Shard);
+
 /// <summary>Pass these reports of an executor to the hub, with <see cref="ReadersReported"/>.</summary>
 internal sealed record ReportReaders(IReadOnlyList<ReaderReport> Reports) : NodeEffect;
 

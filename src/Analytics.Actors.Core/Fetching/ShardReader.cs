@@ -60,6 +60,8 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits, List<ReaderRe
         if (!inboxes.TryGetValue(run.Partition, out var inbox) || !ReferenceEquals(inbox.Opening, run.Opening)) return;
         unreported.Enqueue(inbox);
         var next = NextOffset(inbox);
+        // The hub takes the shard to be further ahead than it is, and would never deliver the missing records by itself.
+        if (next < run.From) inbox.IsStarted = false;
         if (!(next >= run.From && next < run.To)) return;
 
         if (inbox.Runs.Count > 0)
@@ -202,8 +204,9 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits, List<ReaderRe
         }
 
         var isReady = inbox.Runs.Count == 0;
+        var wasReady = inbox.WasReady || !inbox.IsStarted;
         if (!inbox.IsStarted) reports.Add(new ReaderStarted(shard.Id, inbox.Opening, next));
-        if (isReady != inbox.WasReady) reports.Add(new ReadinessChanged(shard.Id, partition, isReady));
+        if (isReady != wasReady) reports.Add(new ReadinessChanged(shard.Id, partition, isReady));
         inbox.IsStarted = true;
         inbox.WasReady = isReady;
     }
@@ -211,7 +214,7 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits, List<ReaderRe
     private void Remove(TopicPartition partition)
     {
         if (!inboxes.Remove(partition, out var inbox)) return;
-        if (inbox.IsStarted) reports.Add(new ReaderStopped(shard.Id, partition));
+        reports.Add(new ReaderStopped(shard.Id, partition));
         inbox.IsRemoved = true;
         inbox.Clear();
         blocked.Remove(inbox);
@@ -232,7 +235,7 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits, List<ReaderRe
 
         // The state that was last reported to the hub.
         public bool IsStarted { get; set; }
-        public bool WasReady { get; set; } = true;
+        public bool WasReady { get; set; }
 
         public void Add(RoutedRun run)
         {

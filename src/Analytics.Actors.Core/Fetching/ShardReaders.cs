@@ -38,7 +38,9 @@ internal sealed class ShardReaders(FetchLimits limits)
 
     public void Ended(ShardId shard)
     {
-        if (readers.Remove(shard, out var reader)) reader.Stop();
+        if (!readers.Remove(shard, out var reader)) return;
+        reader.Stop();
+        reports.Add(new ShardEnded(shard));
     }
 
     /// <summary>Passes a run to these shards, or to all shards if the list is null. Takes ownership of the run.</summary>

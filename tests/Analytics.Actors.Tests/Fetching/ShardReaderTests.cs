@@ -40,7 +40,7 @@ public sealed class ShardReaderTests
         Handle(new RunArrived(log.Read(opening, 0), [new ShardId(1)]));
         Handle(new RunArrived(log.Read(opening, 10), [Zero]));
         (core.Find(Zero)!.FetchOffset(opening), log.Held).ShouldBe((0, 0));
-        TakeReports().ShouldBeEmpty();
+        TakeReports().ShouldBe([new ReaderStarted(Zero, opening, 0)], "after a gap, the shard reports its position again");
     }
 
     [Theory]
@@ -58,7 +58,9 @@ public sealed class ShardReaderTests
             "closed" => new SourceClosed(opening.Partition),
             _ => new SourceOpened(CountingLog.Open(0, incarnation: 1)),
         });
-        TakeReports().ShouldContain(new ReaderStopped(Zero, opening.Partition));
+        var reports = TakeReports();
+        reports.ShouldContain(new ReaderStopped(Zero, opening.Partition));
+        reports.Contains(new ShardEnded(Zero)).ShouldBe(reason == "lost");
         (log.Held, core.HasWaitingRuns(Zero)).ShouldBe((0, false));
     }
 
