@@ -29,7 +29,7 @@ internal ref struct ItemFields(ReadOnlySpan<byte> json)
         if (at < 0) return false;
         Name = json[start..at];
         start = JsonScanner.SkipSpace(json, JsonScanner.SkipSpace(json, at) + 1);
-        at = JsonScanner.SkipShortValue(json, start, LevelsMax);
+        at = SkipValue(start);
         if (at < 0) return false;
         Value = json[start..at];
         return true;
@@ -45,4 +45,16 @@ internal ref struct ItemFields(ReadOnlySpan<byte> json)
     }
 
     public static bool IsSameName(ReadOnlySpan<byte> name, ReadOnlySpan<byte> other) => name.SequenceEqual(other) || Ascii.EqualsIgnoreCase(name, other);
+
+    // The JSON needs no validation, so a list without strings and nested lists ends at its first closing bracket.
+    private readonly int SkipValue(int start)
+    {
+        if (JsonScanner.At(json, start) == '[')
+        {
+            var stop = start + 1 + json[(start + 1)..].IndexOfAny("]\"["u8);
+            if (json[stop] == ']') return stop + 1;
+        }
+
+        return JsonScanner.SkipShortValue(json, start, LevelsMax);
+    }
 }

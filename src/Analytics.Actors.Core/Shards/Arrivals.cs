@@ -105,14 +105,15 @@ internal sealed class Arrivals(
     private bool TakeRecords(RoutedRun run, PartitionCursor partition, double fullnessMax, long nowMs)
     {
         var from = partition.Received;
+        var records = run.Records;
         var index = 0;
-        while (index + StationPrefetcher.GroupSize < run.Records.Count && run.Records[index + StationPrefetcher.GroupSize].Offset <= from)
+        while (index + StationPrefetcher.GroupSize < records.Length && records[index + StationPrefetcher.GroupSize].Offset <= from)
             index += StationPrefetcher.GroupSize;
-        for (; index < run.Records.Count; index++)
+        for (; index < records.Length; index++)
         {
-            var record = run.Records[index];
+            ref readonly var record = ref records[index];
             if (index % StationPrefetcher.GroupSize == 0)
-                prefetcher.PrefetchGroup(run.Records, index, dispatcher.TopicOf(record.Partition.Topic)?.Configuration.Name);
+                prefetcher.PrefetchGroup(records, index, dispatcher.TopicOf(record.Partition.Topic)?.Configuration.Name);
             if (record.Offset < from) continue;
             if (backlog.Fullness >= fullnessMax) break;
             cursor.Current = new RecordAddress(record.Partition, record.Offset);
@@ -132,7 +133,7 @@ internal sealed class Arrivals(
         cursor.Current = null;
         // Drops the prefetched references at the end of the run, whose bytes may then be released.
         prefetcher.Clear();
-        return index == run.Records.Count;
+        return index == records.Length;
     }
 
     private void ApplyOrWait(Station? ofKey, long nowMs)

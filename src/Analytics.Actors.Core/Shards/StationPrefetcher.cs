@@ -23,16 +23,18 @@ internal sealed class StationPrefetcher(StationTable table)
 
     /// <summary>Prefetches what the next group of records will probably need.</summary>
     /// <param name="topic">The topic whose windows they will probably change; null if unknown.</param>
-    public void PrefetchGroup(IReadOnlyList<LogRecord> records, int from, string? topic)
+    public void PrefetchGroup(ReadOnlySpan<LogRecord> records, int from, string? topic)
     {
         Clear();
         if (records[from].Key is null) return;
-        var coming = expected.AsSpan(0, Math.Min(records.Count - from, GroupSize));
-        for (var index = 0; index < coming.Length; index++)
+        var group = records.Slice(from, Math.Min(records.Length - from, GroupSize));
+        // Another thread has written these bytes, so they are not in this processor's cache.
+        foreach (ref readonly var record in group) Prefetch.Bytes(record.Key.GetValueOrDefault().Span);
+        var coming = expected.AsSpan(0, group.Length);
+        for (var index = 0; index < group.Length; index++)
         {
-            var record = records[from + index];
-            Prefetch.Bytes(record.Value.Span);
-            coming[index].Hash = StationTable.HashOf(record.Key.GetValueOrDefault().Span);
+            Prefetch.Bytes(group[index].Value.Span);
+            coming[index].Hash = StationTable.HashOf(group[index].Key.GetValueOrDefault().Span);
         }
 
         foreach (ref readonly var record in coming) table.PrefetchSlot(record.Hash);

@@ -46,7 +46,7 @@ internal sealed class RoutedRun
     public long Weight => Bytes + (records.Count * 100L) + 1;
 
     /// <summary>The unparsed records. The only reader of a keyed partition splits them; other readers take <see cref="Events"/>.</summary>
-    public IReadOnlyList<LogRecord> Records => records;
+    public ReadOnlySpan<LogRecord> Records => CollectionsMarshal.AsSpan(records);
 
     /// <summary>The number of offsets that followed the run in the log when it was read.</summary>
     public long Behind { get; private set; }

@@ -81,7 +81,7 @@ internal abstract class TopicWindow : INamed
     public virtual string? MissingSeries => null;
 
     /// <summary>Prefetches the window object into the CPU cache before a station event is applied.</summary>
-    internal static void Prefetch(TopicWindow window) => Core.Prefetch.Object(window, 2 * 64);
+    internal static void Prefetch(TopicWindow window) => Core.Prefetch.Object(window, 3 * 64);
 
     /// <summary>Prefetches the data that a station event will probably change. The window object itself should already be in the CPU cache.</summary>
     internal virtual void PrefetchData()

@@ -70,6 +70,7 @@ internal sealed class HubHost
         ReaderStarted started => $"reads {started.Opening.Partition} from {started.From}",
         ReadinessChanged changed => $"is {(changed.IsReady ? "ready for" : "busy with")} {changed.Partition}",
         ReaderStopped stopped => $"stops reading {stopped.Partition}",
+        ShardEnded => "has ended",
         _ => "makes progress",
     };
 

@@ -109,7 +109,7 @@ public sealed class SharedRunTests
 
     private static string ContentOf(RoutedRun run) => Format(new object?[]
     {
-        run.From, run.To, run.Version, run.Last, run.Behind, run.Bytes, run.Records, run.Outputs, run.Manifests,
+        run.From, run.To, run.Version, run.Last, run.Behind, run.Bytes, run.Records.ToArray(), run.Outputs, run.Manifests,
         Enumerable.Range(0, Shards).Select(shard => run.RowsOf(shard).ToArray()),
         run.Events.Records.Span.ToArray(), run.Events.Events.Span.ToArray(), run.Events.Items.Span.ToArray(),
         run.Events.ItemIndexes.Span.ToArray(), run.Events.Batches.Span.ToArray(),

@@ -21,6 +21,9 @@ internal sealed class OverwriteWarning(WindowContext context)
     private bool isDone = context.Topic is not { Mode: UpdateMode.Replace or UpdateMode.Append or UpdateMode.Device, IsSpanContent: false, OutputOf: null }
         || (context.Topic.Shape == ShapeKind.Grid ? context.Topic.Mode != UpdateMode.Replace : context.Topic.Window > 1);
 
+    // The top-level field that holds the key list, with its quotes. Empty if the topic has no key list.
+    private readonly byte[] keysName = context.Topic.Aligned is { } aligned ? JsonBuilder.Quote(aligned.Keys) : [];
+
     private long seen;
 
     /// <summary>An item replaces another item.</summary>
@@ -29,6 +32,7 @@ internal sealed class OverwriteWarning(WindowContext context)
         // That warning names mode merge too.
         isDone |= PartialUpdateCheck.WarnIfPartial(context, newer, older);
         if (isDone || !(IsSampled() || (newer.Length < older.Length && newer.Count((byte)',') < older.Count((byte)',')))) return;
+        if (HaveSameLayout(newer, older)) return;
         if (FindErasedFields(newer, older) is { Count: > 0 } fields) Warn($"the field{(fields.Count > 1 ? "s" : "")} {List(fields)}");
         else if (FindErasedKeys(newer, older) is { Count: > 0 } keys) Warn($"the values of {context.Topic.Aligned!.Keys} {List(keys)}");
     }
@@ -80,7 +84,7 @@ internal sealed class OverwriteWarning(WindowContext context)
     private List<string>? FindErasedFields(ReadOnlySpan<byte> newer, ReadOnlySpan<byte> older)
     {
         // The pipeline says what an absent field means, so the absence is intended.
-        if (context.Topic.Absent != AbsentFields.Omit || HaveSameNames(newer, older)) return null;
+        if (context.Topic.Absent != AbsentFields.Omit) return null;
         var present = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         for (var members = new ItemFields(newer); members.MoveNext();) present.Add(NameOf(members));
         var read = ReadFields.Of(context.Topic);
@@ -113,16 +117,18 @@ internal sealed class OverwriteWarning(WindowContext context)
         return keys;
     }
 
-    // The usual case, which must not allocate.
-    private static bool HaveSameNames(ReadOnlySpan<byte> newer, ReadOnlySpan<byte> older)
+    // The usual case, which must not allocate: the same fields in the same order, and the same key list.
+    private bool HaveSameLayout(ReadOnlySpan<byte> newer, ReadOnlySpan<byte> older)
     {
+        var hasSameKeys = keysName.Length == 0;
         var these = new ItemFields(newer);
         for (var those = new ItemFields(older); those.MoveNext();)
         {
             if (!these.MoveNext() || !these.Name.SequenceEqual(those.Name)) return false;
+            if (those.Name.SequenceEqual(keysName)) hasSameKeys = these.Value.SequenceEqual(those.Value);
         }
 
-        return true;
+        return hasSameKeys;
     }
 
     private static string NameOf(in ItemFields member) => Encoding.UTF8.GetString(JsonText.Unescape(member.Name)).Trim();
