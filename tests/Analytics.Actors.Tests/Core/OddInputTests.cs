@@ -98,6 +98,8 @@ public class OddInputTests
     [InlineData(""" "mode": "replace", """ + Grid, """ "at":"2025-11-13 08:00:00","g":[1,2],"p":[5,6] """, """ "at":"2025-11-13 09:00:00","g":[1],"p":[7] """, false)]
     [InlineData(""" "mode": "append" """, """ "a":[1,2],"b":["]",[3]],"c":1 """, """ "a":[1,2],"b":["]",[3]],"d":1 """, true)]
     [InlineData(""" "mode": "append" """, """ "a":[],"b":[[1],{}],"c":1 """, """ "a":["]"],"b":[{}],"c":2 """, false)]
+    [InlineData(""" "mode": "append", """ + Aligned, """ "g":[1,2],"p":[5,6] """, """ "g":[1,3],"p":[5,6] """, true)]
+    [InlineData(""" "mode": "append", """ + Aligned, """ "g":[1,2],"p":[5,6] """, """ "g":[2,1],"p":[7,8] """, false)]
     [InlineData(""" "mode": "merge" """, """ "a":1,"b":2 """, """ "a":1 """, false)]
     [InlineData(""" "fields": ["a"] """, """ "a":1,"b":2 """, """ "a":1 """, false)]
     public void A_record_that_erases_data_is_reported_once(string topic, string first, string second, bool warns)

@@ -12,7 +12,6 @@ using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Peers;
