@@ -1,6 +1,6 @@
 namespace Analytics.Actors.Kafka;
 
-/// <summary>What a consumer has to tell a sink next. All kinds after <see cref="Skipped"/> follow the last fetched record of an assignment.</summary>
+/// <summary>The next item for a sink. All kinds after <see cref="Skipped"/> follow the last fetched record of an assignment.</summary>
 internal enum PrefetchedKind
 {
     Records,

@@ -12,7 +12,7 @@ internal interface ISchemaVerdictStore
     /// </summary>
     /// <param name="schema">The topic and the schema id, in printable ASCII.</param>
     /// <param name="slot">A number that all nodes derive from the record.</param>
-    /// <param name="isKnown">What the registry has told the caller.</param>
+    /// <param name="isKnown">True if the registry has returned the schema to the caller.</param>
     ValueTask<SchemaVerdict> DecideSchemaAsync(string schema, long slot, bool isKnown, CancellationToken cancellation);
 }
 

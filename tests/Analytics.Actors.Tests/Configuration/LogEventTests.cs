@@ -119,7 +119,8 @@ public partial class LogEventTests
             .SelectMany(File.ReadLines).Where(line => AboutLogs().IsMatch(line))
             .SelectMany(line => QuotedName().Matches(line).Select(match => match.Groups[1].Value)).ToHashSet();
         ((string[])["NodeWaits", "MemberRemoved", "NodeWithoutStore", "StoreUpgraded", "AkkaMessage"]).ShouldBeSubsetOf(mentioned);
-        mentioned.Except(Events.Select(declared => declared.Name)).ShouldBeEmpty();
+        var retired = Retired.Split(' ').Select(entry => entry.Split('=')[1]);
+        mentioned.Except(Events.Select(declared => declared.Name)).Except(retired).ShouldBeEmpty();
     }
 
     [Fact]

@@ -21,17 +21,17 @@ public class SharedStateRuleTests
     // Written only while their owner is built, before another thread can see it.
     private static readonly string[] BuiltOnce =
     [
-        "ArrayFields.Rule", "ArrayFields.fields", "EarlierStores.ends", "EarlierStores.stores", "EnvelopePlan.members", "ExecutionPlan.members",
+        "ArrayFields.Rule", "ArrayFields.fields", "EarlierStores.ends", "EarlierStores.stores", "EnvelopePlan.listFields", "ExecutionPlan.steps",
         "ExecutionPlans.bySource", "ExecutionPlans.byTopic", "ExecutionPlans.inOrder", "ExecutionPlans.readers", "FieldLocator.SlotCount",
-        "FieldNameCache.asked", "Node.Children", "Node.Names", "Node.name", "Node.slot", "OcppPresets.Defaults", "ReadFields.names",
-        "SampleLayout.aggregations", "SampleLayout.columns", "SkippedRecords.all", "ValueSchema.Element", "ValueSchema.Kind", "ValueSchema.members",
+        "FieldNameCache.wanted", "Node.Children", "Node.Names", "Node.name", "Node.slot", "OcppPresets.Defaults", "ReadFields.names",
+        "SampleLayout.aggregations", "SampleLayout.columns", "SkippedRecords.all", "ValueSchema.Element", "ValueSchema.Kind", "ValueSchema.fields",
     ];
 
     // Caches that one write replaces with an immutable value. Readers read them once, and the value of any thread is valid.
     private static readonly string[] Caches =
     [
-        "EnvelopePlan.asList", "EnvelopePlan.due", "FieldNameCache.Table", "FieldNameCache.misses", "PipelineConfiguration.plans", "WindowPlan.LastNames",
-        "WindowPlan.due",
+        "EnvelopePlan.asList", "EnvelopePlan.schema", "FieldNameCache.Table", "FieldNameCache.misses", "PipelineConfiguration.plans", "WindowPlan.LastNames",
+        "WindowPlan.schema",
     ];
 
     [Fact]
