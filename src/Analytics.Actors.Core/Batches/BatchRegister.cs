@@ -11,8 +11,8 @@ namespace Analytics.Actors.Core.Batches;
 
 /// <summary>
 /// Holds the batches of one shard. A manifest opens a batch, and outcomes, event time or a deadline finish it. A finished batch is retained for late
-/// outcomes, which are uploaded as its next revision. An outcome that arrives after its batch was removed, or whose call took too long, is counted as late.
-/// A late result becomes a dead letter.
+/// outcomes, which are uploaded as its next revision. An outcome is too late if its batch was removed, or if the retention has ended and the call itself
+/// ran longer than the retention. Such an outcome is counted, and its result becomes a dead letter.
 /// </summary>
 /// <remarks>The manifests of one source partition arrive in offset order. An outcome for an unknown batch is therefore early if the deduplication offset of
 /// the manifests is still below its record's offset. Otherwise the batch has already been removed.</remarks>

@@ -113,8 +113,8 @@ internal sealed class SplitRecord
         {
             isMixed |= at != Events.Count - 1;
             ref var splitEvent = ref CollectionsMarshal.AsSpan(Events)[at];
-            splitEvent = splitEvent with { ItemCount = splitEvent.ItemCount + 1, IsScattered = splitEvent.IsScattered
-                || index != splitEvent.Index + splitEvent.ItemCount };
+            var isScattered = splitEvent.IsScattered || index != splitEvent.Index + splitEvent.ItemCount;
+            splitEvent = splitEvent with { ItemCount = splitEvent.ItemCount + 1, IsScattered = isScattered };
         }
 
         Items.Add(item);

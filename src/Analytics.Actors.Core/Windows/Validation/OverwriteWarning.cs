@@ -21,7 +21,7 @@ internal sealed class OverwriteWarning(WindowContext context)
     private bool isDone = context.Topic is not { Mode: UpdateMode.Replace or UpdateMode.Append or UpdateMode.Device, IsSpanContent: false, OutputOf: null }
         || (context.Topic.Shape == ShapeKind.Grid ? context.Topic.Mode != UpdateMode.Replace : context.Topic.Window > 1);
 
-    // The top-level field that holds the key list, with its quotes. Empty if the topic has no key list.
+    // The quoted path of the key list, or empty if the topic has none. A nested path matches no field, so its keys always get the full comparison.
     private readonly byte[] keysName = context.Topic.Aligned is { } aligned ? JsonBuilder.Quote(aligned.Keys) : [];
 
     private long seen;

@@ -182,8 +182,8 @@ internal sealed class DeadLetterService : IDisposable
                 var why = deadLetter.State != DeadLetterState.Open
                     ? $"The dead letter was already {deadLetter.State.ToString().ToLowerInvariant()} at "
                         + $"{DateTimeOffset.FromUnixTimeMilliseconds(deadLetter.ChangedMs):u} by {deadLetter.ChangedBy}."
-                    : request.State == DeadLetterState.Replayed
-                    && service.CheckReplay(deadLetter.DeadLetter) is { } reason ? $"The dead letter cannot be replayed: {reason}"
+                    : request.State == DeadLetterState.Replayed && service.CheckReplay(deadLetter.DeadLetter) is { } reason
+                    ? $"The dead letter cannot be replayed: {reason}"
                     : null;
                 if (why is null) deadLetters.Add(deadLetter.DeadLetter);
                 else refused.Add(($"{deadLetter.Id}", why));

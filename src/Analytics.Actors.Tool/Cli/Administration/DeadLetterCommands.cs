@@ -151,8 +151,7 @@ internal sealed class DeadLetterCommands(CliContext context)
         Line("id", $"{deadLetter["id"]}, {deadLetter["state"]}{changed}");
         Line("source",
             $"{deadLetter["topic"]} partition {deadLetter["partition"]} offset {deadLetter["offset"]} item {deadLetter["index"]} "
-            + $"(incarnation {deadLetter["incarnation"]}), "
-                + $"timestamp {FormatTime(deadLetter["record_timestamp"])}");
+            + $"(incarnation {deadLetter["incarnation"]}), timestamp {FormatTime(deadLetter["record_timestamp"])}");
         if (deadLetter["station"] is { } station) Line("station", Visible(Text(station)));
         Line("reason", $"{deadLetter["reason"]}: {Visible(Text(deadLetter["detail"]))}");
         Line("written", FormatTime(deadLetter["timestamp"]));
