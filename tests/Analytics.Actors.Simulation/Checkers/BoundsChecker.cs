@@ -94,6 +94,9 @@ internal sealed class BoundsChecker(Cluster cluster)
 
     public void Committed(Committed committed) => dirtySince.Remove((committed.Process, committed.Shard, committed.Epoch));
 
+    /// <summary>The restored store does not know the attempts since the backup, so every call may crash processes again.</summary>
+    public void BackupRestored() => deaths.Clear();
+
     public void Killed(string station, long trigger, Action<Finding> report)
     {
         var count = deaths[(station, trigger)] = deaths.GetValueOrDefault((station, trigger)) + 1;

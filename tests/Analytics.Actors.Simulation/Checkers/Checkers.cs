@@ -172,6 +172,8 @@ internal sealed class Checkers(Cluster cluster)
 
     public void Fetched(SimulatedProcess process, RoutedRun run, long delayMs) => bounds.Fetched(process, run, delayMs, Report);
 
+    public void BackupRestored() => bounds.BackupRestored();
+
     public void Killed(string station, long trigger) => bounds.Killed(station, trigger, Report);
 
     /// <summary>Checks, after a graceful stop, that no output and no message between shards was lost.</summary>

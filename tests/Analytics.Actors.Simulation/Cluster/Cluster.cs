@@ -160,6 +160,7 @@ internal sealed partial class Cluster
             var earlier = Settings.StoreId;
             if (!Bug.KeepsStoreId) Settings = Settings with { StoreId = storeId };
             Store.Restore(Settings.StoreId);
+            Checkers.BackupRestored();
             if (!Bug.KeepsStoreId) Settings = Settings with { EarlierStores = new EarlierStores(Store.EndsOf(earlier)) };
             World.Note($"the backup is restored, the store id is now {Settings.StoreId}");
             isRestoring = false;
