@@ -109,7 +109,10 @@ done
 on() { # on COMMAND...: runs the command in the sandbox
   timeout 180 nsenter -t "$machine" -a -r -w env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=dumb KAFKA_BOOTSTRAP_SERVERS="${brokers-}" "$@"
 }
-for _ in $(seq 100); do on systemctl is-system-running >/dev/null 2>&1 && break; sleep 0.1; done
+for _ in $(seq 1200); do
+  case $(on systemctl is-system-running 2>/dev/null || true) in running | degraded) break ;; esac
+  sleep 0.1
+done
 
 failed=0
 step() { # step WHAT EXIT-CODE TEXT COMMAND...: the command must exit with EXIT-CODE and print TEXT
@@ -127,7 +130,10 @@ step() { # step WHAT EXIT-CODE TEXT COMMAND...: the command must exit with EXIT-
 scripts=/opt/analytics/deploy/scripts
 restarts() { on systemctl show --property=NRestarts --value analytics-node; }
 
+# An installed D-Bus that is not running must be started, without a call of the package manager.
+on bash -c 'systemctl stop dbus.socket dbus.service; rm -f /run/dbus/system_bus_socket; ln -s /bin/false /usr/local/bin/apt-get'
 step "installation without brokers names the missing setting" 1 "No Kafka brokers are configured" on /srv/build/deploy/scripts/deploy.sh
+on rm /usr/local/bin/apt-get
 on bash -c 'mkfifo /srv/in && systemd-run --quiet --unit=broker bash -c "/srv/build/analytics broker --group analytics <>/srv/in >/srv/broker 2>&1"'
 for _ in $(seq 300); do brokers=$(on sed -n 's/^bootstrap: //p' /srv/broker 2>/dev/null || true); [ -n "$brokers" ] && break; sleep 0.1; done
 

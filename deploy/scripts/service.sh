@@ -39,7 +39,7 @@ require_root() {
 require_systemd() {
   [ -d /run/systemd/system ] || fail "systemd is not running on this machine. See docs/deployment.md for other ways to deploy."
   # systemd-run needs D-Bus to receive the exit status of the command.
-  [ -S /run/dbus/system_bus_socket ] && return
+  systemctl start dbus.socket 2>/dev/null && return
   install_packages dbus
   systemctl start dbus.socket
 }
