@@ -365,6 +365,9 @@ internal sealed record TopicConfiguration
     /// <summary>The layers to remove from a value before it is parsed, outermost first.</summary>
     public IReadOnlyList<Wrapping> Unwrap { get; init; } = [];
 
+    /// <summary>True if the transform gets the record value as a string.</summary>
+    public bool ReadsText => Unwrap is [.., Wrapping.Text];
+
     /// <summary>Whether the key, the value or both may use the wire format of the node's schema registry.</summary>
     public RegistryUse Registry { get; init; } = RegistryUse.Both;
 

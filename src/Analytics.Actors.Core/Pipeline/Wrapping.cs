@@ -18,6 +18,8 @@ internal enum Wrapping
     Zstd,
     Lz4,
     Snappy,
+    /// <summary>Text that is not JSON. The transform gets it as a string. It is the innermost layer.</summary>
+    Text,
 }
 
 /// <summary>Reads and formats the names of wrapping layers, as used by the key <c>unwrap</c> in the pipeline file.</summary>
@@ -27,7 +29,7 @@ internal static class Wrappings
     [
         ("connect", Wrapping.Connect), ("debezium", Wrapping.Debezium), ("cloudevents", Wrapping.CloudEvents),
         ("json-schema", Wrapping.JsonSchema), ("gzip", Wrapping.Gzip), ("zlib", Wrapping.Zlib),
-        ("zstd", Wrapping.Zstd), ("lz4", Wrapping.Lz4), ("snappy", Wrapping.Snappy),
+        ("zstd", Wrapping.Zstd), ("lz4", Wrapping.Lz4), ("snappy", Wrapping.Snappy), ("text", Wrapping.Text),
     ];
 
     public static string NameOf(Wrapping wrapping) => Names.First(name => name.Value == wrapping).Name;
@@ -47,6 +49,8 @@ internal static class Wrappings
         {
             if (entry.Choice(Names) is not { } layer) continue;
             if (layers.Contains(layer)) entry.Reject("is listed twice. Remove the duplicate");
+            else if (layers.Contains(Wrapping.Text)) entry.Reject("follows \"text\", which must be the last layer. List the layers outermost first");
+            else if (layer == Wrapping.Text && !section.Has("transform")) entry.Reject("needs a \"transform\" that turns the text into an item");
             else layers.Add(layer);
         }
 

@@ -83,6 +83,8 @@ internal static class Unwrapping
                 && found[0].Kind == JsonTokenType.String && (found[1].IsPresent || found[2].IsPresent),
             Wrapping.CloudEvents => bytes.IndexOf("specversion"u8) >= 0 && CloudEvents.TryLocate(bytes, found) && found[0].Kind == JsonTokenType.String
                 && (found[1].IsPresent || found[2].IsPresent),
+            // The transform reads the bytes as they are.
+            Wrapping.Text => false,
             _ => Compression.Matches(layer, bytes),
         };
     }

@@ -1,3 +1,5 @@
+using System.Text;
+using System.Text.Unicode;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
@@ -23,7 +25,7 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     private readonly int unwrappedBytesMax = Math.Min(recordBytesMax, Transform.ExpandedBytesMax);
 
     // The document of the last value that was parsed. Most readers of a source unwrap the same value.
-    private (ReadOnlyMemory<byte> Value, JObject Document, long Bytes)? parsed;
+    private (ReadOnlyMemory<byte> Value, bool IsText, JObject Document, long Bytes)? parsed;
 
     // The memory of the results of earlier readers.
     private long resultBytes;
@@ -60,9 +62,10 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     {
         var reader = readers[index];
         if (value.Length > Transform.ValueBytesMax) return new Result(default, Reason: TooLong);
-        if (parsed?.Value.Equals(value) != true && Parse(reader, record, value) is { } reason) return new Result(default, Reason: reason);
+        var isParsed = parsed is { } last && last.Value.Equals(value) && last.IsText == reader.ReadsText;
+        if (!isParsed && (reader.ReadsText ? ReadText(record, value) : Parse(reader, record, value)) is { } reason) return new Result(default, Reason: reason);
 
-        var (_, document, documentBytes) = parsed!.Value;
+        var (_, _, document, documentBytes) = parsed!.Value;
         var result = transforms[index]!.Evaluate(document, record.Value.Length + value.Length, resultBytes + documentBytes);
         var isFrame = reader.OcppViews.Count > 0 && result is JArray { First: JValue first } && IsSomething(first);
         if (!(result is JArray list ? list.Any(IsSomething) : IsSomething(result))) return default;
@@ -103,6 +106,17 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
         memory.Reset(resultBytes);
     }
 
+    private Rejection? ReadText(in LogRecord record, ReadOnlyMemory<byte> value)
+    {
+        ForgetDocument();
+        var text = (value.Span.StartsWith("\uFEFF"u8) ? value.Span[3..] : value.Span).TrimEnd("\r\n"u8);
+        if (!Utf8.IsValid(text)) return new Rejection("invalid-utf8", "The value is not UTF-8 text. Configure the producer to send UTF-8.");
+        var bytes = RecordDocument.SizeWithoutValue(record) + TokenSizes.ScalarBytes + TokenSizes.OfText(text.Length);
+        if (!memory.TryRequire(bytes)) return NeedsTooMuchMemory;
+        parsed = (value, true, RecordDocument.ForTransform(record, Encoding.UTF8.GetString(text)), bytes);
+        return null;
+    }
+
     private Rejection? Parse(TopicConfiguration reader, in LogRecord record, ReadOnlyMemory<byte> value)
     {
         ForgetDocument();
@@ -114,7 +128,7 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
             if (!memory.TryRequire(bytes)) return NeedsTooMuchMemory;
             if (JsonTokens.Parse(json.Span) is { } token)
             {
-                parsed = (value, RecordDocument.ForTransform(record, token), bytes);
+                parsed = (value, false, RecordDocument.ForTransform(record, token), bytes);
                 return null;
             }
 
@@ -124,7 +138,10 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
         }
 
         if (Unwrapping.Find(value) is not null && !memory.TryRequire((long)BufferFactor * unwrappedBytesMax)) return NeedsTooMuchMemory;
-        return Unwrapping.Explain(reader, record.Value, unwrappedBytesMax) ?? JsonFaults.FindSyntaxError(value.Span)
-            ?? new Rejection("not-json", "The value is not valid JSON.");
+        if (Unwrapping.Explain(reader, record.Value, unwrappedBytesMax) is { } explained) return explained;
+        var invalid = JsonFaults.FindSyntaxError(value.Span) ?? new Rejection("not-json", "The value is not valid JSON.");
+        return value.Span.StartsWith("{"u8)
+            ? invalid
+            : invalid with { Detail = $"{invalid.Detail} If the value is a line of text, add \"unwrap\": \"text\" to the declaration." };
     }
 }

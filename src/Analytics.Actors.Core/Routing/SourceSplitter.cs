@@ -104,6 +104,12 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     private void Read(int index, in LogRecord record)
     {
         var reader = source.Readers[index];
+        if (reader.OcppViews.Count > 0 && MarkedFrame.TryUnwrap(record.Value, out var frame))
+        {
+            ReadFrame(reader, record, frame);
+            return;
+        }
+
         var content = reader.Unwrap.Count == 0 ? new Unwrapping.Content(record.Value)
             : reader.Transform is null ? Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax) : transforms.Unwrap(reader, record.Value);
         if (content.Reason is { } wrapped) RejectRecord(reader, record, wrapped);

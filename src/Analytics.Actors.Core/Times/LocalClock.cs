@@ -41,6 +41,9 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     /// <summary>An offset such as <c>08:00:00</c>, or the zone's IANA name. The name is persisted as part of the routing rules.</summary>
     public string Name { get; }
 
+    /// <summary>The zone as the key <c>timeZone</c> has it: an offset such as <c>+08:00</c>, or the IANA name.</summary>
+    public string Text => char.IsAsciiLetter(Name[0]) ? Name : Name[0] == '-' ? Name[..6] : $"+{Name[..5]}";
+
     /// <summary>True if the UTC offset never changes.</summary>
     public bool IsFixed => offsetsMs.Length == 1;
 

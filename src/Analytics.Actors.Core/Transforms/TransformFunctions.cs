@@ -1,10 +1,13 @@
+using System.Text;
 using DevLab.JmesPath.Functions;
 using DevLab.JmesPath.Interop;
 using Newtonsoft.Json.Linq;
 
 namespace Analytics.Actors.Core.Transforms;
 
-/// <summary>Adds <c>pow</c>, limits the built-in functions whose cost can exceed the size of their arguments, and replaces the incorrect ones.</summary>
+/// <summary>
+/// Adds <c>pow</c> and <c>from_json</c>, limits the built-in functions whose cost can exceed the size of their arguments, and replaces the incorrect ones.
+/// </summary>
 internal static class TransformFunctions
 {
     // A text search compares this many characters for one unit of work.
@@ -26,6 +29,7 @@ internal static class TransformFunctions
         Guard(() => new TrimRightFunction(), SearchCost);
 
         Add("pow", 2, 2, Pow);
+        Add("from_json", 1, 1, args => FromJson(args[0].Token, budget));
         // The library reads "$" in a replacement as a regular expression does, and merges nested values.
         Add("replace", 3, 4, args => Replace(args, budget));
         Add("merge", 1, int.MaxValue, Merge);
@@ -64,6 +68,17 @@ internal static class TransformFunctions
         if (!IsNumber(args[0].Token) || !IsNumber(args[1].Token)) throw WrongType("pow", "two numbers");
         var result = Math.Pow((double)args[0].Token, (double)args[1].Token);
         return double.IsFinite(result) ? result : throw new TransformException("not-a-number, the result of pow is not a finite number");
+    }
+
+    // Any other value is returned unchanged, so that one expression reads both a JSON string and the value that a producer has already parsed.
+    private static JToken FromJson(JToken argument, WorkBudget budget)
+    {
+        if (argument is not JValue { Value: string text }) return argument;
+        var json = Encoding.UTF8.GetBytes(text);
+        budget.Memory.Spend(TokenSizes.Of(json));
+        var value = JsonTokens.Parse(json) ?? throw new TransformException("invalid-value, the argument of from_json is not valid JSON");
+        budget.Spend(value);
+        return value;
     }
 
     private static JToken Abs(JmesPathFunctionArgument number) => IsNumber(number.Token) ? Math.Abs((double)number.Token) : throw WrongType("abs", "a number");

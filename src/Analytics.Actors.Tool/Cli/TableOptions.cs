@@ -1,18 +1,21 @@
 using System.CommandLine;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.RecordFiles;
 
 namespace Analytics.Actors.Tool.Cli;
 
-/// <summary>The options that say how a CSV or Parquet table is read where the table itself does not show it.</summary>
+/// <summary>The options that say how a table or a log is read where the file itself does not show it.</summary>
 internal static class TableOptions
 {
-    private const string Wide = "--wide", DateOrder = "--date-order", DecimalSeparator = "--decimal";
+    private const string Wide = "--wide", DateOrder = "--date-order", DecimalSeparator = "--decimal", TimeZone = "--time-zone";
 
     /// <summary>The part of the description of <c>--records</c> that all commands share.</summary>
-    public const string RecordsHelp = "A CSV or Parquet table, the output of \"analytics records\" or kcat -J, or plain record values. "
+    public const string RecordsHelp = "A CSV or Parquet table, an OCPP log, the output of \"analytics records\" or kcat -J, or plain record values. "
         + "Use - for standard input. Repeat the option to merge files by time, and write TOPIC=FILE to name a file's topic.";
 
-    public static void AddTo(Command command)
+    /// <param name="zoneHelp">Replaces the description of <c>--time-zone</c>.</param>
+    public static void AddTo(Command command, string? zoneHelp = null)
     {
         command.Add(new Option<string?>(Wide)
         {
@@ -29,6 +32,12 @@ internal static class TableOptions
             Description = "Decimal separator of numbers such as 1.234 in a table: point or comma. [default: detected from the table]",
             HelpName = "SIGN",
         }.AcceptOnlyFromAmong("point", "comma"));
+        command.Add(new Option<string?>(TimeZone)
+        {
+            Description = zoneHelp ?? "Time zone of an OCPP log's times, such as Europe/Berlin or +01:00, unless the backend's results show it. "
+                + "[default: detected from the frames]",
+            HelpName = "ZONE",
+        });
     }
 
     /// <summary>Returns the settings of a command that has these options.</summary>
@@ -39,7 +48,13 @@ internal static class TableOptions
         WideField = parse.GetValue<string?>(Wide),
         IsDayFirst = parse.GetValue<string?>(DateOrder) is { } order ? order == "day-first" : null,
         DecimalSeparator = parse.GetValue<string?>(DecimalSeparator) is { } sign ? sign == "point" ? '.' : ',' : null,
+        TimeZone = ReadZone(parse),
         Error = parse.InvocationConfiguration.Error,
         Cancellation = cancellation,
     };
+
+    /// <summary>Returns the zone of <c>--time-zone</c>, or null if the option is absent.</summary>
+    public static LocalClock? ReadZone(ParseResult parse) => parse.GetValue<string?>(TimeZone) is not { } text ? null
+        : LocalClock.TryParse(text, out var zone) ? zone
+        : throw new BadArgumentsException($"{TimeZone} {text}: The value must be {LocalClock.Form}.");
 }

@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Times;
+
 namespace Analytics.Actors.Tool.RecordFiles;
 
 /// <summary>What a file says about the cells of a column.</summary>
@@ -45,6 +47,9 @@ internal sealed record FileSettings
 
     /// <summary>For a table with one column per station, the field that its cells hold.</summary>
     public string? WideField { get; init; }
+
+    /// <summary>The time zone of log times without an offset, unless the backend's results show another zone.</summary>
+    public LocalClock? TimeZone { get; init; }
 
     /// <summary>Receives warnings and shows the progress of reading.</summary>
     public TextWriter Error { get; init; } = TextWriter.Null;

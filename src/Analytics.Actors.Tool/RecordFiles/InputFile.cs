@@ -1,17 +1,19 @@
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.RecordFiles.Logs;
 
 namespace Analytics.Actors.Tool.RecordFiles;
 
 /// <summary>The format of a file of records.</summary>
-internal enum FileFormat { Json, Csv, Parquet }
+internal enum FileFormat { Json, Csv, Parquet, OcppLog }
 
 /// <summary>A file of records that can be read several times. Input from a pipe is copied to a temporary file.</summary>
-internal sealed class InputFile : IDisposable
+internal sealed partial class InputFile : IDisposable
 {
     private const int BeginningBytes = 16 * 1024;
 
@@ -55,25 +57,34 @@ internal sealed class InputFile : IDisposable
     /// <summary>Detects the format from the content. The extension decides only whether a text that is not JSON is a table.</summary>
     public FileFormat Format()
     {
-        var beginning = new byte[BeginningBytes];
-        var length = Guarded(() => Bytes().ReadAtLeast(beginning, BeginningBytes, throwOnEndOfStream: false));
-        return FormatOf(path, beginning.AsSpan(0, length));
+        var format = FormatOf(path, Beginning());
+        // The first frame of a log may follow any number of other lines.
+        return format != FileFormat.OcppLog && IsPlainText() && Lines().Any(line => IsLogLine(Encoding.UTF8.GetString(line.Bytes)))
+            ? FileFormat.OcppLog
+            : format;
     }
+
+    /// <summary>Returns true if the file does not begin as JSON does, and its name does not say that it is JSON or a table.</summary>
+    public bool IsPlainText() => IsPlainText(path, Beginning());
+
+    public static bool IsPlainText(string path, ReadOnlySpan<byte> beginning) =>
+        !IsParquet(beginning) && ExtensionOf(path) is not (".JSON" or ".JSONL" or ".NDJSON" or ".CSV" or ".TSV") && LinesOf(beginning) is [var first, ..]
+        && !IsConsoleLine(first) && !JsonStart().IsMatch(first) && !IsJsonSequence(first);
 
     public static bool IsGzip(ReadOnlySpan<byte> beginning) => beginning is [0x1F, 0x8B, ..];
 
     public static FileFormat FormatOf(string path, ReadOnlySpan<byte> beginning)
     {
-        // An encrypted Parquet file begins with PARE, as the name of a CSV column may.
-        if (beginning.StartsWith("PAR1"u8) || (beginning.StartsWith("PARE"u8) && beginning.Contains((byte)0))) return FileFormat.Parquet;
+        if (IsParquet(beginning)) return FileFormat.Parquet;
         if (beginning is [(byte)'P', (byte)'K', 3, 4, ..] or [0xD0, 0xCF, 0x11, 0xE0, ..])
             throw new BadArgumentsException($"{path} is a spreadsheet or a ZIP archive. Save the sheet as CSV, or extract the archive.");
-        var extension = Path.GetExtension(path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase) ? path[..^3] : path).ToUpperInvariant();
+        var extension = ExtensionOf(path);
         if (extension is ".JSON" or ".JSONL" or ".NDJSON") return FileFormat.Json;
-        // Only ASCII characters matter here, so removing the zero bytes is enough to read UTF-16.
-        var lines = Encoding.UTF8.GetString(beginning).Replace("\0", "", StringComparison.Ordinal).TrimStart('\uFFFD', '\uFEFF')
-            .Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        if (lines.Length == 0 || lines[0][0] is '{' or '[' || ConsoleLine.Is(lines[0]) || ConsoleLine.IsWarning(lines[0])) return FileFormat.Json;
+        var lines = LinesOf(beginning);
+        if (lines.Length == 0 || IsConsoleLine(lines[0])) return FileFormat.Json;
+        // The end of the beginning may cut a line in JSON so that it looks like a line of a log.
+        if (lines.SkipLast(lines.Length > 1 ? 1 : 0).Any(IsLogLine)) return FileFormat.OcppLog;
+        if (lines[0][0] is '{' or '[') return FileFormat.Json;
         if (extension is ".CSV" or ".TSV") return FileFormat.Csv;
         var isJson = lines[0][0] == '/' || IsJsonSequence(lines[0]) || lines.Any(line => line[0] is '{' or '[' or '｛' or '［');
         return !isJson && lines.Any(line => line.AsSpan().ContainsAny(CsvTable.Separators)) ? FileFormat.Csv : FileFormat.Json;
@@ -85,6 +96,15 @@ internal sealed class InputFile : IDisposable
     {
         using var chunks = TextChunks.Read(Guarded(Bytes), encoding, limit ?? TextLimit.Value).GetEnumerator();
         while (Guarded(chunks.MoveNext)) yield return chunks.Current;
+    }
+
+    /// <summary>Returns the lines that are not blank. They are in UTF-8, but are not validated. Only one enumeration can be in progress.</summary>
+    public IEnumerable<FileValue> Lines()
+    {
+        var isDecoded = encoding is not null || JsonValues.IsWide(Beginning());
+        var text = isDecoded ? new ChunkStream(Text(TextLimit.Row).Select(Encoding.UTF8.GetBytes)) : Guarded(Bytes);
+        using var lines = new JsonValues(text, Name, "", TextLimit.Row).Lines().GetEnumerator();
+        while (Guarded(lines.MoveNext)) yield return lines.Current;
     }
 
     /// <summary>Returns the bytes as a seekable stream, which this object owns. A gzip file is extracted to a temporary file.</summary>
@@ -100,6 +120,12 @@ internal sealed class InputFile : IDisposable
     {
         extracted?.Dispose();
         Content.Dispose();
+    }
+
+    private byte[] Beginning()
+    {
+        var beginning = new byte[BeginningBytes];
+        return beginning[..Guarded(() => Bytes().ReadAtLeast(beginning, BeginningBytes, throwOnEndOfStream: false))];
     }
 
     private Stream Bytes()
@@ -132,6 +158,26 @@ internal sealed class InputFile : IDisposable
             throw new BadArgumentsException($"--records {path}: cannot read the file: {wrong.Message}");
         }
     }
+
+    // An encrypted Parquet file begins with PARE, as the name of a CSV column may.
+    private static bool IsParquet(ReadOnlySpan<byte> beginning) =>
+        beginning.StartsWith("PAR1"u8) || (beginning.StartsWith("PARE"u8) && beginning.Contains((byte)0));
+
+    private static string ExtensionOf(string path) =>
+        Path.GetExtension(path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase) ? path[..^3] : path).ToUpperInvariant();
+
+    // Only ASCII characters matter here, so removing the zero bytes is enough to read UTF-16.
+    private static string[] LinesOf(ReadOnlySpan<byte> beginning) =>
+        Encoding.UTF8.GetString(beginning).Replace("\0", "", StringComparison.Ordinal).TrimStart('\uFFFD', '\uFEFF')
+            .Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+
+    private static bool IsConsoleLine(string line) => ConsoleLine.Is(line) || ConsoleLine.IsWarning(line);
+
+    private static bool IsLogLine(string line) => LogLine.Parse(line) is { HasPlainFrame: true };
+
+    // A line of a log may begin with a bracket too, as in "[INFO ]" and "[2025-11-04 08:00:00]".
+    [GeneratedRegex("""^(?:[{"/｛［]|\[\s*(?:$|[\[\]{"/]|(?:-?[0-9.]+|true|false|null)\s*(?:[,\]]|$)))""")]
+    private static partial Regex JsonStart();
 
     private static bool IsJsonSequence(string line)
     {

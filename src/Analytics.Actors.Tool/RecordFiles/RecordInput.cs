@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.RecordFiles.Logs;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.RecordFiles;
@@ -82,25 +83,37 @@ internal sealed class RecordInput : IDisposable
     {
         using var file = InputFile.Open(path, settings.Encoding);
         Name = sources.Count == 0 ? file.Name : null;
-        if (file.Format() is not FileFormat.Json and var format)
+        var format = file.Format();
+        if (format != FileFormat.Json && settings.Topic is { } topic && !pipeline.Topics.ContainsKey(topic) && !pipeline.Sources.ContainsKey(topic))
+            throw new BadArgumentsException($"{file.Name}: the pipeline has no topic {topic}. Its topics are {string.Join(", ", pipeline.Topics.Keys)}.");
+        if (FileRecords.Read(pipeline, file, format, settings) is not { } records)
         {
-            if (settings.Topic is { } topic && !pipeline.Topics.ContainsKey(topic) && !pipeline.Sources.ContainsKey(topic))
-                throw new BadArgumentsException($"{file.Name}: the pipeline has no topic {topic}. Its topics are {string.Join(", ", pipeline.Topics.Keys)}.");
-            var table = TableRecords.Read(pipeline, file, format, settings);
-            owned.Add(table);
-            sources.Add(HoldClock(table.Records()));
-            (Count, hasTables) = (Count + table.Count, true);
+            using var text = RecordedLines.Edited(path, file.Text());
+            using var parsed = new RecordSorter();
+            Copy(new RecordedLines(path, settings.Topic).Read(text), parsed, $"{file.Name}: reading", settings);
+            AddWithDefaults(parsed.Read());
             return;
         }
 
-        using var text = RecordedLines.Edited(path, file.Text());
-        using var parsed = new RecordSorter();
-        Copy(new RecordedLines(path, settings.Topic).Read(text), parsed, $"{file.Name}: reading", settings);
-        var complete = new RecordSorter();
-        owned.Add(complete);
-        Copy(RecordDefaults.Apply(pipeline, path, parsed.Read()), complete, $"{file.Name}: checking", settings);
-        sources.Add(RecordClock.Apply(complete.Read()));
-        Count += complete.Count;
+        owned.Add(records);
+        if (records is TableRecords or FrameRecords { HasTimes: true })
+        {
+            sources.Add(HoldClock(records.Records()));
+            (Count, hasTables) = (Count + records.Count, true);
+        }
+        else
+        {
+            AddWithDefaults(records.Records());
+        }
+
+        void AddWithDefaults(IEnumerable<RecordedLine> lines)
+        {
+            var complete = new RecordSorter();
+            owned.Add(complete);
+            Copy(RecordDefaults.Apply(pipeline, path, lines), complete, $"{file.Name}: checking", settings);
+            sources.Add(RecordClock.Apply(complete.Read()));
+            Count += complete.Count;
+        }
     }
 
     private static void Copy(IEnumerable<RecordedLine> lines, RecordSorter target, string action, FileSettings settings)

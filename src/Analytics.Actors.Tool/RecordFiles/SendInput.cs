@@ -19,7 +19,8 @@ internal sealed class SendInput : IDisposable
         {
             var input = Console.OpenStandardInput();
             var first = ReadSome(input);
-            var isFile = encoding is not null || (detectsTables && (InputFile.IsGzip(first) || InputFile.FormatOf(path, first) != FileFormat.Json));
+            var isFile = encoding is not null
+                || (detectsTables && (InputFile.IsGzip(first) || InputFile.FormatOf(path, first) != FileFormat.Json || InputFile.IsPlainText(path, first)));
             var whole = new ChunkStream(Chunks(first, input));
             if (isFile) File = InputFile.Open(path, encoding, whole);
             else pipe = whole;
@@ -31,13 +32,18 @@ internal sealed class SendInput : IDisposable
         Span<byte> beginning = stackalloc byte[2];
         beginning = beginning[..File.Content.ReadAtLeast(beginning, 2, throwOnEndOfStream: false)];
         isDecoded = encoding is not null || JsonValues.IsWide(beginning) || InputFile.IsGzip(beginning);
-        if (detectsTables) Format = File.Format();
+        if (!detectsTables) return;
+        Format = File.Format();
+        IsJson = Format == FileFormat.Json && !File.IsPlainText();
     }
 
     /// <summary>The input as a file, or null if it can be read only once.</summary>
     public InputFile? File { get; }
 
     public FileFormat Format { get; }
+
+    /// <summary>False if the pipeline decides how the input is read.</summary>
+    public bool IsJson { get; } = true;
 
     /// <summary>Returns the input in UTF-8 from its beginning. This object owns the stream.</summary>
     public Stream Open()

@@ -13,7 +13,7 @@ namespace Analytics.Actors.Tool.RecordFiles;
 /// The rows of a table as records of one topic, sorted by event time. A record's timestamp is its event time, and its key is its station id. The
 /// records of a table without times have no timestamp.
 /// </summary>
-internal sealed class TableRecords : IDisposable
+internal sealed class TableRecords : IFileRecords
 {
     private readonly RecordSorter sorter = new();
     private readonly TableLayout layout;
@@ -41,7 +41,6 @@ internal sealed class TableRecords : IDisposable
         }
     }
 
-    /// <summary>The Kafka topic of the records.</summary>
     public string Topic => layout.Topic.Name;
 
     /// <summary>The number of rows. It is an upper bound for the number of records.</summary>

@@ -17,6 +17,9 @@ internal sealed class Declaration(string topic)
     /// <summary>If several declarations prefer the same name, the one with the lowest number gets it.</summary>
     public int Priority { get; set; }
 
+    /// <summary>The local time zone that the event times show, or null if they show none.</summary>
+    public PipelineZone? Zone { get; set; }
+
     /// <summary>Adds a comment above the declaration.</summary>
     public void Remark(string what) => remarks.Add(what);
 

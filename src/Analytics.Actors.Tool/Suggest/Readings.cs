@@ -125,10 +125,15 @@ internal sealed class Readings
     public void DeclareZone(Declaration declaration, FieldProfile latest, long periodMs)
     {
         var zone = Fields.Find(found => found.Distinct == 1 && ChargingHints.Has(found.Path, "timezone", "zone", "tz"));
-        if (zone is not null && Items.Select(item => TextOf(item, zone)).OfType<string>().First() is var name && LocalClock.TryParse(name, out _))
+        if (zone is not null && Items.Select(item => TextOf(item, zone)).OfType<string>().First() is var name && LocalClock.TryParse(name, out var named))
+        {
             declaration.Set("timeZone", name, $"The value of {zone.Path}.");
-        else if (ZoneSuggestion.Infer(Sample, Items, latest, periodMs, Clock) is var inferred)
-            inferred.Declare(declaration, remarkIfUnknown: true);
+            declaration.Zone = new PipelineZone(named, $"the value of {zone.Path}");
+        }
+        else
+        {
+            ZoneSuggestion.Infer(Sample, Items, latest, periodMs, Clock).Declare(declaration, remarkIfUnknown: true);
+        }
     }
 
     public void DeclareTime(Declaration declaration, long periodMs)

@@ -8,6 +8,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Suggest.Ocpp;
 
 namespace Analytics.Actors.Tool.Suggest;
 
@@ -30,17 +31,26 @@ internal sealed class Sample
     {
         var bytes = 0L;
         List<IReadOnlyList<Wrapping>> wrapped = [];
+        List<ReadOnlyMemory<byte>> contents = [];
         foreach (var record in records.Where(record => record.IsRecord))
         {
             if ((bytes += record.Value?.Length ?? 0) > BytesMax) break;
             Records.Add(record);
             var (value, layers) = Inside(record.Value);
             if (layers.Count > 0) wrapped.Add(layers);
-            values.Add(Parse(value) is { ValueKind: not JsonValueKind.Undefined } json ? json : Parse(ReadLeniently(value)));
+            contents.Add(value);
+            values.Add(Parse(value));
         }
 
         // A few unusual records do not determine the wrapping of the topic.
         if (wrapped.Count * 5 > Records.Count) Unwrap = wrapped.MaxBy(layers => layers.Count)!;
+        var invalid = Enumerable.Range(0, values.Count).Where(index => values[index].ValueKind == JsonValueKind.Undefined).ToList();
+        var isText = LogLineSuggestion.AreLogLines(invalid.Select(TextAt), values.Count);
+        if (isText) Unwrap = [.. Unwrap, Wrapping.Text];
+        foreach (var index in isText ? Enumerable.Range(0, values.Count) : invalid)
+            values[index] = isText ? Parse(DeclaredValue.Of(TextAt(index)).ToString()) : Parse(ReadLeniently(contents[index]));
+
+        string TextAt(int index) => Encoding.UTF8.GetString(contents[index].Span);
     }
 
     private Sample(IReadOnlyList<Wrapping> unwrap) => Unwrap = unwrap;
@@ -51,7 +61,7 @@ internal sealed class Sample
     public IReadOnlyList<JsonElement> Documents => field ??= [.. Records.Zip(values, DocumentOf)];
 
     /// <summary>The fields of <see cref="Documents"/>.</summary>
-    public List<DocumentField> Fields => field ??= DocumentField.Of(Documents);
+    public List<DocumentField> Fields { get => field ??= DocumentField.Of(Documents); private init; }
 
     /// <summary>The values that are objects, and the objects in the values that are lists.</summary>
     public IEnumerable<SampleItem> Objects => Items(new EnvelopeForm(EnvelopeKind.Object)).Concat(Items(new EnvelopeForm(EnvelopeKind.List)));
@@ -107,6 +117,17 @@ internal sealed class Sample
         }
 
         return selected;
+    }
+
+    /// <summary>Returns the sample with the fields of the JSON objects in the strings of a field. Their expressions begin with the variable.</summary>
+    public Sample WithParsed(DocumentField strings, string variable)
+    {
+        var objects = Enumerable.Range(0, Documents.Count).Select(index => OcppSuggestion.Unquoted(strings.Values.GetValueOrDefault(index)));
+        var parsed = DocumentField.Of(objects).Select(found => found with { Expression = $"{variable}.{found.Expression}" });
+        var extended = new Sample(Unwrap) { Fields = [.. Fields.Where(other => other != strings), .. parsed] };
+        extended.Records.AddRange(Records);
+        extended.values.AddRange(values);
+        return extended;
     }
 
     /// <summary>Returns an undefined element if the text is not JSON.</summary>

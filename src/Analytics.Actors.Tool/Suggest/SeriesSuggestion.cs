@@ -31,6 +31,14 @@ internal sealed class SeriesSuggestion(Readings readings)
         var power = FindPower(powers);
         var counter = power is null && energies.Count == 0 ? numbers.Find(IsUnnamedCounter) : FindCounter(energies);
         if (counter is not null && !readings.HasGun && !energies.Contains(counter)) return DeclareOtherCounter(counter);
+        if (counter is not null && power is not null && FindUpdateInterval(counter, power) is { } updateMs)
+        {
+            var declaration = DeclarePower(power, Meaning.Power, powers, powers);
+            declaration.Remark($"The counter {counter.Path} changes only about every {DurationText.Of(updateMs)} while {power.Path} shows charging. It would "
+                + $"put energy into later hours, so the mean power comes from {power.Path}.");
+            return declaration;
+        }
+
         if (counter is not null) return DeclarePower(counter, Meaning.Counter, energies, powers);
         if (periodMs > HourMs) return null;
         if (power is not null) return DeclarePower(power, Meaning.Power, powers, powers);
@@ -48,6 +56,22 @@ internal sealed class SeriesSuggestion(Readings readings)
         .OrderBy(number => ChargingHints.IsPhase(number.Path))
         .ThenByDescending(number => number.Max)
         .FirstOrDefault();
+
+    // Returns the charging time per change of a counter that is updated far less often than it is sent. Returns null for any other counter.
+    private long? FindUpdateInterval(FieldProfile counter, FieldProfile power)
+    {
+        // A standby consumption need not move the counter.
+        var charging = readings.Tracks.SelectMany(track => track.Zip(track.Skip(1)))
+            .Where(step => IsCharging(step.First) && IsCharging(step.Second) && LengthMs(step) <= MaxGapMs)
+            .Where(step => Readings.NumberOf(step.First, counter) is not null && Readings.NumberOf(step.Second, counter) is not null).ToList();
+        var changes = charging.Count(step => Readings.NumberOf(step.First, counter) != Readings.NumberOf(step.Second, counter));
+        var updateMs = charging.Sum(LengthMs) / Math.Max(1, changes) / MinuteMs * MinuteMs;
+        return changes * 2 <= charging.Count && updateMs > DefaultMaxGapMs ? updateMs : null;
+
+        bool IsCharging(SampleItem item) => Readings.NumberOf(item, power) > Math.Max(0, power.Max / 20);
+
+        long LengthMs((SampleItem First, SampleItem Second) step) => readings.TimeOf(step.Second) - readings.TimeOf(step.First);
+    }
 
     // A constant maximum is a rating, not a measurement.
     private FieldProfile? FindPeak(List<FieldProfile> powers) =>

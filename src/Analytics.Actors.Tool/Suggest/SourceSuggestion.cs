@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Tool.Suggest.Ocpp;
 
 namespace Analytics.Actors.Tool.Suggest;
 

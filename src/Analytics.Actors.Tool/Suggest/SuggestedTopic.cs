@@ -8,6 +8,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Suggest.Ocpp;
 
 namespace Analytics.Actors.Tool.Suggest;
 
@@ -21,6 +22,12 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
 
     // A grid of samples shows an hour only after the hour has closed.
     private const long SettleMs = 60_000, PeriodSettleMs = 65 * 60_000;
+
+    /// <summary>The names of the declarations that are OCPP views.</summary>
+    public IReadOnlyList<string> OcppViews { get; private init; } = [];
+
+    /// <summary>The local time zone that the records show, or null if they show none.</summary>
+    public PipelineZone? Zone { get; private init; }
 
     /// <param name="clock">The time zone of the pipeline.</param>
     /// <param name="taken">The names that the pipeline already declares.</param>
@@ -47,7 +54,11 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         }
 
         return new SuggestedTopic(Write(declarations), [.. topics.Select(declared => declared.Name)],
-            [.. readers.SelectMany(reader => reader.ByStation.Values.Take(StationsMax).Select(input => (reader.Declaration, input)))]);
+            [.. readers.SelectMany(reader => reader.ByStation.Values.Take(StationsMax).Select(input => (reader.Declaration, input)))])
+        {
+            OcppViews = [.. topics.Where(declared => declared.Ocpp is not null).Select(declared => declared.Name)],
+            Zone = declarations.Find(declaration => declaration.Zone is not null)?.Zone ?? PipelineZone.OfOffsets(sample),
+        };
     }
 
     private static string Write(List<Declaration> declarations) => string.Join(",\n", declarations.Select(declaration => declaration.Write(Indent)));

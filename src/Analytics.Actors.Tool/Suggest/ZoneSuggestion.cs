@@ -1,4 +1,3 @@
-using System.Globalization;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
 
@@ -17,19 +16,18 @@ internal sealed record ZoneSuggestion(LocalClock? Zone, long PeriodMs, string Do
             .Where(record => record.TimestampMs > 0).ToList();
         var zone = RowTimes.Zone([.. newest.Select(record => record.NewestMs - record.TimestampMs)], periodMs, clock, newest.FirstOrDefault().TimestampMs);
         return new ZoneSuggestion(zone == clock ? null : zone, periodMs,
-            newest.Count > 0 && zone is null ? $" Uncertain: the record timestamps match neither the time zone {clock} nor any other." : "");
+            newest.Count > 0 && zone is null ? $" Uncertain: the record timestamps match neither the time zone {clock.Text} nor any other." : "");
     }
 
     public void Declare(Declaration declaration, bool remarkIfUnknown)
     {
         if (remarkIfUnknown && Doubt.Length > 0) declaration.Remark(Doubt.TrimStart());
         if (Zone is null) return;
-        var offset = TimeSpan.FromMilliseconds(Zone.OffsetAt(0));
-        var text = string.Create(CultureInfo.InvariantCulture, $"{(offset < TimeSpan.Zero ? '-' : '+')}{offset:hh\\:mm}");
-        var doubt = offset != TimeSpan.Zero && PeriodMs >= 30 * 60_000
+        var doubt = Zone != LocalClock.Utc && PeriodMs >= 30 * 60_000
             ? $" Uncertain: add {DurationText.Of(PeriodMs)} to the offset if each row is sent at the end of its period."
             : "";
-        declaration.Set("timeZone", text,
+        if (Zone != LocalClock.Utc) declaration.Zone = new PipelineZone(Zone, "the zone in which the event times match the record timestamps", doubt);
+        declaration.Set("timeZone", Zone.Text,
             $"Inferred from the record timestamps. For daylight saving time, use a zone name such as \"Europe/Berlin\".{doubt}");
     }
 }

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests.Kafka;
+using Analytics.Actors.Tests.OcppLogs;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Tests.CommandLines;
@@ -47,6 +48,18 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
         await using var consumer = new DataConsumer(fixture.Options, "test", sink);
         for (var partition = 0; partition < fixture.Broker.Topics[topic]; partition++) _ = consumer.Assign(new TopicPartition(topic, partition), 0);
         return await sink.Records.WaitUntil(all => all.Count >= count);
+    }
+
+    [Fact]
+    public async Task The_frames_of_a_log_arrive_with_their_charger_and_their_time()
+    {
+        var topic = fixture.NewTopic(2);
+        var run = await RunAsync("send", topic, Write("steve.log", string.Join('\n', LogFiles.Lines(LogFiles.Steve, 1).Prepend("[INFO ] Started"))));
+        run.Code.ShouldBe(0, run.Error);
+        run.Error.ShouldContain("Lines without a frame were skipped: 1.");
+        (await ReadAsync(topic, LogFiles.Frames.Count))
+            .Select(record => (Encoding.UTF8.GetString(record.Key!), DateTime.UnixEpoch.AddMilliseconds(record.TimestampMs), Encoding.UTF8.GetString(record.Value)))
+            .ShouldBe(LogFiles.Frames.Select(entry => ("CP1", entry.Time, entry.Frame)));
     }
 
     [Fact]

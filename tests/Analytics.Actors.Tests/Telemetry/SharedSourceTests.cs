@@ -36,6 +36,28 @@ public class SharedSourceTests
     }
 
     [Theory]
+    [InlineData("S1;a \"b\" \\ é\r\n", "S1;a \"b\" \\ é", 1)]
+    [InlineData("""{"n":1}""", """{"n":1}""", 0)]
+    public void Only_the_declaration_that_unwraps_text_gets_the_value_as_a_string(string value, string text, int deadLetters)
+    {
+        var node = new CoreNode("""
+            { "topics": { "A": { "source": "raw", "unwrap": ["gzip", "text"], "transform": "{stationId: 'S1', a: value}" },
+                          "B": { "source": "raw", "transform": "{stationId: 'S1', b: value.n}" } },
+              "modules": { "a": { "topics": ["A"] }, "b": { "topics": ["B"] } } }
+            """);
+        node.Produce("raw", value);
+        ((string?)node.Calls.Single(call => call.Module == "a").Input["a"]).ShouldBe(text);
+        node.Calls.Where(call => call.Module == "b").Select(call => (int)call.Input["b"]!).ShouldBe(deadLetters == 0 ? [1] : []);
+        node.DeadLetters.Count.ShouldBe(deadLetters);
+    }
+
+    [Theory]
+    [InlineData("""{ "unwrap": "text" }""", "needs a \"transform\"")]
+    [InlineData("""{ "unwrap": ["text", "gzip"], "transform": "value" }""", "must be the last layer")]
+    public void Text_is_the_last_layer_in_front_of_a_transform(string topic, string problem) =>
+        PipelineReader.Read(Bytes($$"""{ "topics": { "A": {{topic}} }, "modules": {} }"""), "p").Problems.ShouldHaveSingleItem().ToString().ShouldContain(problem);
+
+    [Theory]
     [InlineData("value.absent")]
     [InlineData("value.list[?n > `5`]")]
     [InlineData("value.kind == 'meter' && value")]

@@ -39,12 +39,16 @@ public class TransformExpressionTests
     [InlineData("[`-2.5` // `1`, `-2.5` % n, `5` % `-3`, `-4` % n, pow(n, absent), absent % n]", "[-3,1.5,-1,0,null,null]")]
     [InlineData("[map(&(@ % `2`), digits), max_by(list, &t % `2`).at, from_items([['a', n], ['a', whole]])]", """[[0,1,0,1,0],"a",{"a":4}]""")]
     [InlineData("[-n // `3`, -n % `3`, `8` / -n * n, n - -n, - -n + n, -(n + n) * n, n * (`7` // n), digits[-1] * -$.n]", "[-1,1,-8,4,4,-8,6,-8]")]
+    [InlineData("""[from_json('{"a":[1234567890123456789]}').a[0], from_json(to_string(at)[:4]), from_json(absent), from_json(digits)[1]]""", "[1234567890123456789,2025,null,1]")]
     public void An_expression_has_the_result_that_the_specification_defines(string expression, string expected) =>
         Evaluate(expression, Document).ShouldBe(expected);
 
     [Theory]
     [InlineData("pow('2', n)", "function pow expects two numbers")]
     [InlineData("pow(`10`, `999`)", "not a finite number")]
+    [InlineData("from_json('{\"a\":')", "from_json is not valid JSON")]
+    [InlineData("from_json('1 2')", "from_json is not valid JSON")]
+    [InlineData("from_json(pad_left('', `1000`, '['))", "from_json is not valid JSON")]
     [InlineData("n / `0`", "division by zero")]
     [InlineData("n % `0`", "division by zero")]
     [InlineData("from_items(digits)", "function from_items expects")]

@@ -21,6 +21,7 @@ public class TransformMemoryTests
     {
         rows = Enumerable.Range(0, 1_000).Select(row => new { n = row, id = $"r{row}" }), zeros = new int[10_000], text = new string('\u0001', 20_000),
         named = Enumerable.Range(0, 2_000).ToDictionary(row => $"f{row}"), nested = Enumerable.Repeat(new int[1], 4_000),
+        json = ListOf("{}", 2_000),
     });
 
     public static TheoryData<string> Expressions => new(
@@ -30,7 +31,7 @@ public class TransformMemoryTests
         "rows[*].[let $a = n in $a]", "map(&{a: @}, zeros)", "map(&@ + `1`, zeros)", "sort(zeros)", "sort_by(rows, &id)", "reverse(rows)",
         "zip(zeros, zeros)", "items(named)", "keys(named)", "values(named)", "from_items(items(named))", "merge(named, named)", "group_by(rows, &id)",
         "to_array(named)", "to_string(@)", "to_string([text])", "split(text, '')", "join(text, rows[:9].id)", "pad_left('', `400000`)",
-        "replace(text, text[:1], 'long text')", "rows[:9].upper($.text)", "rows[:9].[$.text[1:]]");
+        "replace(text, text[:1], 'long text')", "rows[:9].upper($.text)", "rows[:9].[$.text[1:]]", "from_json(json)", "length(from_json(json))");
 
     // Each expression is repeated until the budget is exhausted. The allocated bytes include garbage, which the estimate need not cover.
     [Theory, MemberData(nameof(Expressions))]

@@ -1,14 +1,15 @@
 using System.CommandLine;
 using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.RecordFiles;
+using Analytics.Actors.Tool.RecordFiles.Logs;
 using Analytics.Actors.Tool.Suggest;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
@@ -17,9 +18,14 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 internal sealed class SuggestCommand
 {
     private const int DefaultLimit = 2_000;
+    private const string DefaultOcppTopic = "ocpp-frames";
 
     private readonly Argument<string> source = new("TOPIC or FILE") { Description = "Kafka topic, or a file of records in a format that \"trace\" reads." };
-    private readonly Option<string?> topic = new("--topic") { Description = "Topic name, if the file specifies none or several.", HelpName = "NAME" };
+    private readonly Option<string?> topic = new("--topic")
+    {
+        Description = $"Topic name, if the file specifies none or several. [default for an OCPP log: {DefaultOcppTopic}]",
+        HelpName = "NAME",
+    };
     private readonly LimitOption limit = new("--last", $"Number of latest records to sample. [default: {DefaultLimit}]");
     private readonly Option<string?> write = new("--write")
     {
@@ -35,20 +41,23 @@ internal sealed class SuggestCommand
             source, topic, limit.Current, limit.Released, write, encoding,
         };
         var kafka = new KafkaTarget.Options(command);
-        TableOptions.AddTo(command);
+        TableOptions.AddTo(command, "Time zone of your stations, such as Europe/Berlin or +01:00. --write sets it as the pipeline's timeZone. "
+            + "[default: the file's timeZone, else detected from the records, else UTC]");
         command.SetAction(async (parse, cancellation) =>
         {
             limit.Require(parse, int.MaxValue);
             var given = parse.GetValue(source)!;
-            var (pipeline, name, records) = given == "-" || File.Exists(given)
-                ? OfFile(parse, kafka.PipelineFile(parse), given)
+            var zone = TableOptions.ReadZone(parse);
+            var target = parse.GetValue(write) is { } file ? new SuggestedPipeline(file) : null;
+            var (pipeline, name, records, logZone) = given == "-" || File.Exists(given)
+                ? OfFile(parse, kafka.PipelineFile(parse), given, target)
                 : await OfKafkaAsync(parse, kafka, given, cancellation).ConfigureAwait(false);
             if (records.Count == 0) throw new BadArgumentsException($"{given} contains no records to sample.");
-            // Times without a zone use the time zone of the file that receives the declaration.
-            var clock = parse.GetValue(write) is not { } into ? pipeline.TimeZone
-                : (File.Exists(into) ? ConfigurationFile.ReadPipeline(into).Configuration?.TimeZone : null) ?? PipelineReader.DefaultTimeZone;
-            var declared = parse.GetValue(write) is { } target && File.Exists(target) ? TopicsOf(target, InputFiles.Json(target)) : [];
-            var suggested = SuggestedTopic.Of(name, records, clock, declared.Select(entry => entry.Key));
+            var inEffect = zone ?? (target is null ? pipeline.TimeZone : target.Zone);
+            var suggested = SuggestedTopic.Of(name, records, inEffect ?? LocalClock.Utc, target?.TopicNames);
+            var found = logZone ?? suggested.Zone;
+            // The preview must show the times that the written pipeline gives.
+            if (inEffect is null && found is not null) suggested = SuggestedTopic.Of(name, records, found.Zone, target?.TopicNames);
             var output = parse.InvocationConfiguration.Output;
             await output.WriteLineAsync($"{suggested.Text}\n").ConfigureAwait(false);
             foreach (var (declaration, input) in suggested.Inputs)
@@ -59,10 +68,8 @@ internal sealed class SuggestCommand
                 await output.WriteLineAsync($"{title}\n{ModuleCommands.Summarize(fields, "")}\n").ConfigureAwait(false);
             }
 
-            await output.WriteLineAsync(HelpText.AsTyped(parse.GetValue(write) is { } file
-                ? Write(file, name, suggested)
-                : "Review the declaration and add it to \"topics\" in your pipeline file, or use --write FILE. Then run \"analytics config apply FILE\"."))
-                .ConfigureAwait(false);
+            var report = target?.Write(name, suggested, zone, found) ?? DescribeUnwritten(zone ?? pipeline.TimeZone, zone is not null, found);
+            await output.WriteLineAsync(HelpText.AsTyped(report)).ConfigureAwait(false);
             return CommandRoot.Done;
         });
         HelpWithExamples.AddTo(command, """
@@ -70,26 +77,45 @@ internal sealed class SuggestCommand
               analytics config suggest METERS
               analytics config suggest METERS --write pipeline.json
               analytics config suggest saved.jsonl --topic METERS
+              analytics config suggest steve.log --write pipeline.json --time-zone +01:00
 
-            Comments in the declaration describe what the samples contain and what is uncertain.
+            Comments in the declaration describe what the samples contain and what is uncertain. For OCPP, --write also adds the
+            shipped modules that need no other data, unless the file has modules.
             """);
         return command;
     }
 
     private int SampleSize(ParseResult parse) => limit.Read(parse) ?? DefaultLimit;
 
-    private (PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records) OfFile(
-        ParseResult parse, PipelineConfiguration pipeline, string file)
+    private static string DescribeUnwritten(LocalClock zone, bool isGiven, PipelineZone? found) =>
+        $"The declaration assumes \"timeZone\": \"{zone.Text}\", {(isGiven ? "as --time-zone specifies" : "as in the current pipeline")}."
+        + $"{SuggestedPipeline.DescribeConflict(zone, found)}\n"
+        + "Review the declaration and add it to \"topics\" in your pipeline file, or use --write FILE. Then run \"analytics config apply FILE\".";
+
+    private Sampled OfFile(ParseResult parse, PipelineConfiguration pipeline, string file, SuggestedPipeline? target)
     {
         using var opened = InputFile.Open(file, parse.GetValue(encoding));
-        if (opened.Format() is not FileFormat.Json and var format)
+        var format = opened.Format();
+        var settings = TableOptions.Read(parse, null, parse.GetValue(topic), CancellationToken.None);
+        // An existing declaration must not shape the sample from which a new declaration is generated.
+        var undeclared = pipeline with
         {
-            var settings = TableOptions.Read(parse, null, parse.GetValue(topic), CancellationToken.None);
+            Topics = new Dictionary<string, TopicConfiguration>(), Sources = new Dictionary<string, SourceConfiguration>(),
+            TimeZone = target is null ? pipeline.TimeZone : target.Zone ?? LocalClock.Utc,
+        };
+        if (FileRecords.FramesOf(opened, format, settings) is { } source)
+        {
+            using var log = FrameRecords.Read(undeclared, source, opened.Name, settings.Topic ?? DefaultOcppTopic, settings);
+            var local = log.Zone is { IsFromLog: true, Zone: var zone } && zone != LocalClock.Utc ? new PipelineZone(zone, "the zone of the log") : null;
+            return new Sampled(pipeline, log.Topic, [.. log.Records().TakeLast(SampleSize(parse))], local);
+        }
+
+        if (format != FileFormat.Json)
+        {
             if (settings.Topic is null) throw new BadArgumentsException($"{file} does not specify a topic. Use --topic NAME.");
-            // An existing declaration must not shape the sample from which a new declaration is generated.
-            var undeclared = pipeline with { Topics = new Dictionary<string, TopicConfiguration>(), Sources = new Dictionary<string, SourceConfiguration>() };
             using var table = TableRecords.Read(undeclared, opened, format, settings);
-            return (pipeline, settings.Topic, [.. table.Records().TakeLast(SampleSize(parse)).Select(row => row with { Key = null, TimestampMs = null })]);
+            var rows = table.Records().TakeLast(SampleSize(parse));
+            return new Sampled(pipeline, settings.Topic, [.. rows.Select(row => row with { Key = null, TimestampMs = null })]);
         }
 
         using var input = RecordedLines.Edited(file, opened.Text());
@@ -99,52 +125,21 @@ internal sealed class SuggestCommand
             ?? throw new BadArgumentsException(topics.Count > 1
                 ? $"{file} contains records of several topics: {string.Join(", ", topics.Select(other => other ?? "no topic"))}. Select one with --topic."
                 : $"{file} does not specify a topic. Use --topic NAME.");
-        return (pipeline, name, [.. records.Where(record => record.Topic == name).TakeLast(SampleSize(parse))]);
+        return new Sampled(pipeline, name, [.. records.Where(record => record.Topic == name).TakeLast(SampleSize(parse))]);
     }
 
-    private async Task<(PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records)> OfKafkaAsync(
-        ParseResult parse, KafkaTarget.Options options, string name, CancellationToken cancellation)
+    private async Task<Sampled> OfKafkaAsync(ParseResult parse, KafkaTarget.Options options, string name, CancellationToken cancellation)
     {
         using var kafka = await options.FindAsync(parse, "analytics-suggest", cancellation).ConfigureAwait(false);
         var found = await RecordsCommand.ReadAsync(kafka, name, SampleSize(parse), null, record => record,
             parse.InvocationConfiguration.Error, cancellation)
             .ConfigureAwait(false);
         using var lines = new MemoryStream(Encoding.UTF8.GetBytes(string.Join('\n', found.Select(record => record.Line))));
-        return (kafka.Pipeline, name, [.. new RecordedLines(name).Read(lines)]);
+        return new Sampled(kafka.Pipeline, name, [.. new RecordedLines(name).Read(lines)]);
     }
 
-    /// <summary>Adds the declarations to a pipeline file. The file stays unchanged if it has them already, or if they conflict with its content.</summary>
-    private static string Write(string file, string topic, SuggestedTopic suggested)
-    {
-        var text = File.Exists(file) ? InputFiles.Json(file) : "{\n  \"topics\": {},\n  \"modules\": {}\n}\n";
-        var topics = TopicsOf(file, text);
-        var same = TopicsOf(file, $"{{ \"topics\": {{\n{suggested.Text}\n}} }}")
-            .Select(added => topics.FirstOrDefault(old => JsonNode.DeepEquals(WithSource(old), WithSource(added))).Key).ToList();
-        if (same.TrueForAll(name => name is not null))
-            throw new BadArgumentsException($"{file} already declares {topic} in this way, as {string.Join(", ", same)}. The file was not changed.");
-
-        var changed = ModuleScaffold.AddEntry(text, "topics", suggested.Text, topics.Count > 0);
-        var (before, after) = (ConfigurationFile.ReadPipeline(text, file), ConfigurationFile.ReadPipeline(changed, file));
-        if (after.Configuration is null && (before.Configuration is not null || after.Problems.Count > before.Problems.Count))
-        {
-            throw new BadArgumentsException(
-                $"The declarations above conflict with {file}, so the file was not changed. Add them by hand.\n{string.Join('\n', after.Problems)}");
-        }
-
-        File.WriteAllText(file, changed);
-        return $"Added {string.Join(", ", suggested.Names)} to {file}.\n"
-            + $"Review the declaration, then run \"analytics config plan {file}\" and \"analytics config apply {file}\".";
-    }
-
-    // A file without topics is not a valid pipeline, so it is read as plain JSON.
-    private static JsonObject TopicsOf(string file, string text) =>
-        (JsonNode.Parse(text, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }) as JsonObject)?["topics"]
-            as JsonObject ?? throw new BadArgumentsException($"{file} has no \"topics\" section.");
-
-    private static JsonNode? WithSource(KeyValuePair<string, JsonNode?> declaration)
-    {
-        var copy = declaration.Value?.DeepClone();
-        if (copy is JsonObject keys) keys["source"] ??= declaration.Key;
-        return copy;
-    }
+    /// <summary>The records to analyze.</summary>
+    /// <param name="Pipeline">The current pipeline, which is not the file of <c>--write</c>.</param>
+    /// <param name="LogZone">The local time zone of a log's lines, if the log shows one.</param>
+    private sealed record Sampled(PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records, PipelineZone? LogZone = null);
 }

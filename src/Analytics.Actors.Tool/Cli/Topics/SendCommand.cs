@@ -69,11 +69,12 @@ internal sealed class SendCommand
             var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
             var values = () => new RecordedLines(request.Name, topic, request.Form, isSent: true).Read(input.Open());
             // Validate the whole file first, so that an error on the last line is found before the first record is sent.
-            var topics = file == "-" || input.Format != FileFormat.Json ? [] : Check(request, values());
+            var topics = file == "-" || !input.IsJson ? [] : Check(request, values());
             using var found = await kafka.FindAsync(parse, "analytics-send", cancellation).ConfigureAwait(false);
-            using var table = input.Format == FileFormat.Json
+            using var table = input.IsJson
                 ? null
-                : TableRecords.Read(found.Pipeline, input.File!, input.Format, TableOptions.Read(parse, null, topic, cancellation));
+                : FileRecords.Read(found.Pipeline, input.File!, input.Format, TableOptions.Read(parse, null, topic, cancellation));
+            if (table is null && !input.IsJson) topics = Check(request, values());
             var records = table is null ? values : () => Rows(table, request, found, error);
             if (table?.Count == 0) throw new BadArgumentsException($"{request.Name} contains no records.");
             using var sending = new SendSession(found, request, output, error);
@@ -85,6 +86,7 @@ internal sealed class SendCommand
               jq -c '.[]' orders.json | analytics send SCHEDULE-CAR-ORDER -
               analytics send recorded.jsonl --now
               analytics send history.csv --warm
+              analytics send ocpp-frames steve.log
 
             The input contains either JSON values or saved records; the first value determines which. A value can span several lines
             and is sent byte for byte. A saved record (a line from "analytics records", kcat -J or a similar tool) is sent to the topic
@@ -92,6 +94,9 @@ internal sealed class SendCommand
 
             The input can also be a CSV or Parquet table whose columns are named as the topic's fields. Its rows are sent in the order
             of their event times, which become their Kafka timestamps.
+
+            A log of SteVe or of the Python library ocpp, and a table with a column of OCPP frames, give one record per frame. The
+            charger id is its key, and the time of the line is its Kafka timestamp.
             """);
         return command;
     }
@@ -105,7 +110,7 @@ internal sealed class SendCommand
     };
 
     // The station is the key of a row, so that the rows of a station share a partition and keep their order.
-    private static IEnumerable<RecordedLine> Rows(TableRecords table, SendRequest request, KafkaTarget target, TextWriter error)
+    private static IEnumerable<RecordedLine> Rows(IFileRecords table, SendRequest request, KafkaTarget target, TextWriter error)
     {
         var retainedFromMs = DateTimeOffset.UtcNow.AddDays(-7).ToUnixTimeMilliseconds();
         if (!request.IsNow && table.Records().First().TimestampMs is { } firstMs && firstMs < retainedFromMs)
@@ -114,7 +119,8 @@ internal sealed class SendCommand
                 + "(7 days by default) within minutes. Keep the nodes running while you send, or pass --now.");
         }
 
-        var hasOtherKey = request.Key is not null || target.Pipeline.FindKafkaTopic(table.Topic) is { Keyed: true };
+        // Only the key of a frame names its charger.
+        var hasOtherKey = table is TableRecords && (request.Key is not null || target.Pipeline.FindKafkaTopic(table.Topic) is { Keyed: true });
         return hasOtherKey ? table.Records().Select(row => row with { Key = null }) : table.Records();
     }
 

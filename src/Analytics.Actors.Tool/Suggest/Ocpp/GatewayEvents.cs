@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
-using static Analytics.Actors.Tool.Suggest.OcppSuggestion;
+using static Analytics.Actors.Tool.Suggest.Ocpp.OcppSuggestion;
 
-namespace Analytics.Actors.Tool.Suggest;
+namespace Analytics.Actors.Tool.Suggest.Ocpp;
 
 /// <summary>
 /// Maps the events of a gateway that renames OCPP's messages and fields back to OCPP. Only an OCPP view can join a stop with the start of its transaction.

@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Analytics.Actors.Tool.Suggest;
+namespace Analytics.Actors.Tool.Suggest.Ocpp;
 
 /// <summary>The OCPP messages that were found in a sample.</summary>
 /// <param name="Transform">Writes the transform for a given expression of the charger id.</param>
@@ -22,16 +22,14 @@ internal static class OcppSuggestion
     /// <summary>Returns no declarations if the records are not OCPP messages.</summary>
     public static List<Declaration> Of(string topic, Sample sample, List<MessageType> types)
     {
-        if (sample.Fields.Count == 0 || (FindFrames(sample) ?? FindMessages(sample, types)) is not { } match) return [];
-        var (charger, origin) = FindCharger(sample);
-        var transform = match.Transform(charger);
+        if (sample.Fields.Count == 0 || Find(sample, types) is not var (transform, evidence, actions)) return [];
         List<Declaration> declarations = [];
-        foreach (var (view, name, _) in Views.Where(view => match.Actions?.Overlaps(view.Actions) != false))
+        foreach (var (view, name, _) in Views.Where(view => actions?.Overlaps(view.Actions) != false))
         {
             var declaration = new Declaration(topic) { Name = name, Purpose = view };
             if (declarations.Count == 0)
             {
-                declaration.Remark($"{match.Evidence} {origin}");
+                declaration.Remark(evidence);
                 declaration.Remark("Each charger is a station. To group chargers by site, set \"station\": { \"lookup\": NAME, \"by\": \"charger\" }.");
             }
 
@@ -47,6 +45,28 @@ internal static class OcppSuggestion
     /// <summary>Returns the JSON inside a string, or else the value itself.</summary>
     public static JsonElement Unquoted(JsonElement value) =>
         value.ValueKind == JsonValueKind.String && value.GetString()!.TrimStart() is ['[' or '{', ..] text ? Sample.Parse(text) : value;
+
+    private static (string Transform, string Evidence, IReadOnlySet<string>? Actions)? Find(Sample sample, List<MessageType> types)
+    {
+        if ((FindFrames(sample) ?? FindMessages(sample, types)) is { } match) return WithCharger(sample, match, "");
+        if (LogLineSuggestion.Find(sample) is var (transform, evidence)) return (transform, evidence, null);
+
+        // The rule of an MQTT broker puts the whole message of a gateway into a string.
+        const string Variable = "$message";
+        var strings = sample.Fields.Find(field => field.First.ValueKind == JsonValueKind.String
+            && field.Values.Values.Count(value => Unquoted(value).ValueKind == JsonValueKind.Object) * 2 > sample.Documents.Count);
+        if (strings is null) return null;
+        var parsed = sample.WithParsed(strings, Variable);
+        return (FindFrames(parsed) ?? OcppPayloads.Find(parsed).Match) is { } inner
+            ? WithCharger(parsed, inner, $"let {Variable} = from_json({strings.Expression}) in ")
+            : null;
+
+        static (string, string, IReadOnlySet<string>?) WithCharger(Sample searched, OcppMatch found, string bindings)
+        {
+            var (charger, origin) = FindCharger(searched);
+            return (bindings + found.Transform(charger), $"{found.Evidence} {origin}", found.Actions);
+        }
+    }
 
     private static OcppMatch? FindFrames(Sample sample)
     {
@@ -83,6 +103,14 @@ internal static class OcppSuggestion
         var named = common.Where(field => ChargingHints.ChargerRank(field.Expression) > 0)
             .Where(field => key is null || field.Distinct > 1 || key.Distinct == 1 || key.Distinct * 2 > key.Values.Count)
             .MaxBy(field => ChargingHints.ChargerRank(field.Expression));
+        // In MQTT, the client that publishes a result is the backend.
+        if ((named is null || named.PlainName == "clientid")
+            && common.Where(field => field == key || field.PlainName.EndsWith("topic", StringComparison.Ordinal)).Select(MqttTopics.FindCharger)
+                .FirstOrDefault(found => found is not null) is { } level)
+        {
+            return level;
+        }
+
         if (named is not null) return (named.Expression, $"The charger id is {named.Expression} ({named.Distinct:#,0} distinct).");
         if (key is not null)
         {

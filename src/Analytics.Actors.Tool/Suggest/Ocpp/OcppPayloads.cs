@@ -1,7 +1,7 @@
 using System.Text.Json;
-using static Analytics.Actors.Tool.Suggest.OcppSuggestion;
+using static Analytics.Actors.Tool.Suggest.Ocpp.OcppSuggestion;
 
-namespace Analytics.Actors.Tool.Suggest;
+namespace Analytics.Actors.Tool.Suggest.Ocpp;
 
 /// <summary>Recognizes OCPP payloads outside a frame, with or without a field that names their action.</summary>
 internal static class OcppPayloads
@@ -27,13 +27,16 @@ internal static class OcppPayloads
         var isText = payload.First.ValueKind == JsonValueKind.String;
         var firstCall = Unquoted(payload.Values[calls[0].Key]);
         var isSnakeCase = !Signatures.Any(signature => firstCall.TryGetProperty(signature.Field, out _));
+        // A gateway may put the payload of a result into a field of its own.
+        var response = actions.ContainsValue(Result) ? payload : sample.Fields.Find(field => ActionsOf(field).ContainsValue(Result)) ?? payload;
+        foreach (var (document, action) in ActionsOf(response)) actions.TryAdd(document, action);
         var messageId = FindMessageId(sample, actions);
         // A response that repeats the action of its call must not be read as a call.
         var hasResponses = actions.ContainsValue(Result) || (named is not null && named.Values.Any(
             value => !actions.ContainsKey(value.Key) && seen.Contains(value.Value.ToString())));
         var signatures = named is null && seen.Count == 1 ? Signatures.Where(signature => seen.Contains(signature.Action)) : Signatures;
-        var inferred = string.Join(" || ", signatures.Select(signature => $"{Has(signature.Field)} && '{signature.Action}'"))
-            + (named is null ? "" : $" || {named.Expression} == 'Heartbeat' && 'Heartbeat'");
+        var inferred = string.Join(" || ", signatures.Select(signature => $"{Has(payload, signature.Field)} && '{signature.Action}'"))
+            + (named is null ? "" : $" || {named.Expression} == 'Heartbeat' && {payload.Expression} != `null` && 'Heartbeat'");
         var evidence = $"{payload.Expression} contains the OCPP payloads of {string.Join(", ", seen.Order(StringComparer.Ordinal))}."
             + (named is null || hasResponses ? " The transform infers the action from the fields of the payload." : "")
             + (seen.Contains(Start) != seen.Contains(Stop)
@@ -41,10 +44,10 @@ internal static class OcppPayloads
                 : "");
         return (new OcppMatch(Transform, evidence, named is null && seen.Count == 1 ? seen : null), seen);
 
-        string Has(string field)
+        string Has(DocumentField parent, string field)
         {
             if (isSnakeCase) field = SnakeCase(field);
-            return isText ? $"contains({payload.Expression} || '', '\"{field}\"')" : $"{payload.Expression}.{field} != `null`";
+            return isText ? $"contains({parent.Expression} || '', '\"{field}\"')" : $"{parent.Expression}.{field} != `null`";
         }
 
         string Transform(string charger)
@@ -58,10 +61,10 @@ internal static class OcppPayloads
             var id = $"to_string({messageId.Expression})";
             var (call, result) = isText
                 ? ($"join('', ['[2,\"', {id}, '\",\"', $action, '\",', {payload.Expression}, ']'])",
-                    $"join('', ['[3,\"', {id}, '\",', {payload.Expression}, ']'])")
-                : ($"[`2`, {id}, $action, {payload.Expression}]", $"[`3`, {id}, {payload.Expression}]");
+                    $"join('', ['[3,\"', {id}, '\",', {response.Expression}, ']'])")
+                : ($"[`2`, {id}, $action, {payload.Expression}]", $"[`3`, {id}, {response.Expression}]");
             return $"let $action = {inferred} in $action && {{charger: {charger}, frame: {call}}}"
-                + $" || {Has("idTagInfo")} && {{charger: {charger}, frame: {result}}}";
+                + $" || {Has(response, "idTagInfo")} && {{charger: {charger}, frame: {result}}}";
         }
     }
 

@@ -1,0 +1,128 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Suggest;
+using Analytics.Actors.Tool.Suggest.Ocpp;
+
+namespace Analytics.Actors.Tool.Cli.Authoring;
+
+/// <summary>The pipeline file of <c>config suggest --write</c>. Its comments and its other content stay as they are.</summary>
+internal sealed class SuggestedPipeline
+{
+    private const string ZoneKey = "timeZone";
+
+    private readonly string file;
+    private readonly string text;
+    private readonly JsonObject root;
+    private readonly JsonObject topics;
+
+    public SuggestedPipeline(string file)
+    {
+        this.file = file;
+        text = File.Exists(file) ? InputFiles.Json(file) : "{\n  \"topics\": {},\n  \"modules\": {}\n}\n";
+        // A file without topics is not a valid pipeline, so it is read as plain JSON.
+        root = Parse(text) ?? [];
+        topics = root["topics"] as JsonObject ?? throw new BadArgumentsException($"{file} has no \"topics\" section.");
+    }
+
+    public IEnumerable<string> TopicNames => topics.Select(topic => topic.Key);
+
+    /// <summary>The time zone on which the file's content relies. Null if the file has neither a time zone nor topics.</summary>
+    public LocalClock? Zone => root[ZoneKey] is { } given && LocalClock.TryParse(given.ToString(), out var zone) ? zone
+        : topics.Count > 0 ? PipelineReader.DefaultTimeZone
+        : null;
+
+    /// <summary>Adds the declarations and returns the report. The file stays unchanged if it has them already, or if they conflict with its content.</summary>
+    /// <param name="given">The zone of <c>--time-zone</c>.</param>
+    /// <param name="found">The zone that the sample shows.</param>
+    public string Write(string topic, SuggestedTopic suggested, LocalClock? given, PipelineZone? found)
+    {
+        var same = Parse($"{{\n{suggested.Text}\n}}")!
+            .Select(added => topics.FirstOrDefault(old => JsonNode.DeepEquals(WithSource(old), WithSource(added))).Key).ToList();
+        if (same.TrueForAll(name => name is not null))
+            throw new BadArgumentsException($"{file} already declares {topic} in this way, as {string.Join(", ", same)}. The file was not changed.");
+
+        var changed = ModuleScaffold.AddEntry(text, "topics", suggested.Text, topics.Count > 0);
+        List<string> report = [$"Added {string.Join(", ", suggested.Names)} to {file}."];
+        // Modules that the user has chosen get no others beside them.
+        if (root["modules"] is JsonObject { Count: 0 } && OcppModules.For(suggested.OcppViews).ToList() is [_, ..] modules)
+        {
+            var entries = modules.Select(module => $"    {DeclaredValue.Of(module.Name)}: {module.Entry.Indented(4)}");
+            changed = ModuleScaffold.AddEntry(changed, "modules", string.Join(",\n", entries), hasOthers: false);
+            report.Add($"Added the shipped modules that need only OCPP: {string.Join(", ", modules.Select(module => module.Name))}.");
+        }
+
+        if (given is not null || Zone is null) changed = WithZone(changed, given ?? found?.Zone ?? LocalClock.Utc);
+        report.Add(DescribeZone(given, found));
+
+        var (before, after) = (ConfigurationFile.ReadPipeline(text, file), ConfigurationFile.ReadPipeline(changed, file));
+        if (after.Configuration is null && (before.Configuration is not null || after.Problems.Count > before.Problems.Count))
+        {
+            throw new BadArgumentsException(
+                $"The declarations above conflict with {file}, so the file was not changed. Add them by hand.\n{string.Join('\n', after.Problems)}");
+        }
+
+        File.WriteAllText(file, changed);
+        report.Add($"Review the declaration, then run \"analytics config plan {file}\" and \"analytics config apply {file}\".");
+        return string.Join('\n', report);
+    }
+
+    /// <summary>Returns a sentence that begins with a space if the sample shows a zone other than the one in effect. Otherwise returns no text.</summary>
+    public static string DescribeConflict(LocalClock inEffect, PipelineZone? found) =>
+        found is null || Offsets(inEffect).Intersect(Offsets(found.Zone)).Any() ? "" : $" The sample suggests \"{found.Zone.Text}\", {found.Origin}.";
+
+    // A fixed offset fits a zone that has this offset in one of its seasons.
+    private static IEnumerable<long> Offsets(LocalClock zone) =>
+        ((int[])[0, 120, 240]).Select(days => zone.OffsetAt(DateTimeOffset.UtcNow.AddDays(-days).ToUnixTimeMilliseconds()));
+
+    private string DescribeZone(LocalClock? given, PipelineZone? found)
+    {
+        const string Advice = "Set it to the zone of your stations, such as \"Europe/Berlin\".";
+        if (given is not null)
+            return $"Set \"timeZone\" to \"{given.Text}\", as --time-zone specifies.{(Zone is { } old && old != given ? $" It was \"{old.Text}\"." : "")}";
+        if (Zone is { } kept)
+        {
+            return root.ContainsKey(ZoneKey)
+                ? $"Kept the \"timeZone\" of the file, \"{kept.Text}\".{DescribeConflict(kept, found)}"
+                : $"The file has no \"timeZone\", so its topics use the default \"{kept.Text}\".{DescribeConflict(kept, found)} {Advice}";
+        }
+
+        return found is null
+            ? $"Set \"timeZone\" to \"+00:00\", because the sample shows no local time zone. Modules get their times in this zone. {Advice}"
+            : $"Set \"timeZone\" to \"{found.Zone.Text}\", {found.Origin}.{found.Doubt}"
+                + (found.Zone.IsFixed ? " For daylight saving time, use a zone name such as \"Europe/Berlin\"." : "");
+    }
+
+    private static string WithZone(string pipeline, LocalClock zone)
+    {
+        var bytes = Encoding.UTF8.GetBytes(pipeline);
+        var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
+        reader.Read();
+        var contentStart = reader.BytesConsumed;
+        while (reader.Read())
+        {
+            if (reader.CurrentDepth != 1 || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(ZoneKey) || !reader.Read()) continue;
+            var valueStart = reader.TokenStartIndex;
+            reader.Skip();
+            return Replace(valueStart, reader.BytesConsumed, $"\"{zone.Text}\"");
+        }
+
+        return Replace(contentStart, contentStart, $"\n  \"{ZoneKey}\": \"{zone.Text}\",");
+
+        string Replace(long start, long end, string added) =>
+            Encoding.UTF8.GetString(bytes.AsSpan(0, (int)start)) + added + Encoding.UTF8.GetString(bytes.AsSpan((int)end));
+    }
+
+    private static JsonObject? Parse(string json) =>
+        JsonNode.Parse(json, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }) as JsonObject;
+
+    private static JsonNode? WithSource(KeyValuePair<string, JsonNode?> declaration)
+    {
+        var copy = declaration.Value?.DeepClone();
+        if (copy is JsonObject keys) keys["source"] ??= declaration.Key;
+        return copy;
+    }
+}

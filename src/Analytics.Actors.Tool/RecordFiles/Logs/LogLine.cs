@@ -1,0 +1,72 @@
+using System.Text.RegularExpressions;
+
+namespace Analytics.Actors.Tool.RecordFiles.Logs;
+
+/// <summary>The programs whose log lines are recognized.</summary>
+internal enum LogWriter { Steve, PythonOcpp }
+
+/// <summary>
+/// A log line in which an OCPP-J frame begins. Only the message of the line is matched, because operators configure the layout around the message.
+/// </summary>
+/// <param name="Text">The line without color codes.</param>
+/// <param name="Time">The date and time in front of the message. Empty if there is none.</param>
+/// <param name="FrameStart">The index of the frame's opening bracket in <paramref name="Text"/>.</param>
+internal readonly partial record struct LogLine(LogWriter Writer, string Text, string Time, string Charger, int FrameStart)
+{
+    // The charger id and the time are searched only this far from the message.
+    private const int PrefixCharsMax = 512;
+
+    /// <summary>False if the frame's quotes are escaped, as in a log line inside a JSON string or a CSV cell. Such a line does not identify a log.</summary>
+    public bool HasPlainFrame => PlainFrame().IsMatch(Text.AsSpan(FrameStart));
+
+    /// <summary>Returns null if no frame begins in the line.</summary>
+    public static LogLine? Parse(string line)
+    {
+        var text = WithoutColors(line);
+        var message = Message().Match(text);
+        if (!message.Success) return null;
+
+        var prefix = text[Math.Max(0, message.Index - PrefixCharsMax)..message.Index];
+        var steveId = message.Groups["id"];
+        var charger = steveId.Success ? steveId.Value : PythonCharger().Match(prefix.TrimEnd()).Value;
+        return charger.Length == 0
+            ? null
+            : new LogLine(steveId.Success ? LogWriter.Steve : LogWriter.PythonOcpp, text, TimeIn(prefix), charger, message.Index + message.Length);
+    }
+
+    public static string WithoutColors(string line) => line.Contains('\u001b', StringComparison.Ordinal) ? ColorCode().Replace(line, "") : line;
+
+    // A container runtime puts its own time in front of the program's time. A time with an offset needs no assumption, so it is preferred.
+    private static string TimeIn(string prefix)
+    {
+        var times = DateAndTime().Matches(prefix);
+        if ((times.FirstOrDefault(time => time.Groups["offset"].Success) ?? times.FirstOrDefault()) is not { } found) return "";
+        // A date with the name of its month is read only with hyphens.
+        var date = found.Groups["date"].Value.Replace('/', '-');
+        return $"{date} {found.Groups["time"].Value}{found.Groups["offset"].Value}";
+    }
+
+    // The library logs a binary WebSocket message as b'...'.
+    [GeneratedRegex("""
+        \[chargeBoxId=(?<id>[^,=]{1,256}),[ \t]{1,8}sessionId=[^\]]{0,128}\][ \t]{1,8}(?:Received|Sending):[ \t]*(?=\[)
+        | :[ \t]{1,8}(?:receive[ \t]message|send)[ \t]+(?:b')?(?=\[\s*(?:[0-9]|$))
+        """, RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex Message();
+
+    // Python's default layout puts a colon in front of the id, so only a MAC address may contain colons.
+    [GeneratedRegex(@"(?<=\) \[ocpp\] ).+$|[^\s:|\])]*[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){5}$|[^\s:|\])]+$", RegexOptions.RightToLeft)]
+    private static partial Regex PythonCharger();
+
+    [GeneratedRegex("""^\[\s*(?:$|[0-9]\s*,\s*(?:$|"[^"]+"\s*(?:,|$)|[0-9]+\s*,\s*"\w))""")]
+    private static partial Regex PlainFrame();
+
+    [GeneratedRegex("""
+        (?<![0-9])(?<date>[0-9]{4}[-/.][0-9]{2}[-/.][0-9]{2} | [0-9]{1,2}[-/.](?:[0-9]{1,2}|[A-Za-z]{3})[-/.][0-9]{4})[T_:,\s]{1,3}
+        (?<time>[0-9]{1,2}:[0-9]{2}:[0-9]{2}(?:[.,][0-9]{1,9})?(?:[ ][AP]M\b)?)
+        (?:[ ]?(?<offset>(?:UTC|GMT)?[+-](?:0[0-9]|1[0-4])(?::?(?:00|30|45))?(?![0-9]) | (?:Z|UTC|GMT)\b))?
+        """, RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex DateAndTime();
+
+    [GeneratedRegex(@"\e\[[0-9;]{0,32}[mK]")]
+    private static partial Regex ColorCode();
+}

@@ -1,0 +1,18 @@
+namespace Analytics.Actors.Tool.RecordFiles.Logs;
+
+/// <summary>One OCPP-J frame of a log.</summary>
+/// <param name="Line">The line or row in which the frame begins.</param>
+/// <param name="Time">The time of the line as the log writes it. Empty if the line has none.</param>
+/// <param name="Json">The frame. It may be truncated or invalid, and then becomes a dead letter.</param>
+/// <param name="Entry">The whole log entry up to the end of the frame.</param>
+internal readonly record struct LoggedFrame(long Line, string Time, string Charger, string Json, string Entry);
+
+/// <summary>A file of OCPP-J frames that can be read several times.</summary>
+internal interface IFrameSource
+{
+    /// <summary>Returns the frames in the order of the file.</summary>
+    IEnumerable<LoggedFrame> Frames();
+
+    /// <summary>Describes what a complete enumeration has skipped and assumed, as the end of a sentence that begins with the number of frames.</summary>
+    string Describe();
+}

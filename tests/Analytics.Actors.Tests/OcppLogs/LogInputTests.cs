@@ -1,0 +1,238 @@
+using System.Globalization;
+using System.IO.Compression;
+using System.Text;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tests.Pipeline;
+using Analytics.Actors.Tests.Tidy;
+using Analytics.Actors.Tool.RecordFiles;
+using Analytics.Actors.Tool.Suggest;
+
+namespace Analytics.Actors.Tests.OcppLogs;
+
+/// <summary>Tests which records the logs of OCPP backends and tables of frames give.</summary>
+public sealed class LogInputTests : IDisposable
+{
+    private readonly LogFiles files = new();
+    private readonly StringWriter messages = new();
+
+    public void Dispose()
+    {
+        files.Dispose();
+        messages.Dispose();
+    }
+
+    [Theory]
+    [InlineData(LogFiles.Steve, 0)]
+    [InlineData("@(yyyy-MM-dd HH:mm:ss) INFO  WebSocketLogger:27 - [chargeBoxId=CP1, sessionId=7] @steve: @frame", 5.75)]
+    [InlineData("[INFO\t]\t@(yyyy-MM-dd\tHH:mm:ss,fff)\tWebSocketLogger\t-\t[chargeBoxId=CP1,\tsessionId=7]\t@steve:\t@frame\t\t", -3)]
+    [InlineData("app-1  | @(yyyy-MM-ddTHH:mm:ss.fff)+02:00  INFO 1 --- [qtp] d.r.WebSocketLogger : [chargeBoxId=CP1, sessionId=7] @steve: @frame\r", 2)]
+    [InlineData(LogFiles.Python, 1)]
+    [InlineData("\u001b[32m" + LogFiles.Python + "\u001b[0m", -8)]
+    [InlineData("@(yyyy-MM-dd HH:mm:ss,fff) - ocpp - INFO - CP1: @python @frame", 13)]
+    [InlineData("@(yyyy-MM-dd HH:mm:ss,fff):INFO:ocpp:CP1: @python b'@frame'", 0)]
+    [InlineData("[@(dd/MMM/yyyy HH:mm:ss)] INFO [ocpp.route_message:238] \u001b[1mCP1\u001b[0m: @python @frame (charge_point.py:238)", 9.5)]
+    [InlineData("@(yyyy-MM-ddTHH:mm:ss)-0400 host python[7]: INFO|CP1: @python @frame", -4)]
+    [InlineData("@(yyyy-MM-ddTHH:mm:ss.fff)000000Z 2001-01-01 00:00:00 INFO CP1: @python @frame", 0)]
+    public void A_line_gives_the_frame_with_its_charger_and_its_time_in_utc(string layout, double hours) =>
+        ShouldBeTheFrames(Read(files.Write("backend.log", LogFiles.Lines(layout, hours))));
+
+    [Theory]
+    [InlineData("timestamp,id,action,msg", "@(yyyy-MM-ddTHH:mm:ss.fff)Z,CP1,,\"@cell\"", 0)]
+    [InlineData("id;Message;Charge Point ID;created_at", "@row;@frame;CP1;@(dd.MM.yyyy HH:mm:ss)", 1)]
+    [InlineData("ts\traw\tstationId\tconnectorId", "@unix\t@frame\tCP1\t1", 0)]
+    [InlineData("day,ocpp_identity,charger_name,data,logged", "@(yyyy-MM-dd),x,CP1,\"@cell\",@(yyyy-MM-dd HH:mm:ss)+01", 1)]
+    [InlineData("Time,Line", "@(yyyy-MM-dd HH:mm:ss),\"INFO:ocpp:CP1: @python @cell\"", -5)]
+    public void A_row_gives_the_frame_with_its_charger_and_its_time_in_utc(string header, string layout, double hours) =>
+        ShouldBeTheFrames(Read(files.Write("export", LogFiles.Lines(layout, hours).Prepend(header))));
+
+    [Fact]
+    public void Rows_are_sorted_by_time_and_rows_without_a_frame_are_counted()
+    {
+        var rows = LogFiles.Lines("@unix,CP1,\"@cell\"").Reverse().Append("1762243200000,CP1,connected").Prepend("time,charger,frame");
+        Read(files.Write("newest-first.csv", rows)).Select(record => record.TimestampMs).ShouldBe(LogFiles.Frames.Select(entry => (long?)Ms(entry.Time)));
+        messages.ToString().ShouldContain("with the charger id in \"charger\" and the time in \"time\". Rows without a frame were skipped: 1.");
+    }
+
+    [Fact]
+    public void A_row_number_is_not_taken_for_the_charger() =>
+        Should.Throw<BadArgumentsException>(() => Read(files.Write("t.csv", LogFiles.Lines("@row,\"@cell\"").Prepend("id,frame"))))
+            .Message.ShouldContain("no column has the charger id");
+
+    [Theory]
+    [InlineData("INFO:ocpp:CP_1", "CP_1")]
+    [InlineData("CP-1.a", "CP-1.a")]
+    [InlineData("INFO:ocpp:0a:1B:2c:3D:4e:5F", "0a:1B:2c:3D:4e:5F")]
+    [InlineData("INFO (MainThread) [ocpp] Garage left", "Garage left")]
+    [InlineData("INFO [ocpp]充电桩1 ", "充电桩1")]
+    public void The_charger_id_is_separated_from_the_prefix(string prefix, string charger) =>
+        Text(Read(files.Write("l", [$"{prefix}: receive message [2,\"1\",\"Heartbeat\",{{}}]"])).ShouldHaveSingleItem().Key).ShouldBe(charger);
+
+    [Fact]
+    public void Other_lines_are_skipped_and_counted_in_a_gzip_file_with_invalid_bytes()
+    {
+        string[] others =
+        [
+            "[WARN ] 2025-11-04 08:00:00,000 WebSocketLogger - [chargeBoxId=CP1, sessionId=7] Attempted to send to closed session: [3,\"1\",{}]",
+            "java.io.IOException: closed", "\tat org.eclipse.jetty.Server.run(Server.java:1)", "{\"not\": \"a frame\"}",
+        ];
+        var lines = Enumerable.Repeat(others, 300).SelectMany(block => block).Concat(LogFiles.Lines(LogFiles.Steve).SelectMany(others.Prepend));
+        using var packed = new MemoryStream();
+        using (var gzip = new GZipStream(packed, CompressionLevel.Fastest))
+            gzip.Write([0, 0, 0, 0xFF, (byte)'x', (byte)'\n', .. Encoding.UTF8.GetBytes(string.Join('\n', lines))]);
+        ShouldBeTheFrames(Read(files.Write("steve-2025-11-04.log.gz", packed.ToArray())));
+        var skipped = 1 + others.Length * (300 + LogFiles.Frames.Count);
+        messages.ToString().ShouldContain(FormattableString.Invariant($"from a log of SteVe. Lines without a frame were skipped: {skipped:N0}."));
+    }
+
+    [Fact]
+    public void A_log_in_utf16_is_read() =>
+        ShouldBeTheFrames(Read(files.Write("out.txt", Encoding.Unicode.GetBytes($"\uFEFF{string.Join("\r\n", LogFiles.Lines(LogFiles.Python))}"))));
+
+    [Fact]
+    public void A_frame_may_span_lines_and_a_truncated_frame_does_not_take_the_next_entry()
+    {
+        var records = Read(files.Write("l", [
+            "}]", "A: receive message [", "2,", "\"1\", \"DataTransfer\",", "{\"data\": [", "[\"]\\\"\"]", "]}", "] trailing",
+            "A: receive message [2,\"2\",\"MeterValues\",{\"conn", "[INFO ] other", "2025-11-04 other", "A: send [3,\"2\",{", "B: send [3,\"3\",{\"t\":\"C: send [3,\"}]",
+        ]));
+        records.Select(record => $"{record.Line} {Text(record.Key)} {Text(record.Value).Replace("\n", "", StringComparison.Ordinal)}").ShouldBe(
+        [
+            """2 A [2,"1", "DataTransfer",{"data": [["]\""]]}]""", """9 A [2,"2","MeterValues",{"conn""", """12 A [3,"2",{""", """13 B [3,"3",{"t":"C: send [3,"}]""",
+        ]);
+        messages.ToString().ShouldContain("skipped: 3.");
+    }
+
+    [Theory]
+    [InlineData(true, null, "+02:00, as the currentTime in the backend's results shows.")]
+    [InlineData(true, "Europe/Helsinki", "Europe/Helsinki, as the currentTime")]
+    [InlineData(true, "-05:00", "+02:00, as the currentTime in the backend's results shows. --time-zone differs")]
+    [InlineData(false, "+02:00", "+02:00, as --time-zone specifies.")]
+    public void Neither_a_wrong_charger_clock_nor_the_pipeline_decides_the_zone(bool hasResults, string? option, string reason)
+    {
+        var lines = LogFiles.Lines(LogFiles.Python, 2).Select(line => line.Replace("\"timestamp\":\"2025-11-04T0", "\"timestamp\":\"2025-11-04T1", StringComparison.Ordinal))
+            .Select(line => hasResults ? line : line.Replace("currentTime", "other", StringComparison.Ordinal));
+        LocalClock.TryParse(option ?? "Z", out var zone).ShouldBeTrue();
+        Read(files.Write("l", lines), option is null ? null : zone).Select(record => record.TimestampMs).ShouldBe(LogFiles.Frames.Select(entry => (long?)Ms(entry.Time)));
+        messages.ToString().ShouldContain($"are read in {reason}");
+    }
+
+    [Fact]
+    public void Without_results_the_chargers_show_the_zone_and_without_any_time_the_pipeline_does()
+    {
+        var calls = LogFiles.Lines(LogFiles.Python, -7).Where(line => !line.Contains("currentTime", StringComparison.Ordinal)).ToList();
+        Read(files.Write("calls", calls))[0].TimestampMs.ShouldBe(Ms(LogFiles.Frames[0].Time));
+        messages.ToString().ShouldContain("are read in -07:00, which fits the times in the frames best. If that is wrong, pass --time-zone.");
+        Read(files.Write("heartbeat", calls.Take(1)))[0].TimestampMs.ShouldBe(Ms(LogFiles.Frames[0].Time.AddHours(-7 - 8)));
+        messages.ToString().ShouldContain("are read in +08:00, the time zone of the pipeline");
+    }
+
+    // Only the first line has the time of the backend, and half of the later lines have no time in their frame.
+    [Theory]
+    [InlineData("Europe/Berlin", "2025-10-25T20:00:00")]
+    [InlineData("America/Denver", "2025-03-09T03:00:00")]
+    [InlineData("Australia/Sydney", "2025-04-05T10:00:00")]
+    public void A_log_may_span_a_change_of_daylight_saving_time(string name, string start)
+    {
+        LocalClock.TryParse(name, out var zone).ShouldBeTrue();
+        var times = Enumerable.Range(0, 100).Select(index => DateTime.Parse(start, CultureInfo.InvariantCulture).AddMinutes(7 * index)).ToList();
+        var lines = times.Select((time, index) => FormattableString.Invariant($"{time.AddMilliseconds(zone.OffsetAt(Ms(time))):s} CP1: send ") + (
+            index == 0 ? $$"""[3,"1",{"currentTime":"{{time:s}}Z"}]"""
+            : index % 2 == 0 ? """[3,"1",{}]"""
+            : $$"""[2,"1","StatusNotification",{"timestamp":"{{time:s}}Z"}]"""));
+        Read(files.Write("l", lines)).Select(record => record.TimestampMs).ShouldBe(times.Select(time => (long?)Ms(time)));
+    }
+
+    [Fact]
+    public void An_ambiguous_date_needs_its_order()
+    {
+        var file = files.Write("l", LogFiles.Lines("@(MM/dd/yyyy hh:mm:ss tt) CP1: @python @frame", 3));
+        Should.Throw<BadArgumentsException>(() => Read(file)).Message.ShouldContain("--date-order");
+        ShouldBeTheFrames(Read(file, isDayFirst: false));
+    }
+
+    [Theory]
+    [InlineData("INFO:ocpp:CP1: @python @frame")]
+    [InlineData("@(MMM dd HH:mm:ss) host python[7]: CP1: @python @frame")]
+    public void A_log_without_full_times_gives_the_energy_of_its_frames(string layout)
+    {
+        var day = new ChargingDay(ChargingDay.Views, files.Write("l", LogFiles.Lines(layout, 3)));
+        day.ShouldBeTheSampleMorning();
+        day.Messages.ShouldContain("clocks cannot be checked");
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData(""" "transform": "key != 'test' && {charger: key, frame: value}", """, false)]
+    [InlineData(""" "transform": "{charger: 'CP1', frame: split(value, 'Received: ')[1] || split(value, 'Sending: ')[1]}", """, false)]
+    [InlineData(""" "unwrap": "text", "transform": "{charger: 'CP1', frame: split(value, 'Received: ')[1] || split(value, 'Sending: ')[1]}", """, false)]
+    [InlineData(""" "transform": "{charger: key, frame: value.type == `2` && value.call || [`3`, value.id, value.response]}", """, true)]
+    public void A_log_feeds_views_with_any_transform(string keys, bool bypasses)
+    {
+        var day = new ChargingDay(ViewsWith(keys), files.Write("l", LogFiles.Lines(LogFiles.Steve, 1)));
+        day.ShouldBeTheSampleMorning();
+        day.Messages.Contains("bypass", StringComparison.Ordinal).ShouldBe(bypasses);
+    }
+
+    [Fact]
+    public void A_transform_that_names_the_column_of_frames_gets_the_rows()
+    {
+        var file = files.Write("t.csv", LogFiles.Lines("other,1,\"@cell\"").Prepend("charger,number,msg"));
+        new ChargingDay(ViewsWith(""" "transform": "{charger: join('', ['CP', to_string(value.number)]), frame: value.msg}", """), file).ShouldBeTheSampleMorning();
+    }
+
+    [Fact]
+    public void The_documented_transform_reads_the_lines_of_another_format()
+    {
+        var transform = File.ReadLines(Path.Combine(Repository.Root, "docs", "ocpp-logs.md")).Single(line => line.StartsWith("  \"transform\"", StringComparison.Ordinal));
+        var file = files.Write("other.log", LogFiles.Lines("recv CP1 @frame").Prepend("started, waiting"));
+        new ChargingDay(ViewsWith($"\"unwrap\": \"text\", {transform},"), file).ShouldBeTheSampleMorning();
+    }
+
+    [Fact]
+    public void Text_values_without_unwrap_become_dead_letters_that_name_the_key() =>
+        new ChargingDay(ViewsWith(""" "transform": "{charger: key, frame: value}", """), ChargingDay.Input("16-log-files")).Problems.First()
+            .ShouldContain("""add "unwrap": "text" to""");
+
+    [Fact]
+    public void Json_values_that_contain_log_lines_stay_json()
+    {
+        var line = System.Text.Json.JsonSerializer.Serialize(new { message = LogFiles.Lines(LogFiles.Steve).First() });
+        Read(files.Write("shipped.log", [line, line])).Select(record => Text(record.Value)).ShouldBe([line, line]);
+    }
+
+    [Fact]
+    public void A_log_needs_a_topic_with_views()
+    {
+        var pipeline = PipelineFiles.Valid("""{ "topics": { "METERS": {} }, "modules": {} }""");
+        Should.Throw<BadArgumentsException>(() => RecordInput.Open(pipeline, [files.Write("l", LogFiles.Lines(LogFiles.Steve))], new FileSettings()))
+            .Message.ShouldContain("the pipeline has no OCPP view");
+    }
+
+    [SharedDataFact]
+    [Trait("Tier", "Full")]
+    public void The_published_table_of_frames_needs_no_declaration_but_the_views()
+    {
+        var records = Read(SharedData.Path("data", "kwwhat-ocpp-1.6.csv.gz"));
+        records.Count.ShouldBe(17_670);
+        (Text(records[0].Key), records[0].TimestampMs).ShouldBe(("CH-001", Ms(new DateTime(2025, 10, 1, 8, 0, 0, DateTimeKind.Utc))));
+    }
+
+    private static string ViewsWith(string keys) => ChargingDay.Views.Replace("\"ocpp\":", $"{keys} \"ocpp\":", StringComparison.Ordinal);
+
+    private static long Ms(DateTime utc) => (long)(utc - DateTime.UnixEpoch).TotalMilliseconds;
+
+    private static string Text(byte[]? bytes) => Encoding.UTF8.GetString(bytes ?? []);
+
+    private static void ShouldBeTheFrames(List<RecordedLine> records) => records.Select(record => (record.Topic, Text(record.Key), record.TimestampMs, Text(record.Value)))
+        .ShouldBe(LogFiles.Frames.Select(entry => ((string?)"ocpp-frames", "CP1", (long?)Ms(entry.Time), entry.Frame)));
+
+    // The pipeline has the default time zone, +08:00.
+    private List<RecordedLine> Read(string file, LocalClock? zone = null, bool? isDayFirst = null)
+    {
+        var pipeline = PipelineFiles.Valid($$"""{ "topics": { {{ChargingDay.Views}} }, "modules": { "m": { "topics": ["{{ShippedNames.Power}}"] } } }""");
+        using var input = RecordInput.Open(pipeline, [file], new FileSettings { Error = messages, TimeZone = zone, IsDayFirst = isDayFirst });
+        return [.. input.Lines];
+    }
+}

@@ -1,0 +1,126 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tests.CommandLines;
+using Analytics.Actors.Tests.OcppLogs;
+using Analytics.Actors.Tests.Pipeline;
+using Analytics.Actors.Tool.Suggest;
+
+namespace Analytics.Actors.Tests.Suggest;
+
+/// <summary>Tests the modules and the time zone that <c>config suggest --write</c> adds, and its declarations for the records of common backends.</summary>
+public sealed class SuggestedPipelineTests : IDisposable
+{
+    private readonly LogFiles files = new();
+
+    private string Target => files.PathOf("pipeline.json");
+
+    private PipelineConfiguration Written => PipelineFiles.Valid(File.ReadAllText(Target));
+
+    public void Dispose() => files.Dispose();
+
+    [Fact]
+    public async Task A_log_gives_a_pipeline_that_reads_only_its_topic()
+    {
+        var output = await SuggestAsync(files.Write("steve.log", LogFiles.Lines(LogFiles.Steve, 1)));
+        output.ShouldContain("Set \"timeZone\" to \"+01:00\", the zone of the log.");
+        Written.TimeZone.Text.ShouldBe("+01:00");
+        Written.KafkaTopics.Where(topic => topic.OutputOf is null).Select(topic => topic.Name).ShouldBe(["ocpp-frames"]);
+        Written.Modules.Keys.ShouldBe(["load_prediction", "evaluation_model", "SOH_model", "customer_mining", "station_guidance"], ignoreOrder: true);
+    }
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public async Task Every_written_module_runs_on_the_log()
+    {
+        var log = files.Write("steve.log", LogFiles.Lines(LogFiles.Steve));
+        await SuggestAsync(log);
+        var run = await CommandRun.RunAsync("trace", "--records", log, "--pipeline", Target, "--advance", "2h");
+        run.Code.ShouldBe(0, run.Error);
+        run.Error.ShouldNotContain("has no code");
+        var effects = run.Lines.Select(line => JsonNode.Parse(line)!).ToLookup(effect => (string?)effect["event"]);
+        effects["call"].Select(call => (string?)call["module"]).Distinct().ShouldBe(Written.Modules.Keys, ignoreOrder: true);
+        effects["dead-letter"].ShouldBeEmpty();
+        effects["upload"].ShouldNotBeEmpty();
+        effects["upload"].SelectMany(upload => upload["value"]!["failed"]?.AsArray() ?? []).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_file_with_modules_gets_no_others()
+    {
+        await File.WriteAllTextAsync(Target, """{ "topics": { "A": {} }, "modules": { "mine": { "topics": ["A"] } } }""");
+        await SuggestAsync(ChargingDay.Input("22-aws-gateway"));
+        Written.Modules.Keys.ShouldBe(["mine"]);
+    }
+
+    [Theory]
+    [InlineData(null, "Z", 0, null, "+00:00", "because the sample shows no local time zone")]
+    [InlineData(null, "-05:00", -5, null, "-05:00", "the most frequent local offset")]
+    [InlineData(null, "", 8, null, "+08:00", "match the record timestamps")]
+    [InlineData(null, "Z", 0, "america/denver", "America/Denver", "as --time-zone specifies")]
+    [InlineData("""{ "topics": {}, "modules": {} }""", "+01:00", 1, null, "+01:00", "Set \"timeZone\"")]
+    [InlineData("""{ "topics": { "A": {} }, "modules": {} }""", "+01:00", 1, null, "+08:00", "use the default \"+08:00\". The sample suggests \"+01:00\"")]
+    [InlineData("""{ "timeZone": "+08:00", "topics": {}, "modules": {} }""", "Z", 0, null, "+08:00", "Kept the \"timeZone\" of the file, \"+08:00\"")]
+    [InlineData("""/* { */ { "topics": { "A": { "timeZone": "Z" } }, "timeZone": "+08:00", "modules": {} }""", "Z", 0, "-03:30", "-03:30", "It was \"+08:00\"")]
+    public async Task The_time_zone_is_always_reported(string? before, string suffix, int hours, string? option, string zone, string report)
+    {
+        if (before is not null) await File.WriteAllTextAsync(Target, before);
+        var records = Enumerable.Range(0, 12).Select(index => DateTimeOffset.FromUnixTimeSeconds(1_762_243_207 + 11 * index)).Select(time => JsonSerializer.Serialize(
+            new { topic = "METERS", timestamp = time.ToUnixTimeMilliseconds(), value = new { stationId = "S1", time = $"{time.AddHours(hours):s}{suffix}", n = 1 } }));
+        var output = await SuggestAsync(files.Write("meters.jsonl", records), option is null ? [] : ["--time-zone", option]);
+        output.ShouldContain(report);
+        Written.TimeZone.Text.ShouldBe(zone);
+    }
+
+    [Fact]
+    public void Power_samples_replace_a_counter_that_changes_only_hourly()
+    {
+        var run = new SuggestionRun(Records(ChargingDay.Input("09-counter-updated-hourly")));
+        run.Hours("outputPowerPerStationAvg", 4).ShouldBe([4, 9, 2, 4], run.Text);
+        run.Text.ShouldContain("The counter lifetimeKwh changes only about every");
+    }
+
+    [Theory]
+    [InlineData("15-emqx-rule-envelope")]
+    [InlineData("16-log-files")]
+    [InlineData("20-maeve-envelope")]
+    [InlineData("23-log-lines-from-a-shipper")]
+    public void The_records_of_a_backend_give_working_views(string sample) => ShouldGiveTheSampleMorning(ChargingDay.Input(sample));
+
+    [Theory]
+    [InlineData(LogFiles.Python)]
+    [InlineData("INFO:ocpp:CP1: @python @frame")]
+    public void Shipped_lines_of_the_Python_library_give_working_views(string layout) => ShouldGiveTheSampleMorning(files.Write("lines.jsonl",
+        LogFiles.Lines(layout).Prepend("connection open").Select(line => JsonSerializer.Serialize(new { topic = "logs", value = new { log = $"{line}\n" } }))));
+
+    [Fact]
+    public void The_MQTT_topic_names_the_charger_of_a_result_that_the_backend_publishes() => ShouldGiveTheSampleMorning(files.Write("rule.jsonl",
+        Records(ChargingDay.Input("21-emqx-gateway-message")).Select(record =>
+        {
+            var message = JsonNode.Parse(record.Value)!;
+            var isCall = (int)message["MessageTypeId"]! == 2;
+            var value = new { clientid = isCall ? "CP1" : "backend", topic = isCall ? "ocpp/cp/CP1" : "ocpp/cs/CP1", payload = message.ToJsonString() };
+            return JsonSerializer.Serialize(new { topic = "rule", timestamp = record.TimestampMs, value });
+        })));
+
+    private static void ShouldGiveTheSampleMorning(string file)
+    {
+        var records = Records(file);
+        new ChargingDay(SuggestedTopic.Of(records[0].Topic!, records, LocalClock.Utc).Text, file).ShouldBeTheSampleMorning();
+    }
+
+    private static List<RecordedLine> Records(string file)
+    {
+        using var input = File.OpenRead(file);
+        return [.. new RecordedLines(file).Read(input)];
+    }
+
+    private async Task<string> SuggestAsync(string file, params string[] options)
+    {
+        var run = await CommandRun.RunAsync(["config", "suggest", file, "--write", Target, "--pipeline", PipelineFiles.Default, .. options]);
+        run.Code.ShouldBe(0, run.Error);
+        return run.Output;
+    }
+}
