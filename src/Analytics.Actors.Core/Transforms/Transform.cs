@@ -121,7 +121,12 @@ internal sealed partial class Transform
             var (line, column) = (Number(syntax.Groups[1]), Number(syntax.Groups[2]));
             var near = syntax.Groups[3].Value;
             if (near.Length == 0) return $"the expression ends unexpectedly at position {text.Length + 1}";
-            return $"syntax error at position {text.Split('\n').Take(line - 1).Sum(before => before.Length + 1) + column + 1}, near '{near}'";
+            var index = text.Split('\n').Take(line - 1).Sum(before => before.Length + 1) + column;
+            // The library's grammar has no longer list of bindings.
+            var advice = FurtherBinding().IsMatch(text.AsSpan(Math.Min(index, text.Length)))
+                ? ": a let has at most two bindings. Replace this comma with \"in let\""
+                : "";
+            return $"syntax error at position {index + 1}, near '{near}'{advice}";
         }
 
         // For other errors, the library reports no position, so locate the function, variable or slice that the message names, or else the first literal.
@@ -137,6 +142,9 @@ internal sealed partial class Transform
 
     [GeneratedRegex(@"^Error\((\d+), (\d+)\): syntax, near '(.*)'\.$", RegexOptions.Singleline)]
     private static partial Regex SyntaxError();
+
+    [GeneratedRegex(@"^,\s*\$\w+\s*=(?!=)")]
+    private static partial Regex FurtherBinding();
 
     [GeneratedRegex(@"(?:function named|the function) (\w+)")]
     private static partial Regex FunctionName();

@@ -29,6 +29,7 @@ public class TransformExpressionTests
     [InlineData("[sort_by(list, &t)[*].at, max_by(list, &at).t, min_by(list, &t).at, sort(`[1, 0.5]`)]", """[["a","b"],1762214400002,"a",[0.5,1]]""")]
     [InlineData("[n * $.whole, `8` / n * n, n*list[1].w + n, 'a * b', list[1].*]", """[8,8,12,"a * b",[1762214400001,"a",5]]""")]
     [InlineData("let $in = n in * | length(@) * $in", "16")]
+    [InlineData("let $a = n, $b = whole in let $c = digits[1] in [$a, $b, $c]", "[2,4,1]")]
     [InlineData("[list[*].w, sum(list[].w)]", "[[5],5]")]
     [InlineData("""merge(`{"a":[1],"b":{"c":1}}`, absent, `{"a":[2],"b":{"d":2}}`)""", """{"a":[2],"b":{"d":2}}""")]
     [InlineData("[replace('a.b.c', '.', '$_'), replace('a.b.c', '.', '', `1`)]", """["a$_b$_c","ab.c"]""")]
@@ -75,6 +76,7 @@ public class TransformExpressionTests
     [InlineData("{valu: valu.a}", "position 8")]
     [InlineData("value.list[?site].{a: $.site}", "position 25")]
     [InlineData("let $a = value in @ | length(site)", "position 30")]
+    [InlineData("let $a = value.a, $b = value.b, $c = value.c in [$a, $b, $c]", "position 31, .* at most two bindings")]
     public void Config_check_names_the_position_of_an_error(string expression, string position)
     {
         var run = PipelineFiles.Check(PipelineFiles.WithTopic($"\"transform\": {JsonSerializer.Serialize(expression)}"));
