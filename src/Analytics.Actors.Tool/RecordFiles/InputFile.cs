@@ -83,9 +83,12 @@ internal sealed partial class InputFile : IDisposable
         var lines = LinesOf(beginning);
         if (lines.Length == 0 || IsConsoleLine(lines[0])) return FileFormat.Json;
         // The end of the beginning may cut a line in JSON so that it looks like a line of a log.
-        if (lines.SkipLast(lines.Length > 1 ? 1 : 0).Any(IsLogLine)) return FileFormat.OcppLog;
+        var whole = lines.SkipLast(lines.Length > 1 ? 1 : 0);
+        // Below the header of a table, a cell may quote a line of a log.
+        var isTable = extension is ".CSV" or ".TSV";
+        if ((isTable ? whole.Take(1) : whole).Any(IsLogLine)) return FileFormat.OcppLog;
         if (lines[0][0] is '{' or '[') return FileFormat.Json;
-        if (extension is ".CSV" or ".TSV") return FileFormat.Csv;
+        if (isTable) return FileFormat.Csv;
         var isJson = lines[0][0] == '/' || IsJsonSequence(lines[0]) || lines.Any(line => line[0] is '{' or '[' or '｛' or '［');
         return !isJson && lines.Any(line => line.AsSpan().ContainsAny(CsvTable.Separators)) ? FileFormat.Csv : FileFormat.Json;
     }

@@ -43,6 +43,9 @@ public sealed class LogInputTests : IDisposable
     [InlineData("id;Message;Charge Point ID;created_at", "@row;@frame;CP1;@(dd.MM.yyyy HH:mm:ss)", 1)]
     [InlineData("ts\traw\tstationId\tconnectorId", "@unix\t@frame\tCP1\t1", 0)]
     [InlineData("day,ocpp_identity,charger_name,data,logged", "@(yyyy-MM-dd),x,CP1,\"@cell\",@(yyyy-MM-dd HH:mm:ss)+01", 1)]
+    [InlineData("ts,evse_id,identity,frame", "@unix,1,CP1,\"@cell\"", 0)]
+    [InlineData("ts,evse_id,ocpp_id,frame", "@unix,1,CP1,\"@cell\"", 0)]
+    [InlineData("ts,from_charger,station_id,frame", "@unix,true,CP1,\"@cell\"", 0)]
     [InlineData("Time,Line", "@(yyyy-MM-dd HH:mm:ss),\"INFO:ocpp:CP1: @python @cell\"", -5)]
     public void A_row_gives_the_frame_with_its_charger_and_its_time_in_utc(string header, string layout, double hours) =>
         ShouldBeTheFrames(Read(files.Write("export", LogFiles.Lines(layout, hours).Prepend(header))));
@@ -55,13 +58,32 @@ public sealed class LogInputTests : IDisposable
         messages.ToString().ShouldContain("with the charger id in \"charger\" and the time in \"time\". Rows without a frame were skipped: 1.");
     }
 
-    [Fact]
-    public void A_row_number_is_not_taken_for_the_charger() =>
-        Should.Throw<BadArgumentsException>(() => Read(files.Write("t.csv", LogFiles.Lines("@row,\"@cell\"").Prepend("id,frame"))))
+    [Theory]
+    [InlineData("id", "@row")]
+    [InlineData("name", "@steve")]
+    [InlineData("evse_id", "1")]
+    public void Another_column_is_not_taken_for_the_charger(string name, string cell) =>
+        Should.Throw<BadArgumentsException>(() => Read(files.Write("t.csv", LogFiles.Lines($"{cell},\"@cell\"").Prepend($"{name},frame"))))
             .Message.ShouldContain("no column has the charger id");
 
     [Theory]
+    [InlineData("code", "[2,\"9\",\"Heartbeat\",{}]", 1)]
+    [InlineData("code", "S1: receive message [2,\"9\",\"Heartbeat\",{}]", 1)]
+    [InlineData("energy_kwh", "[2,\"9\",\"StopTransaction\",{}]", 4)]
+    public void A_table_that_quotes_calls_is_not_a_log(string column, string note, int noteCount)
+    {
+        var rows = Enumerable.Range(0, 4).Select(index => $"S1\t2025-11-04 0{index}:00:00\t5\t{(index < noteCount ? note : "ok")}");
+        using var file = InputFile.Open(files.Write("t.tsv", rows.Prepend($"station_id\ttime\t{column}\tnote")), null);
+        file.Format().ShouldBe(FileFormat.Csv);
+        FileRecords.FramesOf(file, FileFormat.Csv, new FileSettings()).ShouldBeNull();
+    }
+
+    [Theory]
     [InlineData("INFO:ocpp:CP_1", "CP_1")]
+    [InlineData("INFO:ocpp:Garage 1", "Garage 1")]
+    [InlineData("INFO:ocpp:238 CP1", "CP1")]
+    [InlineData("- ocpp - INFO - Garage 1", "Garage 1")]
+    [InlineData("- ocpp - INFO - route_message - CP1", "CP1")]
     [InlineData("CP-1.a", "CP-1.a")]
     [InlineData("INFO:ocpp:0a:1B:2c:3D:4e:5F", "0a:1B:2c:3D:4e:5F")]
     [InlineData("INFO (MainThread) [ocpp] Garage left", "Garage left")]

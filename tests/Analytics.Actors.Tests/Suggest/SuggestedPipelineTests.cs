@@ -95,6 +95,16 @@ public sealed class SuggestedPipelineTests : IDisposable
     public void Shipped_lines_of_the_Python_library_give_working_views(string layout) => ShouldGiveTheSampleMorning(files.Write("lines.jsonl",
         LogFiles.Lines(layout).Prepend("connection open").Select(line => JsonSerializer.Serialize(new { topic = "logs", value = new { log = $"{line}\n" } }))));
 
+    [Theory]
+    [InlineData(LogFiles.Python, "Garage 1")]
+    [InlineData("INFO:ocpp:CP1: @python @frame", "0a:1B:2c:3D:4e:5F")]
+    public void Shipped_lines_keep_the_whole_charger_id(string layout, string charger)
+    {
+        var lines = LogFiles.Lines(layout.Replace("CP1", charger, StringComparison.Ordinal));
+        var file = files.Write("lines.jsonl", lines.Select(line => JsonSerializer.Serialize(new { topic = "logs", value = new { log = line } })));
+        new ChargingDay(SuggestedTopic.Of("logs", Records(file), LocalClock.Utc).Text, file).Hours.First().ShouldBe($"{charger} 08:00 4");
+    }
+
     [Fact]
     public void The_MQTT_topic_names_the_charger_of_a_result_that_the_backend_publishes() => ShouldGiveTheSampleMorning(files.Write("rule.jsonl",
         Records(ChargingDay.Input("21-emqx-gateway-message")).Select(record =>

@@ -11,8 +11,11 @@ internal sealed partial class FrameTable : IFrameSource
 
     // In order of likelihood.
     private static readonly string[] ChargerNames =
-        ["CHARGEPOINT", "CHARGINGPOINT", "CHARGEBOX", "CHARGER", "CHARGINGSTATION", "STATION", "CP", "CS", "WALLBOX", "PILE", "DEVICE", "EVSE", "CLIENT", ""];
+    [
+        "CHARGEPOINT", "CHARGINGPOINT", "CHARGEBOX", "CHARGER", "CHARGINGSTATION", "STATION", "CP", "CS", "WALLBOX", "PILE", "DEVICE", "OCPP", "EVSE", "CLIENT",
+    ];
     private static readonly string[] IdSuffixes = ["IDENTITY", "IDENTIFIER", "ID", "", "SERIALNUMBER", "SERIAL", "SN", "CODE", "NAME", "NO", "KEY", "PK"];
+    private static readonly string[] IdNames = ["IDENTITY", "IDENTIFIER", "ID", "SERIALNUMBER", "SERIAL", "SN", "KEY"];
 
     private readonly ITable table;
     private readonly int frameColumn;
@@ -33,7 +36,7 @@ internal sealed partial class FrameTable : IFrameSource
 
     public string FrameColumn => NameOf(frameColumn);
 
-    /// <summary>Returns null if no column of the first rows has frames, or log lines with frames.</summary>
+    /// <summary>Returns null if the first rows are not a log of frames, or of log lines with frames.</summary>
     public static FrameTable? Find(ITable table)
     {
         var rows = table.Rows().Take(SampleRows).Select(row => row.Cells);
@@ -42,7 +45,11 @@ internal sealed partial class FrameTable : IFrameSource
         var counts = table.Columns.Select((_, column) => sample.Count(cells => HasFrame(cells[column]))).ToList();
         if (counts.Count == 0 || counts.Max() == 0) return null;
         var found = counts.IndexOf(counts.Max());
-        return new FrameTable(table, found, sample.FindAll(cells => HasFrame(cells[found])));
+        var withFrames = sample.FindAll(cells => HasFrame(cells[found]));
+        // A table of sessions or faults may quote a call in a note, or keep the call from which its row was made. It has no results.
+        var hasEnergy = table.Columns.Any(column => EnergyName().IsMatch(TopicFields.Simplify(column.Name)));
+        var isLog = withFrames.Exists(cells => ResultStart().IsMatch(cells[found])) || (withFrames.Count * 2 > sample.Count && !hasEnergy);
+        return isLog ? new FrameTable(table, found, withFrames) : null;
     }
 
     /// <summary>Returns true if the text of a CSV file has a cell that begins like a frame.</summary>
@@ -90,21 +97,25 @@ internal sealed partial class FrameTable : IFrameSource
     private int FindCharger()
     {
         var columns = Enumerable.Range(0, table.Columns.Count).Where(column => column != frameColumn && column != timeColumn).ToList();
-        var ranked = from noun in ChargerNames
-                     from suffix in IdSuffixes
-                     from column in columns
-                     where IsNamed(column, noun, suffix)
-                     select column;
-        return ranked.Cast<int?>().FirstOrDefault() ?? throw new BadArgumentsException(
+        var named = from noun in ChargerNames
+                    from suffix in IdSuffixes
+                    from column in columns
+                    where IsNamed(column, noun, suffix) && !(noun == "EVSE" && IsEvseNumber(column))
+                    select column;
+        var ids = IdNames.SelectMany(name => columns.Where(column => TopicFields.Simplify(NameOf(column)) == name && !IsMessageId(column)));
+        return named.Concat(ids).Cast<int?>().FirstOrDefault() ?? throw new BadArgumentsException(
             $"{table.Name}: the column \"{FrameColumn}\" has OCPP frames, but no column has the charger id. Name that column \"charger\", or add it.");
     }
 
+    // A name without a suffix must be complete, because a name such as "from_charger" gives the direction.
     private bool IsNamed(int column, string noun, string suffix)
     {
         var name = TopicFields.Simplify(NameOf(column));
-        if (noun.Length > 0) return noun.Length > 2 ? name.EndsWith(noun + suffix, StringComparison.Ordinal) : name == noun + suffix;
-        return suffix.Length > 0 && name == suffix && !IsMessageId(column);
+        return noun.Length > 2 && suffix.Length > 0 ? name.EndsWith(noun + suffix, StringComparison.Ordinal) : name == noun + suffix;
     }
+
+    // OCPP 2.0.1 numbers the EVSEs within each charger.
+    private bool IsEvseNumber(int column) => sample.TrueForAll(cells => cells[column].Length <= 2 && cells[column].All(char.IsAsciiDigit));
 
     // A column with a name such as "id" may number the rows or repeat the message id.
     private bool IsMessageId(int column) =>
@@ -113,6 +124,12 @@ internal sealed partial class FrameTable : IFrameSource
 
     [GeneratedRegex("""^"?\[\s*[2-6]\s*,[^,]+,\s*(?:\\?"[A-Z]\w+\\?"\s*,|\{)""")]
     private static partial Regex FrameStart();
+
+    [GeneratedRegex("""\[\s*3\s*,[^,]+,\s*\{""")]
+    private static partial Regex ResultStart();
+
+    [GeneratedRegex("ENERGY|KWH")]
+    private static partial Regex EnergyName();
 
     [GeneratedRegex(@"\[[2-6], ?""")]
     private static partial Regex QuotedFrameStart();

@@ -53,8 +53,13 @@ internal readonly partial record struct LogLine(LogWriter Writer, string Text, s
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Message();
 
-    // Python's default layout puts a colon in front of the id, so only a MAC address may contain colons.
-    [GeneratedRegex(@"(?<=\) \[ocpp\] ).+$|[^\s:|\])]*[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){5}$|[^\s:|\])]+$", RegexOptions.RightToLeft)]
+    // An id may contain spaces only in the layouts that show where it begins. Layouts use colons too, so only a MAC address may contain them.
+    [GeneratedRegex("""
+        (?<=\)[ ]\[ocpp\][ ]).+$
+        | (?<=INFO:ocpp:|ocpp[ ]-[ ]INFO[ ]-[ ])(?![0-9]+[ ])[^\s:|\])](?:(?![ ]-[ ])[^:|\])])*$
+        | [^\s:|\])]*[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){5}$
+        | [^\s:|\])]+$
+        """, RegexOptions.RightToLeft | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex PythonCharger();
 
     [GeneratedRegex("""^\[\s*(?:$|[0-9]\s*,\s*(?:$|"[^"]+"\s*(?:,|$)|[0-9]+\s*,\s*"\w))""")]

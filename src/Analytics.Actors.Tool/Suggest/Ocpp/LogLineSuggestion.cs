@@ -19,9 +19,18 @@ internal static class LogLineSuggestion
             ? $"let $parts = split(replace({line}, '] Sending: ', '] Received: ', `1`), '] Received: ', `1`) in $parts[1] && "
                 + "{charger: split(split($parts[0], 'chargeBoxId=')[1], ',')[0], frame: $parts[1]}"
             : $"let $parts = split(replace({line}, ': send [', ': receive message [', `1`), ': receive message [', `1`) in $parts[1] && "
-                + "{charger: split(replace($parts[0], ':', ' '), ' ')[-1], frame: join('', ['[', $parts[1]])}";
+                + $"{{charger: {PythonCharger(Texts(found))}, frame: join('', ['[', $parts[1]])}}";
         var program = writer == LogWriter.Steve ? "SteVe" : "the Python library ocpp";
         return (transform, $"{count:#,0} of {sample.Documents.Count:#,0} records are log lines of {program} with an OCPP-J frame. Other lines are skipped.");
+    }
+
+    // An id may contain spaces and colons, so the text in front of it is a safer boundary than the last word.
+    private static string PythonCharger(IEnumerable<string> texts)
+    {
+        var lines = texts.Select(LogLine.Parse).OfType<LogLine>().ToList();
+        var boundary = ((string[])["INFO:ocpp:", "[ocpp] ", "INFO - "])
+            .FirstOrDefault(text => lines.TrueForAll(line => line.Text.Contains($"{text}{line.Charger}: ", StringComparison.Ordinal)));
+        return boundary is null ? "split(replace($parts[0], ':', ' '), ' ')[-1]" : $"split($parts[0], '{boundary}')[-1]";
     }
 
     private static IEnumerable<string> Texts(DocumentField field) =>
