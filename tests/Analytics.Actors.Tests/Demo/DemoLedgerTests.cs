@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Tool.Demo.Verification;
@@ -28,6 +29,22 @@ public class DemoLedgerTests
         report.Modules.ShouldAllBe(module => module.ReadyStations > 30 && module.CalledShare >= 0.95);
         run.Ledger.IsReconciled(run.ChecksumList).ShouldBeTrue();
         report.PartsExpected.ShouldBe(run.Checksums.Values.Sum(checksum => checksum.Count));
+    }
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(5_000, 1)]
+    public void A_module_that_waits_for_a_trigger_needs_one_after_its_input_is_complete(int triggerDelayMs, int readyStations)
+    {
+        var ledger = new DemoLedger(PipelineFiles.Valid("""
+            { "topics": { "A": {}, "B": {} },
+              "modules": { "m": { "topics": ["A", "B"], "requires": ["A"], "onIncomplete": "wait", "trigger": { "event": ["B"] } } } }
+            """), shardCount: 1);
+        var expectation = Expectation.Of("S1");
+        ledger.Acknowledged(new DemoRecord("A", null, 0, [], expectation), 0, 0, 1_000);
+        ledger.Acknowledged(new DemoRecord("B", null, 0, [], expectation), 0, 0, 1_000 + triggerDelayMs);
+
+        ledger.Report([]).Modules.ShouldHaveSingleItem().ReadyStations.ShouldBe(readyStations);
     }
 
     [Fact]

@@ -76,6 +76,9 @@ internal sealed class DemoLedger
             Configuration = configuration;
             Index = index;
             Required = [.. configuration.RequiredTopics.Select(topic => topicIndexes[topic])];
+            var waitsForTrigger = configuration.OnIncomplete == IncompletePolicy.Wait && !configuration.RequiredTopics.All(configuration.IsTriggeredBy);
+            LaterTriggers = waitsForTrigger ? [.. configuration.Topics.Union(configuration.TriggerTopics ?? [])
+                .Where(configuration.IsTriggeredBy).Select(topic => topicIndexes[topic])] : [];
             plans = pipeline.Plans;
         }
 
@@ -83,6 +86,10 @@ internal sealed class DemoLedger
         public int Index { get; }
         public ulong Bit => 1UL << Index;
         public int[] Required { get; }
+
+        /// <summary>The topics of which the module needs another record once its input is complete. Empty if completing the input calls it.</summary>
+        public int[] LaterTriggers { get; }
+
         public bool IsLegacy => Configuration.UploadFormat == UploadFormat.Legacy;
 
         /// <summary>Returns the module's entry in the topic's execution plan, or null if the topic does not trigger the module.</summary>
@@ -93,6 +100,7 @@ internal sealed class DemoLedger
     {
         public int Shard { get; } = shard;
         public bool[] Topics { get; } = new bool[topics];
+        public long[] LastArrivalMs { get; } = new long[topics];
         public long?[] ReadyAtMs { get; } = new long?[modules];
         public ulong Called { get; set; }
         public OrderSeconds? Orders { get; set; }
@@ -376,9 +384,12 @@ internal sealed class DemoLedger
         var (ready, called) = (0, 0);
         foreach (var station in stations.Values)
         {
-            if (station.ReadyAtMs[module.Index] is null) continue;
-            ready++;
-            if ((station.Called & module.Bit) != 0) called++;
+            if (station.ReadyAtMs[module.Index] is not { } readyMs) continue;
+            var isCalled = (station.Called & module.Bit) != 0;
+            // Topics have no common order, so a trigger that is sent just after the required data can be applied before it.
+            var isTriggered = module.LaterTriggers is [] || module.LaterTriggers.Any(topic => station.LastArrivalMs[topic] > readyMs + 1_000);
+            if (isCalled || isTriggered) ready++;
+            if (isCalled) called++;
         }
 
         return new ModuleReport(module.Configuration.Name, ready, called);
@@ -409,7 +420,9 @@ internal sealed class DemoLedger
 
     private void Arrived(LedgerStation station, string topic, long atMs)
     {
-        if (!topicIndexes.TryGetValue(topic, out var index) || station.Topics[index]) return;
+        if (!topicIndexes.TryGetValue(topic, out var index)) return;
+        station.LastArrivalMs[index] = Math.Max(station.LastArrivalMs[index], atMs);
+        if (station.Topics[index]) return;
         station.Topics[index] = true;
         BecomesReady(station, atMs);
     }

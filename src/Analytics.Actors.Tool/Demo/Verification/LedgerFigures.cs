@@ -8,7 +8,8 @@ namespace Analytics.Actors.Tool.Demo.Verification;
 internal sealed record LedgerCheck(string Name, bool Passed, string Detail);
 
 /// <summary>The number of stations that were ready for a module, and how many of them the module was called for.</summary>
-/// <param name="ReadyStations">Stations whose required records were all acknowledged, and whose required module outputs were all uploaded.</param>
+/// <param name="ReadyStations">Stations whose required records were all acknowledged, and whose required module outputs were all uploaded. If the module
+/// then waits for a trigger, that trigger has been sent too.</param>
 /// <param name="CalledStations">Ready stations that have a result in one of the module's uploads.</param>
 internal sealed record ModuleReport(string Module, int ReadyStations, int CalledStations)
 {
