@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Tests.Tidy;
 
 namespace Analytics.Actors.Tests.OcppLogs;
 

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tests.Tidy;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Suggest;
 

@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tests.Tidy;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Suggest;
 
