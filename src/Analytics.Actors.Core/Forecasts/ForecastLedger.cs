@@ -91,7 +91,8 @@ internal sealed class ForecastLedger
     /// <summary>Adds a forecast, which replaces an earlier one with the same origin. Call <see cref="Score"/> with this origin first.</summary>
     /// <param name="basis">The forecast series in the call's input.</param>
     /// <param name="values">One value per period after the origin; NaN if the forecast has none.</param>
-    public void Add(MeasuredSeries basis, ReadOnlySpan<double> values)
+    /// <param name="means">The expected values. They are stored only if the declaration has <c>mean</c>.</param>
+    public void Add(MeasuredSeries basis, ReadOnlySpan<double> values, ReadOnlySpan<double> means = default)
     {
         var origin = OriginOf(basis);
         var isWindowFull = state.HasFirstMeasuredMs && state.FirstMeasuredMs <= basis.OldestMs;
@@ -115,6 +116,7 @@ internal sealed class ForecastLedger
             var index = (int)(origin + lead - state.BaselinesFrom);
             while (state.Baselines.Count <= index) state.Baselines.Add(baseline);
             length += PackedForecast.Write(packed[length..], values[lead - 1], state.Baselines[index].Equals(baseline) ? null : baseline);
+            if (forecast.Mean is not null) length += PackedForecast.Write(packed[length..], means[lead - 1], null);
         }
 
         state.Forecasts.Add(new PendingForecastState { Origin = origin, Values = ByteString.CopyFrom(packed[..length]) });
@@ -168,8 +170,9 @@ internal sealed class ForecastLedger
         for (var period = pending.Origin + pending.Done + 1; period < FinalUntil && position < pending.Values.Length; period++, pending.Done++)
         {
             var (value, baseline) = PackedForecast.Read(pending.Values.Span, ref position);
+            var mean = forecast.Mean is null ? value : PackedForecast.Read(pending.Values.Span, ref position).Value;
             if (double.IsNaN(value) || FindActual(period) is not { } actual) continue;
-            scores += ForecastScores.Of(value, baseline ?? state.Baselines[(int)(period - state.BaselinesFrom)], actual);
+            scores += ForecastScores.Of(value, baseline ?? state.Baselines[(int)(period - state.BaselinesFrom)], actual, mean);
         }
 
         if (position == 0) return scores;

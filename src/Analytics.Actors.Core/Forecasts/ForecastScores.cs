@@ -9,13 +9,15 @@ namespace Analytics.Actors.Core.Forecasts;
 internal readonly record struct ForecastScores(ErrorSums All, ErrorSums Compared, ErrorSums Yesterday)
 {
     /// <summary>The fraction by which the module's MAE is below the baseline's in the same periods. Null if the baseline has no error.</summary>
-    public double? Skill => Yesterday.AbsoluteError == 0 ? null : Math.Max(double.MinValue, 1 - Compared.AbsoluteError / Yesterday.AbsoluteError);
+    public double? Skill => ErrorSums.Skill(Compared.AbsoluteError, Yesterday.AbsoluteError);
 
     /// <param name="baseline">NaN if the baseline has no value for the period.</param>
-    public static ForecastScores Of(double forecast, double baseline, double actual)
+    /// <param name="mean">As for <see cref="ErrorSums.Of"/>. If it is missing, the baseline's RMSE leaves out the period too.</param>
+    public static ForecastScores Of(double forecast, double baseline, double actual, double? mean = null)
     {
-        var error = ErrorSums.Of(forecast, actual);
-        return double.IsNaN(baseline) ? new ForecastScores(error, default, default) : new ForecastScores(error, error, ErrorSums.Of(baseline, actual));
+        var error = ErrorSums.Of(forecast, actual, mean);
+        if (double.IsNaN(baseline)) return new ForecastScores(error, default, default);
+        return new ForecastScores(error, error, ErrorSums.Of(baseline, actual, error.Mean.Count == 0 ? double.NaN : baseline));
     }
 
     public static ForecastScores operator +(ForecastScores left, ForecastScores right) =>
@@ -31,6 +33,10 @@ internal sealed record VersionScores(string Version, long SinceMs, ForecastScore
         .GroupBy(part => part.Version, StringComparer.Ordinal).MaxBy(version => version.Max(part => part.SinceMs))
         ?.Aggregate((sum, part) => new VersionScores(sum.Version, Math.Min(sum.SinceMs, part.SinceMs), sum.Scores + part.Scores));
 
+    /// <summary>Returns false if these scores belong to a version that has been replaced.</summary>
+    /// <param name="running">The versions in which the module runs on this node. Empty if the node does not know them.</param>
+    public bool IsCurrent(IReadOnlyList<string> running) => running.Count == 0 || running.Contains(Version);
+
     public static VersionScores From(VersionScoresState state) =>
         new(state.Version, state.SinceMs, new ForecastScores(From(state.All), From(state.Compared ?? state.All), From(state.Yesterday)));
 
@@ -40,8 +46,12 @@ internal sealed record VersionScores(string Version, long SinceMs, ForecastScore
         Compared = Scores.Compared == Scores.All ? null : ToState(Scores.Compared),
     };
 
-    private static ErrorSums From(ErrorSumsState state) => new(state.Count, state.AbsoluteError, state.Error, state.AbsoluteActual);
+    private static ErrorSums From(ErrorSumsState state) => new(
+        state.Count, state.AbsoluteError, state.Error, state.AbsoluteActual, new MeanErrorSums(state.MeanCount, state.MeanSquaredError, state.MeanError));
 
-    private static ErrorSumsState ToState(ErrorSums sums) =>
-        new() { Count = sums.Count, AbsoluteError = sums.AbsoluteError, Error = sums.Error, AbsoluteActual = sums.AbsoluteActual };
+    private static ErrorSumsState ToState(ErrorSums sums) => new()
+    {
+        Count = sums.Count, AbsoluteError = sums.AbsoluteError, Error = sums.Error, AbsoluteActual = sums.AbsoluteActual,
+        MeanCount = sums.Mean.Count, MeanSquaredError = sums.Mean.SquaredError, MeanError = sums.Mean.Error,
+    };
 }

@@ -10,8 +10,8 @@ namespace Analytics.Actors.Core.Forecasts;
 /// varint. Otherwise the higher bits are the zigzag code of the number in thousandths.</remarks>
 internal static class PackedForecast
 {
-    /// <summary>The most bytes that one period takes.</summary>
-    public const int PeriodBytesMax = 2 * (1 + sizeof(double));
+    /// <summary>The most bytes that one period takes with its baseline and its expected value.</summary>
+    public const int PeriodBytesMax = 3 * (1 + sizeof(double));
 
     private const double Scale = 1_000, ScaledMax = 1L << 50;
     private const ulong HasBaseline = 1, IsDouble = 2;

@@ -10,6 +10,12 @@ namespace Analytics.Actors.Core.Pipeline;
 /// <param name="Of">The name of the forecast series in the module's input.</param>
 internal sealed record ForecastConfiguration(string Values, string Of)
 {
+    /// <summary>The result field with the expected value of each period, or null if <see cref="Values"/> holds the expected values.</summary>
+    public string? Mean { get; init; }
+
+    /// <summary>The result field with one list of values per quantile level, or null.</summary>
+    public string? Quantiles { get; init; }
+
     /// <summary>The grid topic that provides the series.</summary>
     public string Topic { get; init; } = "";
 
@@ -35,12 +41,17 @@ internal static class ForecastReader
     {
         if (module.Find("forecast")?.Section() is not { } section) return null;
         var values = section.Find("values")?.Text("the name of a result field");
+        var mean = section.Find("mean")?.Text("the name of a result field");
+        var quantiles = section.Find("quantiles")?.Text("the name of a result field");
         var of = section.Find("of")?.Text("the name of a grid series");
         var horizon = (int)(section.Find("horizon")?.Integer(1, HorizonMax) ?? 0);
         if (!section.Has("values")) section.ReportMissing("values", "is required. Name the result field that lists the forecast values");
         if (!section.Has("of")) section.ReportMissing("of", "is required. Name the grid series that the module forecasts");
+        if (quantiles is not null && (quantiles == values || quantiles == mean))
+            section.Find("quantiles")!.Reject("must name a field of its own, which holds an object such as {\"0.1\": [...], \"0.9\": [...]}");
         section.Close();
-        return values is null || of is null ? null : new ForecastConfiguration(values, of) { Horizon = horizon };
+        if (values is null || of is null) return null;
+        return new ForecastConfiguration(values, of) { Horizon = horizon, Mean = mean == values ? null : mean, Quantiles = quantiles };
     }
 
     /// <param name="merged">The module's topics in merge order. As in the input, the last topic with the series provides it.</param>
@@ -54,6 +65,7 @@ internal static class ForecastReader
             var periodsPerDay = (int)Math.Clamp(TimeSpan.MillisecondsPerDay / grid.PeriodMs!.Value, 1, HorizonMax);
             var (horizon, periodMs) = (forecast.Horizon > 0 ? forecast.Horizon : periodsPerDay, grid.PeriodMs.Value);
             var identity = FormattableString.Invariant($"{grid.Name}\n{forecast.Of}\n{forecast.Values}\n{periodMs}\n{horizon}");
+            if (forecast.Mean is { } mean) identity += $"\n{mean}";
             var hash = BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(identity)));
             var provisional = SessionSeries.Is(grid, forecast.Of) ? SessionSeries.ProvisionalPeriodsOf(grid) : 1;
             return forecast with { Topic = grid.Name, Horizon = horizon, PeriodMs = periodMs, ProvisionalPeriods = provisional, Hash = hash };

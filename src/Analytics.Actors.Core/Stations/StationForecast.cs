@@ -39,7 +39,7 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
         var version = outcome.Version ?? "";
         own.Ledger.UseVersion(version, nowMs);
         station.Context.Scores.UseVersion(module.Name, version, nowMs);
-        own.Ledger.Add(basis, values);
+        own.Ledger.Add(basis, values, ForecastValues.ReadMean(outcome.Json.Span, own.forecast, values));
         own.Score(station, own.PendingOrigin(station));
     }
 

@@ -1,13 +1,13 @@
-// Shows the live scores of forecasts beside those of the baseline "same time yesterday".
+// Shows the live scores of forecasts beside those of the baselines "same time yesterday" and "always zero".
 import { card, count, h, moduleLink, moment, number, table } from "./parts.js";
 
 const TITLE = "Forecast accuracy";
-const ERROR_COLUMNS = [["Values", "n"], ["MAE", "n"], ["WAPE", "n"], ["Bias", "n"]];
+const ERROR_COLUMNS = [["Values", "n"], ["MAE", "n"], ["WAPE", "n"], ["Bias", "n"], ["RMSE", "n"]];
 const LEGEND = "Bias is forecast minus actual value. Skill is how much lower the MAE is than that of “same time yesterday” in the same periods.";
 const WAITING = "No forecast has been scored yet. Scoring begins when a station's window is full and the first forecast period has ended.";
 
 const percent = fraction => fraction == null ? "–" : `${number(fraction * 100)} %`;
-const errorCells = errors => [count(errors.count), number(errors.mae), percent(errors.wape), number(errors.bias)];
+const errorCells = errors => [count(errors.count), number(errors.mae), percent(errors.wape), number(errors.bias), number(errors.rmse)];
 const skillCell = skill => [percent(skill), skill < 0 ? "bad" : skill > 0 ? "good" : "dim"];
 const origin = scores => `${scores.version ? `version ${scores.version}, ` : ""}since ${moment(scores.since)}`;
 
@@ -18,6 +18,7 @@ function rows(label, scores) {
     [label, ...errorCells(scores), isPartial ? "" : skillCell(scores.skill)],
     isPartial && scores.yesterday.count > 0 && [["… where yesterday is known", "dim"], ...errorCells(scores.beside_yesterday), skillCell(scores.skill)],
     [["Same time yesterday", "dim"], ...errorCells(scores.yesterday), ""],
+    [["Always zero", "dim"], ...errorCells({ count: scores.count, mae: scores.mean_actual, wape: scores.mean_actual > 0 ? 1 : null }), ""],
   ].filter(Boolean);
 }
 

@@ -95,6 +95,7 @@ internal static class WorkViews
             foreach (var outcome in (string[])["result", "nothing", "error", "timeout"]) calls[outcome] = ended.GetValueOrDefault((module.Name, outcome));
             var code = node.Modules.All.GetValueOrDefault(module.Name);
             var workers = (code as PythonModule)?.Workers.Status;
+            var versions = ModuleVersions.Of(module.Enabled ? code : null);
             var shown = new JsonObject
             {
                 ["module"] = module.Name,
@@ -106,7 +107,7 @@ internal static class WorkViews
                 ["pool"] = module.Pool,
                 ["code"] = module.Code?.ToString(),
                 // The number of nodes per version. All nodes should have the same version.
-                ["versions"] = new JsonObject(ModuleVersions.Of(module.Enabled ? code : null).Select(version => KeyValuePair.Create(version, (JsonNode?)1))),
+                ["versions"] = new JsonObject(versions.Select(version => KeyValuePair.Create(version, (JsonNode?)1))),
                 ["processes"] = workers?.Processes.Count,
                 ["call_seconds"] = Math.Round(seconds.GetValueOrDefault(module.Name), 6),
                 ["calls"] = calls,
@@ -126,7 +127,8 @@ internal static class WorkViews
                     ["reason"] = call.Text,
                 })]),
             };
-            if (module.Forecast is { } forecast) shown["scores"] = ScoreJson.Of(forecast.Of, VersionScores.Merge(scores[module.Name]));
+            if (module.Forecast is { } forecast)
+                shown["scores"] = ScoreJson.Of(forecast.Of, VersionScores.Merge(scores[module.Name].Where(shard => shard.IsCurrent(versions))));
             if (module.Handler is { } handler)
             {
                 // A shard passes the calls of a handler to the pool one at a time, and keeps the others.

@@ -30,13 +30,16 @@ internal static class ScoreJson
     {
         (json["count"], json["mae"], json["wape"], json["bias"]) = (errors.Count, errors.Mae, errors.Wape, errors.Bias);
         json["mean_actual"] = errors.Count == 0 ? null : errors.AbsoluteActual / errors.Count;
+        (json["mean_count"], json["rmse"], json["mean_bias"]) = (errors.Mean.Count, errors.Mean.Rmse, errors.Mean.Bias);
         return json;
     }
 
     private static ErrorSums ReadErrors(JsonNode? json)
     {
-        var count = Number(json?["count"]);
-        return new ErrorSums((long)count, Number(json?["mae"]) * count, Number(json?["bias"]) * count, Number(json?["mean_actual"]) * count);
+        var (count, means, rmse) = (Number(json?["count"]), Number(json?["mean_count"]), Number(json?["rmse"]));
+        return new ErrorSums(
+            (long)count, Number(json?["mae"]) * count, Number(json?["bias"]) * count, Number(json?["mean_actual"]) * count,
+            new MeanErrorSums((long)means, rmse * rmse * means, Number(json?["mean_bias"]) * means));
     }
 
     private static double Number(JsonNode? value) =>

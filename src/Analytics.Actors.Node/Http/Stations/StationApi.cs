@@ -98,11 +98,11 @@ internal static class StationApi
     }
 
     /// <summary>Returns a station of this node's shards, whether in memory or passivated, or null if there is none.</summary>
-    public static async Task<JsonObject?> FindAsync(IShardAccess node, string id, string inputOf)
+    public static async Task<JsonObject?> FindAsync(IShardAccess node, IModuleAccess modules, string id, string inputOf)
     {
         if (await CaptureAsync(node, id) is not { IsDeviceOnly: false } found) return null;
         var lags = await NodeApi.QueryAsync(node, node.Progress.LagsAsync);
-        return StationViews.Station(node, found, lags.TryGetValue(found.Shard, out var lag) ? lag : null, inputOf);
+        return StationViews.Station(node, found.WithCurrentScores(modules), lags.TryGetValue(found.Shard, out var lag) ? lag : null, inputOf);
     }
 
     /// <summary>Captures a snapshot of a station of this node's shards, or returns null if there is none.</summary>

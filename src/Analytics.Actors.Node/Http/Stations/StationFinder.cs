@@ -26,7 +26,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
     public async Task<(JsonObject? Shown, string Silent)> FindAsync(string id, string module, bool isForNode, CancellationToken cancellation)
     {
         var shard = node.Options.ShardOf(id);
-        if (await StationApi.FindAsync(node, id, module).ConfigureAwait(false) is { } found) return (found, "");
+        if (await StationApi.FindAsync(node, modules, id, module).ConfigureAwait(false) is { } found) return (found, "");
         if (isForNode || await NodeApi.RunsAsync(node, shard).ConfigureAwait(false)) return (null, "");
 
         var (owner, response, silent) = await AskOwnerAsync(shard, $"{Path}?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(module)}", cancellation)
@@ -35,7 +35,8 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         if (await StoredAsync(id, shard, owner).ConfigureAwait(false) is not { IsDeviceOnly: false } stored) return (null, silent);
         // While the owner is alive, the store lags behind it by up to one checkpoint interval.
         var age = peers.Rows.FirstOrDefault(row => row.Entry.Node == owner.Name)?.AgeMs / 1000.0;
-        return (ClusterMerge.Stale(StationViews.Station(node, stored, null, module), owner.Name.Length == 0 ? null : owner.Name, age), silent);
+        var shown = StationViews.Station(node, stored.WithCurrentScores(modules), null, module);
+        return (ClusterMerge.Stale(shown, owner.Name.Length == 0 ? null : owner.Name, age), silent);
     }
 
     /// <summary>

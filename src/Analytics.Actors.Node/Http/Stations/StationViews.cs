@@ -16,6 +16,7 @@ using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
+using Analytics.Actors.Node.Modules;
 
 namespace Analytics.Actors.Node.Http.Stations;
 
@@ -69,6 +70,12 @@ internal sealed record CapturedStation(
 
     /// <summary>The station's forecast scores, for each module that has a ledger.</summary>
     public IReadOnlyList<(string Module, VersionScores? Totals)> Scores { get; init; } = [];
+
+    /// <summary>Returns the snapshot without the scores of module versions that have been replaced.</summary>
+    public CapturedStation WithCurrentScores(IModuleAccess node) => this with
+    {
+        Scores = [.. Scores.Where(scores => scores.Totals?.IsCurrent(ModuleVersions.Of(node.Modules.All.GetValueOrDefault(scores.Module))) == true)],
+    };
 
     /// <summary>Returns the station's guns in a view, or none if the station lacks the window.</summary>
     public CapturedGuns GunsOf(string? topic) => Windows.FirstOrDefault(window => window.Topic == topic)?.Guns ?? CapturedGuns.None;

@@ -11,14 +11,15 @@ internal static class LiveScores
 
     /// <summary>Returns the columns and one row per module that declares a forecast.</summary>
     public static (string[] Columns, List<IReadOnlyList<string>> Rows) Table(JsonArray modules) => (
-        ["module…", ">values", ">mae", ">wape", ">bias", ">yesterday mae", ">skill", "?since"],
+        ["module…", ">values", ">mae", ">wape", ">bias", ">yesterday mae", ">skill", "?>zero mae", "?>rmse", "?since"],
         [.. modules.Where(module => module!["scores"] is JsonObject).Select(module => Row(Text(module!["module"]), module["scores"]!))]);
 
     private static string[] Row(string module, JsonNode scores) =>
     [
         module, Count(scores["count"]), EvaluationTables.Number(Value(scores["mae"])), EvaluationTables.Percent(Value(scores["wape"])),
         EvaluationTables.Number(Value(scores["bias"])), EvaluationTables.Number(Value(scores["yesterday"]?["mae"])),
-        EvaluationTables.Percent(Value(scores["skill"])), scores["since"] is { } since ? Time(since) : "-",
+        EvaluationTables.Percent(Value(scores["skill"])), EvaluationTables.Number(Value(scores["mean_actual"])),
+        EvaluationTables.Number(Value(scores["rmse"])), scores["since"] is { } since ? Time(since) : "-",
     ];
 
     private static double? Value(JsonNode? number) => number is null ? null : Number(number);
