@@ -20,6 +20,9 @@ internal sealed record BacktestOptions(IReadOnlyList<string> Modules)
     public long? EveryMs { get; init; }
 
     public bool KeepsSamples { get; init; }
+
+    /// <summary>Receives every forecast of a scored call.</summary>
+    public ForecastFile? File { get; init; }
 }
 
 /// <summary>Runs the module calls of an offline run, and decides which of their forecasts are scored.</summary>
@@ -42,13 +45,14 @@ internal sealed class Backtest : IOfflineObserver
             var isCompared = modules.Count(other => (other.Forecast!.Topic, other.Forecast.Of) == (forecast.Topic, forecast.Of)) > 1;
             return new ModuleEvaluation(module, periodMs)
             {
+                Unit = SeriesUnit.Of(pipeline, forecast),
                 Common = isCompared ? new ScoreBreakdown(forecast.Horizon, periodMs) : null,
                 Samples = options.KeepsSamples ? new ForecastSamples(forecast.Horizon) : null,
             };
         })];
         foreach (var group in ModuleEvaluation.BySeries(Modules))
         {
-            scorers.Add(new SeriesScorer(group));
+            scorers.Add(new SeriesScorer(group, options.File));
             foreach (var (index, module) in group.Index()) targets.Add(module.Name, (module, scorers[^1], index));
         }
     }
@@ -88,7 +92,13 @@ internal sealed class Backtest : IOfflineObserver
         if (runner.NowMs < options.FromMs) module[CallFate.BeforeRange]++;
         else if (basis is null) module[CallFate.NoInput]++;
         else if (!target.Scorer.IsWindowFull(station, basis)) module[CallFate.WindowNotFull]++;
-        else if (ReadValues(module, station, outcome) is { } values) target.Scorer.Add(target.Index, station, basis, values);
+        else if (ReadValues(module, station, outcome) is { } values)
+        {
+            if (module[CallFate.Scored] == 0) module.Unit = module.Unit.Or(outcome.Json);
+            if (outcome.Version is { } version) module.Versions.Add(version);
+            target.Scorer.Add(target.Index, station, basis, values, outcome.Json.Span);
+        }
+
         return outcome;
     }
 

@@ -28,6 +28,11 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
     private readonly Option<bool> stations = new("--stations") { Description = "List the scores of all stations." };
     private readonly Option<bool> json = new("--json") { Description = "Print the results as JSON." };
     private readonly Option<string?> report = new("--report") { Description = "Also write an HTML page with charts to this file.", HelpName = "FILE" };
+    private readonly Option<string?> destination = new("--out")
+    {
+        Description = "Also write each forecast beside its actual value to this .csv, .parquet or .jsonl file.", HelpName = "FILE",
+    };
+
     private readonly Option<string?> data = new("--data")
     {
         Description = "Evaluate the shipped modules on the published data sets in this directory. Requires the workshop tool.", HelpName = "DIR",
@@ -40,20 +45,21 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
 
     public Command Command()
     {
-        var command = new Command("evaluate", "Backtest forecast modules on past records, and compare them with \"same time yesterday\".") { modules };
+        var command = new Command("evaluate", "Backtest forecast modules on past records, and compare them with simple baselines.") { modules };
         var source = new PastRecordOptions(command);
-        foreach (var option in (Option[])[every, stations, json, report, data, page]) command.Add(option);
+        foreach (var option in (Option[])[every, stations, json, report, destination, data, page]) command.Add(option);
         command.SetAction((parse, cancellation) =>
             parse.GetValue(data) is { } directory ? EvaluateDataSetsAsync(parse, directory, cancellation) : BacktestAsync(parse, source, cancellation));
         HelpWithExamples.AddTo(command, """
-            The command reports MAE, WAPE and bias overall, by lead time and by station. A module must declare "forecast" in the pipeline.
+            The command reports MAE, RMSE, WAPE and bias overall, by lead time and by station. It also scores daily energy and quantiles.
+            A module must declare "forecast" in the pipeline.
 
             Calls whose window is not yet full, and periods without a measured value, are not scored.
 
             Examples:
               analytics evaluate --module load_prediction --since 7d
               analytics evaluate --module old --module new --records load.csv \
-                --since 2025-10-01 --report backtest.html
+                --since 2025-10-01 --report backtest.html --out forecasts.csv
             """);
         return command;
     }
@@ -86,6 +92,9 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
 
         var reportFile = parse.GetValue(report);
         if (reportFile is not null) CheckReportFile(reportFile);
+        var path = parse.GetValue(destination);
+        var createWriter = path is null ? null : ForecastFile.FormatOf(path);
+        using var pending = path is null ? null : PendingFile.For(parse, path);
         var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
         var past = await source.OpenAsync(parse, names, cancellation).ConfigureAwait(false);
         foreach (var name in names) CheckModule(past.Pipeline, name);
@@ -96,15 +105,36 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         };
         // The tables can fill a screen, so the count of dead letters follows them.
         await using var summary = new StringWriter();
-        var backtest = await new StatefulRun(past, error, cancellation) { SummaryOutput = summary }
-            .RunAsync(() => new Backtest(past.Pipeline, code.ByName, options, cancellation)).ConfigureAwait(false);
-        backtest.Finish();
+        var run = new StatefulRun(past, error, cancellation) { SummaryOutput = summary };
+        ForecastFile? file = null;
+        IReadOnlyList<ModuleEvaluation> results;
+        try
+        {
+            var backtest = await run.RunAsync(() =>
+            {
+                file?.Dispose();
+                file = createWriter is null ? null : new ForecastFile(createWriter(pending!.TemporaryPath));
+                return new Backtest(past.Pipeline, code.ByName, options with { File = file }, cancellation);
+            }).ConfigureAwait(false);
+            backtest.Finish();
+            results = backtest.Modules;
+            if (file is { Rows: > 0 }) file.Complete(cancellation);
+        }
+        finally
+        {
+            file?.Dispose();
+        }
 
-        var results = backtest.Modules;
         var text = parse.GetValue(json) ? Rendering.Tables.Json(EvaluationJson.Of(results)) : EvaluationText.Of(results, parse.GetValue(stations));
         await output.WriteLineAsync(text).ConfigureAwait(false);
         await error.WriteAsync(summary.ToString()).ConfigureAwait(false);
-        if (reportFile is not null) await File.WriteAllTextAsync(reportFile, EvaluationReport.Of(results), cancellation).ConfigureAwait(false);
+        if (reportFile is not null) await File.WriteAllTextAsync(reportFile, EvaluationReport.Of(results, run.Summary), cancellation).ConfigureAwait(false);
+        if (file is { Rows: > 0 })
+        {
+            pending!.Commit();
+            await error.WriteLineAsync($"Wrote {EvaluationTables.Count(file.Rows)} forecast values to {path}.").ConfigureAwait(false);
+        }
+
         var unscored = results.Where(module => module.Scores.StationCount == 0).ToList();
         foreach (var module in unscored)
             await error.WriteLineAsync(Rendering.Tables.Visible($"No forecast of {module.Name} was scored. {ExplainNoScore(module)}")).ConfigureAwait(false);

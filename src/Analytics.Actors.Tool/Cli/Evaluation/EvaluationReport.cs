@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
@@ -36,35 +37,46 @@ internal static class EvaluationReport
         .line { fill: none; stroke: currentColor; stroke-width: 1.6; stroke-linejoin: round; }
         rect, circle { fill: currentColor; }
         .yesterday { color: #8b9199; } .yesterday .line { stroke-dasharray: 4 3; stroke-width: 1.2; }
+        .mean { color: #8a5cd6; }
         .m0 { color: #1f7fd1; } .m1 { color: #e0700f; } .m2 { color: #12a078; } .m3 { color: #c262a4; } .m4 { color: #b39800; }
         </style></head><body>
         <h1>Backtest</h1>
 
         """;
 
-    public static string Of(IReadOnlyList<ModuleEvaluation> modules)
+    /// <param name="summary">The dead letters of the run, or null if they are unknown.</param>
+    public static string Of(IReadOnlyList<ModuleEvaluation> modules, OfflineSummary? summary = null)
     {
         var styles = modules.Index().ToDictionary(module => module.Item, module => $"m{module.Index % ModuleColors}");
-        var page = new StringBuilder(Head).Append(Element("p", EvaluationTables.Legend));
+        var page = new StringBuilder(Head).AppendJoin("", EvaluationTables.Legend(modules).Select(line => Element("p", line)));
+        if (summary is not null) AppendDeadLetters(page, summary);
         if (EvaluationTables.Incomparable(modules) is { } warning) page.Append(Element("p", warning));
         foreach (var group in ModuleEvaluation.BySeries(modules).Where(group => group.Count > 1))
         {
             page.Append(Element("h2", EvaluationTables.ComparisonTitle(group)));
             if (group[0].Common!.StationCount == 0) continue;
-            List<ChartedModule> compared = [.. group.Select(module => new ChartedModule(module.Name, styles[module], module.Common!))];
-            page.Append(Table(EvaluationTables.Comparison(group))).Append(Charts([ByLead(compared, group[0].PeriodMs), OverTime(compared)]));
+            List<ChartedModule> compared = [.. group.Select(module => new ChartedModule(module.Name, styles[module], module.Common!, module.Unit))];
+            page.AppendJoin("", SummaryTables.Comparison(group).Select(Table)).Append(Charts([ByLead(compared, group[0].PeriodMs), OverTime(compared)]));
         }
 
-        foreach (var module in modules) AppendModule(page, module, new ChartedModule(module.Name, styles[module], module.Scores));
+        foreach (var module in modules) AppendModule(page, module, new ChartedModule(module.Name, styles[module], module.Scores, module.Unit));
         return page.Append("</body></html>\n").ToString();
+    }
+
+    private static void AppendDeadLetters(StringBuilder page, OfflineSummary summary)
+    {
+        var effect = summary.DeadLetters > 0 ? ". The inputs and the actual values lack rejected records." : "";
+        page.Append(Element("p", $"Dead letters: {EvaluationTables.Count(summary.DeadLetters)}{effect}"));
+        foreach (var (reason, count, example) in summary.DeadLettersByReason.OrderByDescending(entry => entry.Count))
+            page.Append(Element("p", $"{EvaluationTables.Count(count)} {reason}, first {example}"));
     }
 
     private static void AppendModule(StringBuilder page, ModuleEvaluation module, ChartedModule charted)
     {
         page.Append(Element("h2", EvaluationTables.Title(module))).AppendJoin("", EvaluationTables.Coverage(module).Select(line => Element("p", line)));
         if (module.Scores.StationCount == 0) return;
-        page.Append(Table(EvaluationTables.Overall(module)))
-            .Append(Charts([ByLead([charted], module.PeriodMs), OverTime([charted]), ByStation(charted), .. Samples(module, charted.Style)]))
+        page.AppendJoin("", SummaryTables.Of(module).Select(Table))
+            .Append(Charts([ByLead([charted], module.PeriodMs), OverTime([charted]), ByStation(charted), .. Samples(module, charted)]))
             .Append("<details><summary>Scores by lead time</summary>").Append(Table(EvaluationTables.ByLead(module))).Append("</details>\n")
             .Append("<details><summary>Scores by station</summary>").Append(Table(EvaluationTables.ByStation(module, int.MaxValue))).Append("</details>\n");
     }
@@ -72,7 +84,8 @@ internal static class EvaluationReport
     private static string ByLead(IReadOnlyList<ChartedModule> modules, long periodMs)
     {
         var horizon = modules.Min(module => module.Scores.ByLead.Count);
-        return SvgChart.Lines("MAE by lead time", [.. Enumerable.Range(1, horizon).Select(lead => lead * periodMs)], periodMs, DurationText.Of,
+        return SvgChart.Lines(
+            modules[0].Titled("MAE by lead time"), [.. Enumerable.Range(1, horizon).Select(lead => lead * periodMs)], periodMs, DurationText.Of,
             Errors(modules, scores => scores.ByLead.Take(horizon)));
     }
 
@@ -80,7 +93,8 @@ internal static class EvaluationReport
     {
         var first = modules[0].Scores;
         var format = first.BucketMs >= TimeSpan.MillisecondsPerDay ? "yyyy-MM-dd" : "MM-dd HH:mm";
-        return SvgChart.Lines($"MAE over time, per {DurationText.Of(first.BucketMs)}", [.. first.OverTime.Select(bucket => bucket.Key)], first.BucketMs,
+        var title = modules[0].Titled($"MAE over time, per {DurationText.Of(first.BucketMs)}");
+        return SvgChart.Lines(title, [.. first.OverTime.Select(bucket => bucket.Key)], first.BucketMs,
             localMs => EvaluationTables.Time(localMs, format), Errors(modules, scores => scores.OverTime.Select(bucket => bucket.Value)));
     }
 
@@ -88,10 +102,11 @@ internal static class EvaluationReport
     {
         var (stations, count) = (module.Scores.WorstStations.Take(StationBarsMax).ToList(), module.Scores.StationCount);
         var title = stations.Count < count ? $"MAE by station: the highest {stations.Count} of {EvaluationTables.Count(count)}" : "MAE by station";
-        return SvgChart.Bars(title, [.. stations.Select(station => station.Key)], Errors([module], _ => stations.Select(station => station.Value)));
+        return SvgChart.Bars(
+            module.Titled(title), [.. stations.Select(station => station.Key)], Errors([module], _ => stations.Select(station => station.Value)));
     }
 
-    private static IEnumerable<string> Samples(ModuleEvaluation module, string style)
+    private static IEnumerable<string> Samples(ModuleEvaluation module, ChartedModule charted)
     {
         // The station with the lowest error is usually idle, so its chart would show nothing.
         var ranked = module.Scores.WorstStations.Select(station => station.Key).ToList();
@@ -99,13 +114,15 @@ internal static class EvaluationReport
         foreach (var (station, rank) in chosen.DistinctBy(one => one.Station))
         {
             if (module.Samples?.Of(station) is not { Count: > 0 } points) continue;
+            ChartSeries[] mean = module.Forecast.Mean is { } name ? [new ChartSeries(name, "mean", [.. points.Select(point => point.Mean)])] : [];
             yield return SvgChart.Lines(
-                $"Latest forecasts for station {station} ({rank} MAE)", [.. points.Select(point => point.LocalMs)], module.PeriodMs,
+                charted.Titled($"Latest forecasts for station {station} ({rank} MAE)"), [.. points.Select(point => point.LocalMs)], module.PeriodMs,
                 localMs => EvaluationTables.Time(localMs, "MM-dd HH:mm"),
                 [
-                    new ChartSeries(module.Name, style, [.. points.Select(point => point.Forecast)]),
+                    new ChartSeries(module.Name, charted.Style, [.. points.Select(point => point.Forecast)]),
+                    .. mean,
                     new ChartSeries("actual", "actual", [.. points.Select(point => point.Actual)]),
-                    new ChartSeries(EvaluationTables.Baseline, "yesterday", [.. points.Select(point => point.Yesterday)]),
+                    new ChartSeries(EvaluationTables.Yesterday, "yesterday", [.. points.Select(point => point.Yesterday)]),
                 ]);
         }
     }
@@ -115,7 +132,7 @@ internal static class EvaluationReport
     [
         .. modules.Select(module =>
             new ChartSeries(module.Name, module.Style, [.. select(module.Scores).Select(score => BesideYesterday(score).Mae ?? double.NaN)])),
-        new(EvaluationTables.Baseline, "yesterday", [.. select(modules[0].Scores).Select(score => score.Yesterday.Mae ?? double.NaN)]),
+        new(EvaluationTables.Yesterday, "yesterday", [.. select(modules[0].Scores).Select(score => score.Yesterday.Mae ?? double.NaN)]),
     ];
 
     // A line is comparable with the baseline's line only if both cover the same periods.
@@ -125,7 +142,7 @@ internal static class EvaluationReport
 
     private static string Table(ScoreTable table)
     {
-        var rows = table.Rows.Select(row => Row("td", row)).Prepend(Row("th", table.Columns.Select(column => column.TrimStart('>'))));
+        var rows = table.Rows.Select(row => Row("td", row)).Prepend(Row("th", table.Columns.Select(column => column.TrimStart('?', '>'))));
         return $"<div class=\"table\"><table>\n{string.Concat(rows)}</table></div>\n";
 
         static string Row(string cell, IEnumerable<string> texts) => $"<tr>{string.Concat(texts.Select(text => Element(cell, text)))}</tr>\n";
@@ -133,5 +150,8 @@ internal static class EvaluationReport
 
     private static string Element(string name, string text) => $"<{name}>{WebUtility.HtmlEncode(text)}</{name}>";
 
-    private sealed record ChartedModule(string Name, string Style, ScoreBreakdown Scores);
+    private sealed record ChartedModule(string Name, string Style, ScoreBreakdown Scores, SeriesUnit Unit)
+    {
+        public string Titled(string title) => $"{title}, in {Unit.Text}";
+    }
 }

@@ -4,17 +4,30 @@ using Analytics.Actors.Core.Forecasts;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
-/// <summary>A table of formatted scores. The name of a numeric column begins with &gt;.</summary>
+/// <summary>A table of formatted scores. The column names have the prefixes of <see cref="Rendering.Tables.Render"/>.</summary>
 internal sealed record ScoreTable(IReadOnlyList<string> Columns, IReadOnlyList<IReadOnlyList<string>> Rows);
 
 /// <summary>Builds the tables and sentences that the text output and the HTML report of a backtest share.</summary>
 internal static class EvaluationTables
 {
-    public const string Baseline = "same time yesterday";
-    public const string Legend =
-        "BIAS is forecast minus actual value. SKILL is how much lower the MAE is than that of \"same time yesterday\" in the same periods.";
-
     private const int LeadRowsMax = 24;
+
+    private static readonly string[] BreakdownColumns = [">PERIODS", ">MAE", "?>RMSE", ">WAPE", ">BIAS", ">YESTERDAY MAE", ">SKILL"];
+
+    public static string Yesterday => Baseline.All[0].Name;
+
+    /// <summary>Returns the sentences that explain the tables of these modules.</summary>
+    public static IEnumerable<string> Legend(IReadOnlyList<ModuleEvaluation> modules)
+    {
+        yield return $"BIAS is forecast minus actual value. SKILL is how much lower the MAE is than that of \"{Yesterday}\" in the same periods.";
+        if (modules.Any(module => module.Scores.Details.Days.All.Count > 0))
+            yield return "DAILY ENERGY sums 24 hours of each station's first forecast of a day. FLEET first adds up the stations.";
+        if (modules.Any(module => module.Scores.Details.Quantiles.Count > 0))
+        {
+            yield return "BELOW and COVERAGE are the shares of actual values below, and not above, a quantile. Its level should lie between them. "
+                + "Its SKILL compares the pinball loss with that of the empirical quantile of the same time on 7 days.";
+        }
+    }
 
     public static string Title(ModuleEvaluation module) =>
         $"{module.Name}: {module.Forecast.Of}, {Count(module.Forecast.Horizon)} x {DurationText.Of(module.PeriodMs)} ahead";
@@ -24,18 +37,17 @@ internal static class EvaluationTables
     {
         var (scores, periods) = (module.Scores, module.Scores.Overall.All.Count);
         if (periods > 0) yield return $"Stations: {Count(scores.StationCount)}, from {Time(scores.Range.FirstMs)} to {Time(scores.Range.LastMs)} local time";
+        if (periods > 0) yield return Units(module) + (module.Versions.Count > 0 ? $"; module version: {string.Join(", ", module.Versions)}" : "");
         yield return $"Calls: {Count(module[CallFate.Scored])} scored{Unscored(module.UnscoredCalls)}";
         yield return $"Periods: {Count(periods)} scored{Unscored(module.UnscoredPeriods)}";
         if (module.FirstFailure is { } failure) yield return $"First failed call: {failure}";
         if (periods - scores.Overall.Yesterday.Count is > 0 and var missing)
-            yield return $"Periods without a value for \"{Baseline}\", which SKILL leaves out: {Count(missing)}";
+            yield return $"Periods without a value for \"{Yesterday}\", which SKILL leaves out: {Count(missing)}";
+        if (periods == 0) yield break;
+        if (module.Forecast.Mean is { } mean)
+            yield return $"RMSE, MEAN BIAS and daily energy score \"{mean}\". MAE, WAPE and BIAS per period score \"{module.Forecast.Values}\".";
+        foreach (var line in MissingScores(module).Concat(SummaryTables.BetterBaselines(module))) yield return line;
     }
-
-    public static ScoreTable Overall(ModuleEvaluation module) => Summary([(module.Name, module.Scores.Overall)]);
-
-    /// <summary>Compares modules of one series on the periods that all of them forecast.</summary>
-    public static ScoreTable Comparison(IReadOnlyList<ModuleEvaluation> modules) =>
-        Summary([.. modules.Select(module => (module.Name, module.Common!.Overall)).OrderBy(module => module.Overall.All.Mae)]);
 
     public static string ComparisonTitle(IReadOnlyList<ModuleEvaluation> modules) =>
         $"Comparison on the {Count(modules[0].Common!.Overall.All.Count)} periods of {modules[0].Forecast.Of} that every module forecast";
@@ -49,14 +61,24 @@ internal static class EvaluationTables
     public static ScoreTable ByLead(ModuleEvaluation module)
     {
         var size = (module.Forecast.Horizon + LeadRowsMax - 1) / LeadRowsMax;
-        return Breakdown("LEAD", module.Scores.ByLead.Index().Chunk(size).Select(range => KeyValuePair.Create(
+        return new ScoreTable(["LEAD", .. BreakdownColumns], [.. module.Scores.ByLead.Index().Chunk(size).Select(range => (string[])
+        [
             range.Length == 1 ? Lead(range[0].Index) : $"{Lead(range[0].Index)} to {Lead(range[^1].Index)}",
-            range.Aggregate(default(ForecastScores), (sum, lead) => sum + lead.Item))));
+            .. Cells(range.Aggregate(default(ForecastScores), (sum, lead) => sum + lead.Item)),
+        ])]);
 
         string Lead(int index) => DurationText.Of((index + 1) * module.PeriodMs);
     }
 
-    public static ScoreTable ByStation(ModuleEvaluation module, int count) => Breakdown("STATION", module.Scores.WorstStations.Take(count));
+    public static ScoreTable ByStation(ModuleEvaluation module, int count)
+    {
+        string[] daily = module.Scores.Details.Days.All.Count > 0 ? ["?>DAILY MAE", "?>DAILY BIAS"] : [];
+        return new ScoreTable(["STATION", .. BreakdownColumns, .. daily], [.. module.Scores.WorstStations.Take(count).Select(station =>
+        {
+            var days = module.Scores.DetailsOf(station.Key).Days.All;
+            return (string[])[station.Key, .. Cells(station.Value), .. daily.Length > 0 ? (string[])[Number(days.Mae), Percent(days.RelativeBias)] : []];
+        })]);
+    }
 
     public static string Count(long count) => count.ToString("N0", CultureInfo.InvariantCulture);
 
@@ -74,27 +96,24 @@ internal static class EvaluationTables
             ? $"; not scored: {list}"
             : "";
 
-    // All scores cover the same periods, so they have the same baseline.
-    private static ScoreTable Summary(IReadOnlyList<(string Name, ForecastScores Score)> modules)
+    private static string Units(ModuleEvaluation module) =>
+        $"Errors are in {module.Unit.Text}" + (module.Scores.Details.Days.All.Count > 0 ? $", and those of daily energy in {module.Unit.DailyText}" : "");
+
+    private static IEnumerable<string> MissingScores(ModuleEvaluation module)
     {
-        List<IReadOnlyList<string>> rows = [];
-        var (all, yesterday) = (modules[0].Score.All, modules[0].Score.Yesterday);
-        if (yesterday.Count < all.Count) rows.AddRange(modules.Select(module => Row(module.Name, module.Score.All, null)));
-        if (yesterday.Count > 0)
-        {
-            var suffix = yesterday.Count < all.Count ? ", where yesterday is known" : "";
-            rows.AddRange(modules.Select(module => Row(module.Name + suffix, module.Score.Compared, module.Score.Skill)));
-        }
-
-        rows.Add(Row(Baseline, yesterday, null));
-        return new ScoreTable(["FORECAST", ">PERIODS", ">MAE", ">WAPE", ">BIAS", ">SKILL"], rows);
-
-        static string[] Row(string name, ErrorSums errors, double? skill) => [name, .. Cells(errors), Percent(skill)];
+        var (forecast, details) = (module.Forecast, module.Scores.Details);
+        var periods = details.Periods.All;
+        if (periods.Count - periods.Mean.Count is > 0 and var withoutMean)
+            yield return $"Warning: {Count(withoutMean)} scored periods have no number in \"{forecast.Mean}\". RMSE and daily energy leave them out.";
+        if (forecast.Quantiles is { } field && details.Quantiles.Count == 0)
+            yield return $"Warning: No quantile was scored. \"{field}\" must map levels between 0 and 1 to lists, such as {{\"0.9\": [4.5, 7]}}.";
+        if (details.Days.All.Count == 0 && module.Scores.PeriodsPerDay is > 0 and var perDay && forecast.Horizon >= perDay)
+            yield return "Daily energy is not scored, because no day has both a forecast and a measured value for each period.";
     }
 
-    private static ScoreTable Breakdown(string key, IEnumerable<KeyValuePair<string, ForecastScores>> scores) => new(
-        [key, ">PERIODS", ">MAE", ">WAPE", ">BIAS", ">YESTERDAY MAE", ">SKILL"],
-        [.. scores.Select(row => (string[])[row.Key, .. Cells(row.Value.All), Number(row.Value.Yesterday.Mae), Percent(row.Value.Skill)])]);
-
-    private static string[] Cells(ErrorSums errors) => [Count(errors.Count), Number(errors.Mae), Percent(errors.Wape), Number(errors.Bias)];
+    private static string[] Cells(ForecastScores scores) =>
+    [
+        Count(scores.All.Count), Number(scores.All.Mae), Number(scores.All.Mean.Rmse), Percent(scores.All.Wape), Number(scores.All.Bias),
+        Number(scores.Yesterday.Mae), Percent(scores.Skill),
+    ];
 }

@@ -15,7 +15,7 @@ internal static class EvaluationText
         {
             yield return Sentences([EvaluationTables.Title(module), .. EvaluationTables.Coverage(module)]);
             if (module.Scores.StationCount is not (> 0 and var stations)) continue;
-            yield return Render(EvaluationTables.Overall(module));
+            foreach (var table in SummaryTables.Of(module)) yield return Render(table);
             yield return Render(EvaluationTables.ByLead(module));
             var shown = listsAllStations ? stations : Math.Min(stations, StationRowsMax);
             var note = $"These are the {shown} of {EvaluationTables.Count(stations)} stations with the highest MAE. Pass --stations to list all.";
@@ -24,9 +24,9 @@ internal static class EvaluationText
 
         if (modules.All(module => module.Scores.StationCount == 0)) yield break;
         foreach (var group in ModuleEvaluation.BySeries(modules).Where(group => group.Count > 1))
-            yield return $"{Sentences([EvaluationTables.ComparisonTitle(group)])}\n{Render(EvaluationTables.Comparison(group))}";
+            yield return $"{Sentences([EvaluationTables.ComparisonTitle(group)])}\n{string.Join("\n\n", SummaryTables.Comparison(group).Select(Render))}";
         if (EvaluationTables.Incomparable(modules) is { } warning) yield return Sentences([warning]);
-        yield return Sentences([EvaluationTables.Legend]);
+        yield return Sentences(EvaluationTables.Legend(modules));
     }
 
     private static string Sentences(IEnumerable<string> lines) =>

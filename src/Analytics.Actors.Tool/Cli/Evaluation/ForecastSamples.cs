@@ -1,7 +1,7 @@
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
 /// <summary>One period of a forecast. A value is NaN if it is unknown.</summary>
-internal readonly record struct ForecastPoint(long LocalMs, double Actual, double Forecast, double Yesterday);
+internal readonly record struct ForecastPoint(long LocalMs, double Actual, double Forecast, double Mean, double Yesterday);
 
 /// <summary>
 /// Keeps the latest forecasts of each station for the charts of a report. It keeps whole forecasts that do not overlap, so that a chart shows all

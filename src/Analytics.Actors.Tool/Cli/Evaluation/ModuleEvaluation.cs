@@ -14,6 +14,11 @@ internal sealed class ModuleEvaluation(ModuleConfiguration module, long periodMs
     public ForecastConfiguration Forecast => module.Forecast!;
     public long PeriodMs => periodMs;
 
+    public required SeriesUnit Unit { get; set; }
+
+    /// <summary>The versions of the code that made the scored forecasts. There are several if a data file was replaced during the run.</summary>
+    public SortedSet<string> Versions { get; } = new(StringComparer.Ordinal);
+
     /// <summary>The scores of all periods that this module forecast.</summary>
     public ScoreBreakdown Scores { get; } = new(module.Forecast!.Horizon, periodMs);
 

@@ -3,16 +3,25 @@ using Analytics.Actors.Core.Forecasts;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
-/// <summary>Sums the scores of one module overall, by lead time, by station and over time. Its size does not depend on the number of records.</summary>
+/// <summary>Sums the scores of one module overall, by lead time, by station and over time. It keeps nothing per record or period.</summary>
 internal sealed class ScoreBreakdown(int horizon, long periodMs)
 {
     public const int TimeBucketsMax = 120;
 
     private readonly ForecastScores[] byLead = new ForecastScores[horizon];
     private readonly Dictionary<string, ForecastScores> byStation = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DetailedScores> details = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, long> latestDays = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<long, BaselineScores> byDay = [];
     private Dictionary<long, ForecastScores> byTime = [];
 
     public ForecastScores Overall { get; private set; }
+
+    /// <summary>The detailed scores of all stations.</summary>
+    public DetailedScores Details { get; } = new();
+
+    /// <summary>0 if the period does not divide a day.</summary>
+    public int PeriodsPerDay { get; } = BaselineForecasts.PeriodsPerDay(periodMs);
 
     /// <summary>The scores by lead time. Index 0 is the first period after the input.</summary>
     public IReadOnlyList<ForecastScores> ByLead => byLead;
@@ -43,6 +52,37 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
         CollectionsMarshal.GetValueRefOrAddDefault(byTime, localMs - localMs % BucketMs, out _) += score;
         Range = (Math.Min(Range.FirstMs, localMs), Math.Max(Range.LastMs, localMs));
         while (byTime.Count > TimeBucketsMax) WidenBuckets();
+    }
+
+    public DetailedScores DetailsOf(string station) => CollectionsMarshal.GetValueRefOrAddDefault(details, station, out _) ??= new DetailedScores();
+
+    /// <summary>
+    /// Returns the local day of a forecast if it is the station's first forecast that begins on that day, and otherwise null. The station's first day
+    /// counts only from midnight, because a later forecast would overlap with that of the next day.
+    /// </summary>
+    /// <param name="firstLocalMs">The local time of the forecast's first period.</param>
+    public long? ClaimDay(string station, long firstLocalMs)
+    {
+        var (day, timeOfDayMs) = Math.DivRem(firstLocalMs, TimeSpan.MillisecondsPerDay);
+        ref var latest = ref CollectionsMarshal.GetValueRefOrAddDefault(latestDays, station, out var isKnown);
+        var isFirst = isKnown ? day != latest : timeOfDayMs == 0;
+        latest = day;
+        return isFirst ? day : null;
+    }
+
+    /// <summary>Adds the expected and the actual energy of one station and day, and the energy according to each baseline.</summary>
+    public void AddDay(string station, long day, double expected, double actual, ReadOnlySpan<double> baselines)
+    {
+        if (!byDay.TryGetValue(day, out var fleet)) byDay.Add(day, fleet = new BaselineScores());
+        foreach (var scores in (ReadOnlySpan<BaselineScores>)[Details.Days, DetailsOf(station).Days, fleet]) scores.Add(expected, expected, actual, baselines);
+    }
+
+    /// <summary>Returns the errors of the daily energy of all stations together, with one value per day.</summary>
+    public BaselineScores FleetDays()
+    {
+        var fleet = new BaselineScores();
+        foreach (var day in byDay.Values) fleet.AddTotal(day);
+        return fleet;
     }
 
     // Whole days keep the daily cycle of the load out of the time series.

@@ -46,11 +46,7 @@ internal sealed class ExportCommand
     {
         var (name, path, error) = (parse.GetValue(module)!, parse.GetValue(destination)!, parse.InvocationConfiguration.Error);
         var isParquet = IsParquet(path);
-        // An entry of --records is FILE or TOPIC=FILE.
-        var inputs = (parse.GetValue<string[]>("--records") ?? []).SelectMany(entry => entry.Split('=', 2).TakeLast(1).Append(entry));
-        if (path != StandardOutput && inputs.Any(input => input.Length > 0 && Path.GetFullPath(input) == Path.GetFullPath(path)))
-            throw new BadArgumentsException($"--out {path}: This file is also the input. Choose another name, so that the records are not overwritten.");
-        using var file = path == StandardOutput ? null : new PendingFile(path);
+        using var file = path == StandardOutput ? null : PendingFile.For(parse, path);
         var past = await source.OpenAsync(parse, [name], cancellation).ConfigureAwait(false);
         var pipeline = past.Pipeline;
         await using var modules = LocalModules.Load(ExampleCollector.NeedsCode(pipeline, name) ? pipeline : Without(pipeline, name), past.Code, error);

@@ -21,6 +21,9 @@ internal sealed class StatefulRun(PastRecords past, TextWriter error, Cancellati
     /// <summary>Receives the counts of failed calls and dead letters. The default is standard error.</summary>
     public TextWriter? SummaryOutput { get; init; }
 
+    /// <summary>The counts of the attempt that has completed.</summary>
+    public OfflineSummary? Summary { get; private set; }
+
     /// <summary>Returns the note for a module whose results depend on all of its earlier calls.</summary>
     /// <param name="cause">Completes the sentence that begins with the module's name.</param>
     public static string StartNote(string module, string cause, long firstCallMs) =>
@@ -38,7 +41,7 @@ internal sealed class StatefulRun(PastRecords past, TextWriter error, Cancellati
             firstCallMs.Clear();
             var records = stateful.Count == 0 ? past : await past.ReopenAsync!(stateful).ConfigureAwait(false);
             observer = start();
-            OfflineRun.Run(records, past.ReopenAsync is null ? observer : new StateWatcher(this, observer), error, cancellation, SummaryOutput);
+            Summary = OfflineRun.Run(records, past.ReopenAsync is null ? observer : new StateWatcher(this, observer), error, cancellation, SummaryOutput);
         }).ConfigureAwait(false);
 
         foreach (var (module, firstMs) in firstCallMs)

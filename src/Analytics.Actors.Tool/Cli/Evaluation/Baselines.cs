@@ -1,0 +1,76 @@
+using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Core.Windows.Grids;
+
+namespace Analytics.Actors.Tool.Cli.Evaluation;
+
+/// <summary>A naive forecast with which a backtest compares a module.</summary>
+/// <param name="Code">The name in JSON and in the columns of <c>--out</c>.</param>
+/// <param name="Condition">Describes the periods for which the baseline has a value.</param>
+internal sealed record Baseline(string Code, string Name, string Condition)
+{
+    public static IReadOnlyList<Baseline> All { get; } =
+    [
+        new("yesterday", "same time yesterday", "where yesterday is known"),
+        new("last_week", "same time last week", "where last week is known"),
+        new("mean_7d", "7-day mean", "where 7 days are known"),
+        new("median_7d", "7-day median", "where 7 days are known"),
+        new("zero", "always zero", ""),
+    ];
+}
+
+/// <summary>The baselines' forecasts from one origin. They use only values that were known at that origin.</summary>
+internal sealed class BaselineForecasts
+{
+    public const int Days = 7;
+
+    private readonly double[] yesterday;
+
+    // For each time of day that the horizon reaches, the values of the latest seven days, newest first.
+    private readonly double[] week;
+    private readonly int periodsPerDay;
+
+    /// <param name="older">Returns the value of a period that has left the window, or NaN.</param>
+    public BaselineForecasts(MeasuredSeries basis, int horizon, Func<long, double> older)
+    {
+        periodsPerDay = PeriodsPerDay(basis.PeriodMs);
+        (yesterday, week) = (new double[horizon], new double[Math.Min(horizon, periodsPerDay) * Days]);
+        for (var lead = 0; lead < horizon; lead++) yesterday[lead] = basis.Yesterday(basis.NewestMs + (lead + 1) * basis.PeriodMs);
+        for (var index = 0; index < week.Length; index++)
+        {
+            var periodMs = basis.NewestMs + (index / Days + 1) * basis.PeriodMs - (index % Days + 1) * TimeSpan.MillisecondsPerDay;
+            week[index] = ErrorSums.Limit(periodMs < basis.OldestMs ? older(periodMs) : basis.At(periodMs));
+        }
+    }
+
+    /// <summary>Returns 0 if the period does not divide a day.</summary>
+    public static int PeriodsPerDay(long periodMs) => TimeSpan.MillisecondsPerDay % periodMs == 0 ? (int)(TimeSpan.MillisecondsPerDay / periodMs) : 0;
+
+    public double Yesterday(int leadIndex) => yesterday[leadIndex];
+
+    /// <summary>Writes one value per entry of <see cref="Baseline.All"/>, which is NaN if the baseline has none.</summary>
+    public void CopyTo(Span<double> values, int leadIndex)
+    {
+        var days = DaysOf(leadIndex);
+        var sum = 0.0;
+        foreach (var value in days) sum += value;
+        var lastWeek = days.IsEmpty ? double.NaN : days[Days - 1 - leadIndex / periodsPerDay % Days];
+        ReadOnlySpan<double> all = [yesterday[leadIndex], lastWeek, days.IsEmpty ? double.NaN : sum / Days, Quantile(leadIndex, 0.5), 0];
+        all.CopyTo(values);
+    }
+
+    /// <summary>Returns the empirical quantile of the same time on seven days, interpolated as by NumPy, or NaN if a day is missing.</summary>
+    public double Quantile(int leadIndex, double level)
+    {
+        Span<double> sorted = stackalloc double[Days];
+        if (DaysOf(leadIndex) is not { IsEmpty: false } days) return double.NaN;
+        days.CopyTo(sorted);
+        sorted.Sort();
+        // NaN sorts first.
+        if (double.IsNaN(sorted[0])) return double.NaN;
+        var position = level * (Days - 1);
+        var below = Math.Min((int)position, Days - 2);
+        return sorted[below] + (position - below) * (sorted[below + 1] - sorted[below]);
+    }
+
+    private ReadOnlySpan<double> DaysOf(int leadIndex) => periodsPerDay == 0 ? [] : week.AsSpan(leadIndex % periodsPerDay * Days, Days);
+}

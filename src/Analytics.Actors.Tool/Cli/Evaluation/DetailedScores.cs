@@ -1,0 +1,20 @@
+using Analytics.Actors.Core.Forecasts;
+
+namespace Analytics.Actors.Tool.Cli.Evaluation;
+
+/// <summary>The scores that a backtest keeps only per station and overall: those against all baselines, of daily energy and of quantiles.</summary>
+internal sealed class DetailedScores
+{
+    public BaselineScores Periods { get; } = new();
+
+    /// <summary>The errors of the daily energy, with one value per station and day.</summary>
+    public BaselineScores Days { get; } = new();
+
+    /// <summary>The scores by quantile level, lowest level first.</summary>
+    public SortedList<double, QuantileScores> Quantiles { get; } = [];
+
+    public void AddQuantile(double level, in QuantileScores scores)
+    {
+        if (Quantiles.TryGetValue(level, out var sum) || Quantiles.Count < ForecastValues.LevelsMax) Quantiles[level] = sum + scores;
+    }
+}
