@@ -1,24 +1,18 @@
 using System.Globalization;
+using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 
 namespace Analytics.Actors.Samples;
 
 /// <summary>
-/// The load_prediction module. It forecasts the station's average power for each of the next 24 hours from its grid (168 hours) and the
-/// calendar. Shorter periods are aggregated to hours. It returns no result if no hour has a value or the period does not divide an hour.
+/// The load_prediction module. It forecasts the station's average power for each of the next 24 hours from its grid, the calendar and a longer history
+/// in its private state. Shorter periods are aggregated to hours. It returns no result if no hour has a value or the period does not divide an hour.
 /// </summary>
-/// <remarks>The result has these fields: <list type="bullet"> <item><c>loadForecast</c>: 24 values in kW, rounded to watts, starting with the hour
-/// after the grid's latest hour. The method is <see cref="AnalogDayMedian"/>.</item> <item><c>forecastTime</c>: the start of each forecast hour as
-/// <c>yyyy-MM-dd HH:mm:ss</c>, in the time zone of the grid's times. It is null if the latest time cannot be parsed.</item> <item><c>unit</c>:
-/// <c>kW</c>. <c>method</c>: <see cref="Method"/>, which changes whenever the forecast for the same input changes.</item> <item><c>historyHours</c>:
-/// the number of grid hours used, excluding missing hours and suspected outages.</item> <item><c>forecastEnergyKwh</c>, <c>forecastPeakKw</c>: the
-/// sum and the maximum of the forecast. The forecast consists of medians, so both tend to be below the actual values; see docs/shipped-modules.md.</item>
-/// <item><c>gridCapacityKw</c>: the station's <c>gridCapacity</c>, passed on for modules that see only this result. It is null if PARAM is
-/// missing.</item> </list></remarks>
+/// <remarks>The method is <see cref="AnalogDays"/>. docs/shipped-modules.md describes the fields of the result.</remarks>
 public sealed class LoadPrediction : SynchronousModule
 {
     public const string ModuleName = "load_prediction";
-    public const string Method = "analog-day-median/1";
+    public const string Method = "analog-days/2";
 
     public override string Name => ModuleName;
 
@@ -31,29 +25,24 @@ public sealed class LoadPrediction : SynchronousModule
                 $"the grid's period of {periods.PeriodHours * 60:0.##} minutes does not divide an hour; set \"period\" to 1h, 15min or another divisor"));
         if (Array.TrueForAll(grid.AverageKw, double.IsNaN)) return ModuleResult.NoResult("the grid has no complete hour with a power value yet");
         var newest = NewestStart(grid);
+        var history = LoadHistory.Of(grid, newest, input.State);
         var days = new DayTypes(input);
-        var hours = grid.AverageKw.Length;
-        bool[] freeHistory = [], freeForecast = [];
-        if (newest is { } last)
-        {
-            freeHistory = [.. Enumerable.Range(0, hours).Select(hour => days.IsFree(last.AddHours(hour + 1 - hours)))];
-            freeForecast = [.. Enumerable.Range(1, AnalogDayMedian.Horizon).Select(hour => days.IsFree(last.AddHours(hour)))];
-        }
+        var forecast = AnalogDays.Forecast(history.Kw, history.IncompleteHours, hour => newest is { } last && days.IsFree(last.AddHours(hour + 1)));
+        if (!Array.TrueForAll(forecast.Mean, double.IsFinite)) return ModuleResult.NoResult("the grid's power values do not give a finite forecast");
 
-        var forecast = new double[AnalogDayMedian.Horizon];
-        var historyHours = AnalogDayMedian.Forecast(grid.AverageKw, freeHistory, freeForecast, forecast);
-        if (!Array.TrueForAll(forecast, double.IsFinite)) return ModuleResult.NoResult("the grid's power values do not give a finite forecast");
-        for (var hour = 0; hour < forecast.Length; hour++) forecast[hour] = Math.Round(forecast[hour], 3);
-
-        return ModuleResult.Write(writer =>
+        var result = ModuleResult.Write(writer =>
         {
-            writer.WriteStartArray("loadForecast");
-            foreach (var value in forecast) writer.WriteNumberValue(value);
-            writer.WriteEndArray();
+            WriteKw(writer, "loadForecast", forecast.Median);
+            WriteKw(writer, "loadMean", forecast.Mean);
+            writer.WriteStartObject("loadQuantiles");
+            WriteKw(writer, "0.1", forecast.Low);
+            WriteKw(writer, "0.5", forecast.Median);
+            WriteKw(writer, "0.9", forecast.High);
+            writer.WriteEndObject();
             if (newest is { } time)
             {
                 writer.WriteStartArray("forecastTime");
-                for (var hour = 1; hour <= forecast.Length; hour++)
+                for (var hour = 1; hour <= AnalogDays.Horizon; hour++)
                     writer.WriteStringValue(time.AddHours(hour).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture));
                 writer.WriteEndArray();
             }
@@ -64,14 +53,24 @@ public sealed class LoadPrediction : SynchronousModule
 
             writer.WriteString("unit", "kW");
             writer.WriteString("method", Method);
-            writer.WriteNumber("historyHours", historyHours);
-            ResultWriting.WriteNumber(writer, "forecastEnergyKwh", forecast.Sum());
-            ResultWriting.WriteNumber(writer, "forecastPeakKw", forecast.Max());
+            writer.WriteNumber("historyHours", forecast.HistoryHours);
+            ResultWriting.WriteNumber(writer, "forecastEnergyKwh", forecast.Mean.Sum(Rounded));
+            ResultWriting.WriteNumber(writer, "forecastPeakKw", forecast.Median.Max(Rounded));
             ResultWriting.WriteNumber(writer, "gridCapacityKw", TolerantInput.Number(input, "gridCapacity"));
         });
+        return newest is null ? result : result.WithState(history.ToState());
     }
 
-    // A year so close to the calendar's limits that a window or a forecast would overflow counts as unparsable.
+    private static void WriteKw(Utf8JsonWriter writer, string name, double[] values)
+    {
+        writer.WriteStartArray(name);
+        foreach (var value in values) writer.WriteNumberValue(Rounded(value));
+        writer.WriteEndArray();
+    }
+
+    private static double Rounded(double kw) => Math.Round(kw, 3);
+
+    // A year so close to the calendar's limits that the history or a forecast would overflow counts as unparsable.
     private static DateTime? NewestStart(StationGrid grid) =>
-        grid.Starts.Span is [.., var newest] && newest.Year is > 1 and < 9999 && grid.AverageKw.Length < 8_000 ? newest : null;
+        grid.Starts.Span is [.., var newest] && newest.Year is > 1 and < 9999 ? newest : null;
 }

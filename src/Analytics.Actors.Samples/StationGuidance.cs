@@ -16,7 +16,8 @@ public sealed record GuidanceSettings(IReadOnlyDictionary<string, string>? GunSt
 /// <remarks><para><c>score</c> is the sum of the points of four <c>reasons</c>. Each reason is <c>{code, text, points}</c>, and they always appear in
 /// the order below. A reason with missing data gives half of its points and a code that ends in <c>-unknown</c>, so missing data moves the score
 /// towards the middle. <c>shareKnown</c> = the maximum points of the reasons with data / 100.</para> <list type="table"> <item><c>spare-power</c>, up
-/// to 40: 40 x (1 - L / C). L is the mean of <c>loadForecast</c> over the next three hours. C is <c>gridCapacityKw</c> of load_prediction, or else
+/// to 40: 40 x (1 - L / C). L is the mean of <c>loadMean</c>, or else of <c>loadForecast</c>, over the next three hours.
+/// C is <c>gridCapacityKw</c> of load_prediction, or else
 /// <c>peakPowerKw</c> of evaluation_model. L / C is clamped to between 0 and 1. The reason is unknown if C is missing or not above 0.</item>
 /// <item><c>free-guns</c>, up to 30: 30 x the share of guns that are free and working, where a gun of unknown state counts half. Without states,
 /// it is 30 x (1 - <c>gunUtilisation</c>).</item> <item><c>idle-equipment</c>, up to 15: 15 x (1 -
@@ -115,9 +116,11 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
             _ => string.Create(CultureInfo.InvariantCulture, $"{guns.Count} guns became available after the latest charging orders"), "");
     }
 
-    private static double? NextLoad(ModuleInput input)
+    private static double? NextLoad(ModuleInput input) => NextLoad(input, "loadMean") ?? NextLoad(input, "loadForecast");
+
+    private static double? NextLoad(ModuleInput input, string field)
     {
-        var next = TolerantInput.Items(TolerantInput.Element(input, "loadForecast")).Take(HoursAhead).Select(TolerantInput.Number).ToList();
+        var next = TolerantInput.Items(TolerantInput.Element(input, field)).Take(HoursAhead).Select(TolerantInput.Number).ToList();
         return next.Count == HoursAhead && next.TrueForAll(value => value is not null) ? next.Average() : null;
     }
 

@@ -1,13 +1,13 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Samples;
 
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>
 /// Evaluates load_prediction on measured data against naive forecasts under the same protocol. For each of Melbourne's 37 usable stations, a 24-hour
-/// forecast is made at every midnight from only the preceding 168 hours. Errors are measured over the last 20 % of the hours. The module is called
+/// forecast is made at every midnight from only the preceding hours. Errors are measured over the last 20 % of the hours. The module is called
 /// through a <see cref="Core.Modules.ModuleInput"/>, as in production.
 /// </summary>
 internal static class ForecastEvaluation
@@ -26,7 +26,7 @@ internal static class ForecastEvaluation
             LoadPrediction.ModuleName, $"""
                 24-hour forecasts made at each midnight for {stations.Count} stations, over {hours} hours {data.TestTime}.
                 mae: mean absolute error in kWh. wape: total absolute error divided by total load. Both are averaged over the stations.
-                bias: forecast energy divided by actual energy, minus 1.
+                bias: forecast energy divided by actual energy, minus 1. The energy of load_prediction is the sum of loadMean.
                 """,
             ["mae", "wape", "bias"],
             [.. Methods.Select((name, method) => new StudyRow(
@@ -58,7 +58,9 @@ internal static class ForecastEvaluation
         {
             if (times[origin].Hour != 0 || origin < WindowHours || origin + Day <= firstTestHour) continue;
             var window = load[(origin - WindowHours)..origin];
-            double[][] forecasts = [Call(data, station, origin), HourlyMedian(window), window[^Day..], window[..Day]];
+            var result = data.Forecast(station, origin);
+            var mean = Numbers(result, "loadMean");
+            double[][] forecasts = [Numbers(result, "loadForecast"), HourlyMedian(window), window[^Day..], window[..Day]];
             for (var hour = Math.Max(0, firstTestHour - origin); hour < Day; hour++)
             {
                 var actual = load[origin + hour];
@@ -67,7 +69,7 @@ internal static class ForecastEvaluation
                 for (var method = 0; method < forecasts.Length; method++)
                 {
                     errors[method] += Math.Abs(forecasts[method][hour] - actual);
-                    forecastKwh[method] += forecasts[method][hour];
+                    forecastKwh[method] += (method == 0 ? mean : forecasts[method])[hour];
                 }
             }
         }
@@ -78,11 +80,7 @@ internal static class ForecastEvaluation
         return ([.. rows], forecastKwh, energy);
     }
 
-    private static double[] Call(MelbourneLoad data, int station, int origin)
-    {
-        using var result = JsonDocument.Parse($"[{Encoding.UTF8.GetString(data.Forecast(station, origin).GetJson("loadForecast").Span)}]");
-        return [.. result.RootElement[0].EnumerateArray().Select(value => value.GetDouble())];
-    }
+    private static double[] Numbers(JsonFragment result, string field) => JsonSerializer.Deserialize<double[]>(result.GetJson(field).Span)!;
 
     private static double[] HourlyMedian(double[] window) => [.. Enumerable.Range(0, Day).Select(hour =>
     {

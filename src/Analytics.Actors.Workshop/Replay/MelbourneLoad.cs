@@ -35,14 +35,14 @@ internal sealed record MelbourneLoad(IReadOnlyList<string> Stations, IReadOnlyLi
                 load[station].Add(double.Parse(table.Number(row[columns[station]]), CultureInfo.InvariantCulture));
         }
 
-        if (times.Count < (WindowHours + AnalogDayMedian.Horizon) * 5)
+        if (times.Count < (WindowHours + AnalogDays.Horizon) * 5)
             throw new BadArgumentsException(
                 $"The data in {directory} covers only {times.Count} hours. The last 20% of the data must cover at least one week plus one day.");
         return new MelbourneLoad(ids, times, [.. load.Select(values => values.ToArray())]);
     }
 
-    /// <summary>Returns the grid of the 168 hours before this hour, and the calendar.</summary>
-    public IReadOnlyList<TopicFragment> Fragments(int station, int hour)
+    /// <summary>Returns the grid of the hours before this hour, and the calendar.</summary>
+    public IReadOnlyList<TopicFragment> Fragments(int station, int hour, int hours = WindowHours)
     {
         var today = DateOnly.FromDateTime(Times[hour]);
         var dates = Enumerable.Range(-7, 15).Select(today.AddDays).ToList();
@@ -50,8 +50,8 @@ internal sealed record MelbourneLoad(IReadOnlyList<string> Stations, IReadOnlyLi
         [
             new("SCHEDULE-STATION-REALTIME-DATA", new ColumnsFragment()
                 .Add("sendTime",
-                    Enumerable.Range(hour - WindowHours, WindowHours).Select(past => Times[past].ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)))
-                .Add("outputPowerPerStationAvg", Load[station][(hour - WindowHours)..hour])),
+                    Enumerable.Range(hour - hours, hours).Select(past => Times[past].ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)))
+                .Add("outputPowerPerStationAvg", Load[station][(hour - hours)..hour])),
             new("SCHEDULE-ENVIRONMENT-CALENDAR", new ColumnsFragment()
                 .Add("date", dates.Select(date => date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)))
                 .Add("isHoliday", [.. dates.Select(date => MelbourneStations.Holidays.Contains(date) ? 1.0 : 0.0)])
@@ -63,6 +63,7 @@ internal sealed record MelbourneLoad(IReadOnlyList<string> Stations, IReadOnlyLi
         StudiedModule.InputOf(Stations[station], Times[hour], fragments);
 
     /// <summary>Returns the result of load_prediction at the start of this hour, as dependent modules receive it.</summary>
+    /// <remarks>A longer window stands in for the module's private state, so that the calls can run in any order.</remarks>
     public JsonFragment Forecast(int station, int hour) =>
-        JsonFragment.Parse(Predictor.Call(Input(station, hour, Fragments(station, hour)), CancellationToken.None).Json);
+        JsonFragment.Parse(Predictor.Call(Input(station, hour, Fragments(station, hour, Math.Min(hour, LoadHistory.HoursMax))), CancellationToken.None).Json);
 }

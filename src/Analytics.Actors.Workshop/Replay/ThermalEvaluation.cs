@@ -57,7 +57,7 @@ internal static class ThermalEvaluation
     private static ModuleInput Input(MelbourneLoad data, int station, int hour, double scale)
     {
         var past = data.Load[station].AsSpan(hour - MelbourneLoad.WindowHours, MelbourneLoad.WindowHours).ToArray();
-        var forecast = JsonNode.Parse(data.Forecast(station, hour).GetJson("loadForecast").Span)!.AsArray();
+        var forecast = JsonNode.Parse(data.Forecast(station, hour).GetJson("loadMean").Span)!.AsArray();
         var host = new JsonObject
         {
             ["hostCode"] = "H1",
@@ -67,7 +67,7 @@ internal static class ThermalEvaluation
         [
             new("SCHEDULE-STATION-REALTIME-DATA", new ColumnsFragment().Add("outputPowerPerStationAvg", [.. past.Select(kw => kw * scale)])),
             new("SCHEDULE-DEVICE-HOST-DCDC", ColumnsFragment.OfJson("device_host_dcdc", new JsonArray(host).ToJsonString())),
-            new("MODULE-OUTPUT-LOAD_PREDICTION", new ColumnsFragment().Add("loadForecast", [.. forecast.Select(kw => kw!.GetValue<double>() * scale)])),
+            new("MODULE-OUTPUT-LOAD_PREDICTION", new ColumnsFragment().Add("loadMean", [.. forecast.Select(kw => kw!.GetValue<double>() * scale)])),
         ]);
     }
 

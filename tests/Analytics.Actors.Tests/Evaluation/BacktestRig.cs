@@ -14,6 +14,9 @@ internal sealed class TestForecast(string name, int horizon, Func<ModuleInput, o
     public override string Name => name;
     public int Horizon => horizon;
 
+    /// <summary>Further keys of the <c>forecast</c> declaration, each followed by a comma.</summary>
+    public string Declared { get; init; } = "";
+
     public static double[] Series(ModuleInput input) =>
         [.. input.GetElement("kw").EnumerateArray().Select(value => value.ValueKind == JsonValueKind.Number ? value.GetDouble() : 0)];
 
@@ -35,7 +38,8 @@ internal sealed class BacktestRig
     {
         periodMs = periodMinutes * 60_000L;
         var declared = modules.Select(module => $$"""
-            "{{module.Name}}": { "topics": ["LOAD"], "retries": 1, "forecast": { "values": "next", "of": "kw", "horizon": {{module.Horizon}} } }
+            "{{module.Name}}": { "topics": ["LOAD"], "retries": 1,
+                                 "forecast": { {{module.Declared}} "values": "next", "of": "kw", "horizon": {{module.Horizon}} } }
             """);
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
             {

@@ -113,7 +113,7 @@ public class BacktestTests
             for (var station = 1; station <= 1_000; station++) rig.Send($"S{station}", period, period * station);
         var results = rig.Finish();
         var text = EvaluationText.Of(results, listsAllStations: false);
-        text.Split('\n').Length.ShouldBeLessThan(55);
+        text.Split('\n').Length.ShouldBeLessThan(65);
         text.ShouldMatch(@"STATION .*\nS1000 ");
         text.ShouldContain("10 of 1,000 stations");
         EvaluationText.Of(results, listsAllStations: true).ShouldContain("\nS1 ");

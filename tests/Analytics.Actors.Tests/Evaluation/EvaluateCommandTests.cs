@@ -51,6 +51,31 @@ public sealed class EvaluateCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task The_report_names_unit_version_and_dead_letters_and_out_writes_each_forecast()
+    {
+        await File.AppendAllTextAsync(PathOf("load.csv"), "0,2025-11-02 00:00:00,1\n");
+        var run = await EvaluateAsync("--module", "last", "--json", "--report", PathOf("report.html"), "--out", PathOf("forecasts.csv"));
+        run.Code.ShouldBe(0, run.Error);
+        var version = (string)JsonNode.Parse(run.Output)!["modules"]![0]!["version"]!;
+        version.ShouldMatch("^[0-9a-f]{12}$");
+        var page = await File.ReadAllTextAsync(PathOf("report.html"));
+        foreach (var text in (string[])[$"Errors are in kW; module version: {version}", "MAE by lead time, in kW", "Dead letters: 1.", "1 invalid-id, first at"])
+            page.ShouldContain(text);
+        var lines = await File.ReadAllLinesAsync(PathOf("forecasts.csv"));
+        lines.Length.ShouldBe(1 + 49 * 2);
+        lines[0].ShouldBe("module,station,origin,time,lead,actual,forecast,mean,yesterday,last_week,mean_7d,median_7d,zero");
+        lines[2].ShouldBe("last,S1,2025-11-01T23:00:00.000Z,2025-11-02T01:00:00.000Z,2,25,23,23,1,,,,0");
+        lines[^1].ShouldBe("last,S1,2025-11-03T23:00:00.000Z,2025-11-04T01:00:00.000Z,2,,71,71,49,,,,0");
+    }
+
+    [Fact]
+    public async Task Out_never_overwrites_the_records()
+    {
+        var run = await EvaluateAsync("--module", "last", "--out", PathOf("load.csv"));
+        (run.Code, run.Error.Contains("also the input", StringComparison.Ordinal)).ShouldBe((2, true), run.Error);
+    }
+
+    [Fact]
     public async Task Since_scores_only_the_time_after_the_training_period()
     {
         var run = await EvaluateAsync("--module", "last", "--since", "2025-11-03T00:00:00Z", "--json");
@@ -81,6 +106,8 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData("--json", 2, "requires --module NAME")]
     [InlineData("--module last --report missing/report.html", 2, "does not exist")]
     [InlineData("--module last --report load.csv", 2, "ends with .html")]
+    [InlineData("--module last --out forecasts.txt", 2, "must end with .csv, .parquet or .jsonl")]
+    [InlineData("--module last --out missing/forecasts.csv", 2, "Check that the directory exists")]
     [InlineData("--module last --every 0h", 2, "--every 0h")]
     [InlineData("--module last --page day.html", 2, "--page requires --data")]
     [InlineData("--module last --data measurements", 2, "--records cannot be combined with --data")]

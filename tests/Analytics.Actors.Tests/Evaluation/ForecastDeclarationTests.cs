@@ -38,6 +38,8 @@ public class ForecastDeclarationTests
     [InlineData("""{ "values": "next", "of": "kw", "horizon": 0 }""", "LOAD", "horizon")]
     [InlineData("""{ "values": "next", "of": "kw", "horizon": 1001 }""", "LOAD", "horizon")]
     [InlineData("""{ "values": "next", "of": "kw" }""", "PARAMETERS", "shape \"grid\"")]
+    [InlineData("""{ "values": "next", "of": "kw", "mean": 1 }""", "LOAD", "mean")]
+    [InlineData("""{ "values": "next", "of": "kw", "quantiles": "next" }""", "LOAD", "a field of its own")]
     [InlineData("true", "LOAD", "forecast")]
     public void An_invalid_declaration_is_rejected(string forecast, string topic, string message)
     {
@@ -57,4 +59,24 @@ public class ForecastDeclarationTests
     [InlineData("""{"other": [1]}""", null)]
     public void A_result_gives_one_value_per_period_of_the_horizon(string result, double[]? expected) =>
         Assert.Equal(expected, ForecastValues.Read(Encoding.UTF8.GetBytes(result), new ForecastConfiguration("next", "kw") { Horizon = 3 }));
+
+    [Theory]
+    [InlineData("""{"q": {"0.9": [3, 4], "0.10": 1, "0.1": [7, 7], ".5": [[1, 1], null]}}""", "0.1: 1 NaN; 0.5: 2 NaN; 0.9: 3 4")]
+    [InlineData("""{"q": {"0": [1], "1": [1], "90": [1], "p90": [1], "NaN": [1], "0.2": {"0.3": [1]}, "0.4": "x", "0.6": [1, 2, [3]], "0.7": [5]}}""",
+        "0.6: 1 2; 0.7: 5 NaN")]
+    [InlineData("""{"other": {"q": {"0.5": [1]}}, "q": [1, 2]}""", "")]
+    [InlineData("{}", "")]
+    public void Quantiles_are_read_by_level(string result, string expected)
+    {
+        var levels = ForecastValues.ReadQuantiles(Encoding.UTF8.GetBytes(result), new ForecastConfiguration("next", "kw") { Horizon = 2, Quantiles = "q" });
+        string.Join("; ", levels.Select(level => FormattableString.Invariant($"{level.Key}: {level.Value[0]} {level.Value[1]}"))).ShouldBe(expected);
+    }
+
+    [Fact]
+    public void Only_a_separate_mean_changes_the_stored_form_of_forecasts()
+    {
+        static uint Hash(string keys) => Read($$"""{ {{keys}} "values": "next", "of": "kw" }""").Configuration!.Modules["m"].Forecast!.Hash;
+        Hash(""" "mean": "next", "quantiles": "q", """).ShouldBe(Hash(""));
+        Hash(""" "mean": "expected", """).ShouldNotBe(Hash(""));
+    }
 }

@@ -79,6 +79,20 @@ public class ForecastLedgerTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void The_declared_mean_is_scored_by_rmse_across_a_restart()
+    {
+        var pipeline = Build(horizon: 3, window: 2).Replace("\"values\":", "\"mean\": \"expected\", \"values\":", StringComparison.Ordinal);
+        var node = new CoreNode(pipeline).Module("m", _ => CoreNode.Result("""{"next": [9, 9, 9], "expected": [13, null, 7]}"""));
+        Feed(node, 0, 4);
+        node.Restart();
+        Feed(node, 4, 8);
+        // The origins 1 to 5 have 5, 4 and 3 final values at the three lead times.
+        var errors = Totals(node)!.Scores.All;
+        (errors.Count, errors.Mae, errors.Bias).ShouldBe((12, 1, -1));
+        (errors.Mean.Count, errors.Mean.Rmse, errors.Mean.Bias).ShouldBe((8, 3, (5 * 3 - 3 * 3) / 8.0));
+    }
+
+    [Fact]
     public void A_changed_declaration_restarts_the_scores_and_another_change_of_the_pipeline_keeps_them()
     {
         var node = new CoreNode(Build(horizon: 1, window: 2)).Module("m", _ => Constant(11, 2));

@@ -100,6 +100,37 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
     });
 
     [Fact]
+    [Trait("Tier", "Full")]
+    public async Task After_a_reload_the_scores_of_the_old_version_are_not_shown()
+    {
+        var declared = JsonNode.Parse(ForecastWorkload.Pipeline)!;
+        declared["modules"]![Module]!["code"] = "python:model:forecast";
+        var file = Path.Combine(folder, "model.py");
+        await File.WriteAllTextAsync(file, Model);
+        var pipeline = PipelineFiles.Valid(declared.ToJsonString());
+        using var broker = LiveNode.StartBroker(pipeline);
+        await using var platform = new Platform(broker, pipeline);
+        await using var node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder) with { Code = new() { Folders = [folder] } }, pipeline);
+        await node.StartAsync();
+        await node.WaitReadyAsync();
+        foreach (var row in rows) await platform.SendAsync(Topic, row.ToJson());
+        await platform.ReadAsync(pipeline.Modules[Module].OutputTopic, rows.Count);
+        (await CountsAsync()).ShouldAllBe(count => count > 0);
+
+        (await CommandRun.AtAsync(node, "modules", "reload", Module)).Code.ShouldBe(0);
+        (await CountsAsync()).ShouldAllBe(count => count > 0, "The code is unchanged.");
+        await File.WriteAllTextAsync(file, Model.Replace("/ 7", "/ 8", StringComparison.Ordinal));
+        (await CommandRun.AtAsync(node, "modules", "reload", Module)).Code.ShouldBe(0);
+        (await CountsAsync()).ShouldBe([0, 0]);
+
+        async Task<long[]> CountsAsync() =>
+        [
+            (long)(await node.ReadAsync("/api/v1/modules"))[0]!["scores"]!["count"]!,
+            (long)(await node.ReadAsync("/api/v1/station?id=B"))["modules"]![0]!["scores"]!["count"]!,
+        ];
+    }
+
+    [Fact]
     public void The_cluster_adds_up_the_scores_of_the_newest_version()
     {
         static JsonObject Node(string version, long sinceMs, ForecastScores scores) => ScoreJson.Of("kw", new VersionScores(version, sinceMs, scores));
@@ -107,8 +138,10 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
             Node("old", 1, ForecastScores.Of(99, 99, 0)), ScoreJson.Of("kw", null),
             Node("new", 7, ForecastScores.Of(12, 14, 10)), Node("new", 5, ForecastScores.Of(24, double.NaN, 30))]);
         merged.ToJsonString().ShouldBe("""
-            {"of":"kw","version":"new","since":5,"count":2,"mae":4,"wape":0.2,"bias":-2,"mean_actual":20,"skill":0.5,
-            "yesterday":{"count":1,"mae":4,"wape":0.4,"bias":4,"mean_actual":10},"beside_yesterday":{"count":1,"mae":2,"wape":0.2,"bias":2,"mean_actual":10}}
+            {"of":"kw","version":"new","since":5,"count":2,"mae":4,"wape":0.2,"bias":-2,"mean_actual":20,
+            "mean_count":2,"rmse":4.47213595499958,"mean_bias":-2,"skill":0.5,
+            "yesterday":{"count":1,"mae":4,"wape":0.4,"bias":4,"mean_actual":10,"mean_count":1,"rmse":4,"mean_bias":4},
+            "beside_yesterday":{"count":1,"mae":2,"wape":0.2,"bias":2,"mean_actual":10,"mean_count":1,"rmse":2,"mean_bias":2}}
             """.ReplaceLineEndings(""));
     }
 
@@ -116,7 +149,8 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
     {
         string[] parts = ["yesterday", "beside_yesterday"];
         foreach (var (actual, expected) in parts.Select(part => (live[part]!, backtest[part]!)).Append((live, backtest)))
-            foreach (var name in (string[])["count", "mae", "wape", "bias"]) ((double)actual[name]!).ShouldBe((double)expected[name]!, 1e-9, name);
+            foreach (var name in (string[])["count", "mae", "wape", "bias", "rmse", "mean_bias"])
+                ((double)actual[name]!).ShouldBe((double)expected[name]!, 1e-9, name);
         ((double)live["skill"]!).ShouldBe((double)backtest["skill"]!, 1e-9);
     }
 

@@ -20,8 +20,7 @@ public class ForecastEvaluationTests(ITestOutputHelper output)
         mae[0].ShouldBeLessThanOrEqualTo(28.9);
         wape[0].ShouldBeLessThanOrEqualTo(0.67);
 
-        // Medians underestimate, and this limits the bias. The forecast from the previous day has no such bias.
-        report.Rows[0].Values[2].ShouldBeInRange(-0.15, 0);
+        report.Rows[0].Values[2].ShouldBe(0, 0.05);
         report.Rows[2].Values[2].ShouldBe(0, 0.03);
 
         // The naive forecasts match the published results for the same data, which confirms the evaluation protocol.

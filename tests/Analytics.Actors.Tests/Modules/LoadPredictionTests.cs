@@ -20,12 +20,15 @@ public class LoadPredictionTests
             {"gridCapacity": 630, "sendTime": {{Times("2023-04-01 00:00:00", 168)}}, "outputPowerPerStationAvg": {{Numbers(168, 12.5)}}}
             """)!.Value;
         result.GetProperty("loadForecast").EnumerateArray().Select(value => value.GetDouble()).ShouldBe(Enumerable.Repeat(12.5, 24));
+        result.GetProperty("loadMean").GetRawText().ShouldBe(Numbers(24, 12.5));
+        result.GetProperty("loadQuantiles").EnumerateObject().Select(level => (level.Name, level.Value.GetRawText()))
+            .ShouldBe([("0.1", Numbers(24, 12.5)), ("0.5", Numbers(24, 12.5)), ("0.9", Numbers(24, 12.5))]);
         var times = result.GetProperty("forecastTime").EnumerateArray().Select(value => value.GetString()).ToList();
         times.Count.ShouldBe(24);
         times[0].ShouldBe("2023-04-08 00:00:00");
         times[23].ShouldBe("2023-04-08 23:00:00");
         result.GetProperty("unit").GetString().ShouldBe("kW");
-        result.GetProperty("method").GetString().ShouldBe("analog-day-median/1");
+        result.GetProperty("method").GetString().ShouldBe("analog-days/2");
         result.GetProperty("historyHours").GetInt32().ShouldBe(168);
         result.GetProperty("forecastEnergyKwh").GetDouble().ShouldBe(300);
         result.GetProperty("forecastPeakKw").GetDouble().ShouldBe(12.5);

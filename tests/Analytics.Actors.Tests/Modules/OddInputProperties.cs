@@ -12,7 +12,7 @@ public class OddInputProperties
     [
         "sendTime", "outputPowerPerStationAvg", "outputPowerPerGunAvg", "date", "isHoliday", "isWeekend", "gridCapacity", "gunNum",
         "car_price", "device_host_dcdc", "device_host_acdc", "car_order", "loadForecast", "gridCapacityKw", "peakPowerKw",
-        "gunUtilisation", "equipmentAtWorkShare", "energyKwh", "status", "availability", "attempts",
+        "gunUtilisation", "equipmentAtWorkShare", "energyKwh", "status", "availability", "attempts", "loadMean",
     ];
 
     private static readonly Gen<string> Leaf = Gen.Elements(

@@ -65,6 +65,10 @@ public class StationGuidanceTests
     }
 
     [Fact]
+    public void The_expected_load_is_the_mean_if_the_forecast_has_one() =>
+        Reasons(Call("""{"loadForecast": [0, 0, 0], "loadMean": [15, 15, 15], "gridCapacityKw": 60}"""))[0].ShouldBe(("spare-power", 30));
+
+    [Fact]
     public void Without_a_grid_capacity_the_peak_of_the_window_is_used()
     {
         var reasons = Reasons(Call("""{"loadForecast": [15, 15, 15], "gridCapacityKw": null, "peakPowerKw": 60}"""));

@@ -79,7 +79,8 @@ export function chartsOf(courses) {
 
 // A result with one course only is a forecast; it continues the measured one that its module reads.
 export function forecastOf(members) {
-  const courses = coursesOf(members);
+  // The mean of load_prediction accompanies its median, and is not a second plan.
+  const courses = coursesOf(members).filter(course => course.name !== "loadMean" || !members.loadForecast);
   return courses.length === 1 && !courses[0].stacked ? { ...courses[0], expected: true } : null;
 }
 

@@ -127,6 +127,8 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
 
         var text = parse.GetValue(json) ? Rendering.Tables.Json(EvaluationJson.Of(results)) : EvaluationText.Of(results, parse.GetValue(stations));
         await output.WriteLineAsync(text).ConfigureAwait(false);
+        foreach (var warning in results.Where(_ => parse.GetValue(json)).SelectMany(EvaluationTables.Warnings))
+            await error.WriteLineAsync(Rendering.Tables.Visible(warning)).ConfigureAwait(false);
         await error.WriteAsync(summary.ToString()).ConfigureAwait(false);
         if (reportFile is not null) await File.WriteAllTextAsync(reportFile, EvaluationReport.Of(results, run.Summary), cancellation).ConfigureAwait(false);
         if (file is { Rows: > 0 })

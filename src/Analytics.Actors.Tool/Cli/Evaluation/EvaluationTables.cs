@@ -46,7 +46,9 @@ internal static class EvaluationTables
         if (periods == 0) yield break;
         if (module.Forecast.Mean is { } mean)
             yield return $"RMSE, MEAN BIAS and daily energy score \"{mean}\". MAE, WAPE and BIAS per period score \"{module.Forecast.Values}\".";
-        foreach (var line in MissingScores(module).Concat(SummaryTables.BetterBaselines(module))) yield return line;
+        foreach (var line in SummaryTables.BetterBaselines(module).Concat(Warnings(module))) yield return line;
+        if (scores.Details.Days.All.Count == 0 && scores.PeriodsPerDay > 0 && module.Forecast.Horizon >= scores.PeriodsPerDay)
+            yield return "Daily energy is not scored, because no day has both a forecast and a measured value for each period.";
     }
 
     public static string ComparisonTitle(IReadOnlyList<ModuleEvaluation> modules) =>
@@ -99,16 +101,15 @@ internal static class EvaluationTables
     private static string Units(ModuleEvaluation module) =>
         $"Errors are in {module.Unit.Text}" + (module.Scores.Details.Days.All.Count > 0 ? $", and those of daily energy in {module.Unit.DailyText}" : "");
 
-    private static IEnumerable<string> MissingScores(ModuleEvaluation module)
+    /// <summary>Returns a warning for each declared field that the results lack.</summary>
+    public static IEnumerable<string> Warnings(ModuleEvaluation module)
     {
         var (forecast, details) = (module.Forecast, module.Scores.Details);
         var periods = details.Periods.All;
         if (periods.Count - periods.Mean.Count is > 0 and var withoutMean)
-            yield return $"Warning: {Count(withoutMean)} scored periods have no number in \"{forecast.Mean}\". RMSE and daily energy leave them out.";
-        if (forecast.Quantiles is { } field && details.Quantiles.Count == 0)
-            yield return $"Warning: No quantile was scored. \"{field}\" must map levels between 0 and 1 to lists, such as {{\"0.9\": [4.5, 7]}}.";
-        if (details.Days.All.Count == 0 && module.Scores.PeriodsPerDay is > 0 and var perDay && forecast.Horizon >= perDay)
-            yield return "Daily energy is not scored, because no day has both a forecast and a measured value for each period.";
+            yield return $"Warning: {Count(withoutMean)} scored periods of {module.Name} have no number in \"{forecast.Mean}\". RMSE and daily energy leave them out.";
+        if (forecast.Quantiles is { } field && periods.Count > 0 && details.Quantiles.Count == 0)
+            yield return $"Warning: No quantile of {module.Name} was scored. \"{field}\" must map levels between 0 and 1 to lists, as in {{\"0.9\": [4, 7]}}.";
     }
 
     private static string[] Cells(ForecastScores scores) =>

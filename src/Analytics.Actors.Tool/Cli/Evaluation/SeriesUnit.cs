@@ -12,7 +12,7 @@ internal sealed partial record SeriesUnit(string Series, string? Name, bool IsAm
     private const int NameLengthMax = 20;
 
     /// <summary>The unit of the daily energy, or null if it is unknown.</summary>
-    public string? DailyName => Name is null || IsAmount ? Name : Name.EndsWith('W') ? Name + "h" : Name + " x h";
+    public string? DailyName => Name is null ? null : Name.EndsWith('W') ? Name + "h" : IsAmount ? Name : Name + " x hours";
 
     public string Text => Name ?? $"the unit of {Series}";
 

@@ -12,7 +12,8 @@ internal static class OcppModules
         if (views.Contains(Availability))
             yield return ("reliability", Module([Availability, Attempts]).With("trigger", Trigger(Availability)).NewLine().With("history", "400d").Block());
         if (!views.Contains(Power)) yield break;
-        var forecast = new DeclaredValue.ObjectBuilder().With("values", "loadForecast").With("of", "outputPowerPerGunAvg").Inline();
+        var forecast = new DeclaredValue.ObjectBuilder().With("values", "loadForecast").With("mean", "loadMean").With("quantiles", "loadQuantiles")
+            .With("of", "outputPowerPerGunAvg").Inline();
         yield return ("load_prediction", Module([Power], Power).With("forecast", forecast).NewLine().With("history", "90d").Block());
         yield return ("evaluation_model", Module([Power, Orders, Availability], Power).With("trigger", Trigger(Power, Orders)).Block());
         yield return ("SOH_model", Module([Power, Errors, Availability], Power).With("code", "python:SOH_model:health").Block());

@@ -1,0 +1,38 @@
+namespace Analytics.Actors.Samples;
+
+/// <summary>Finds the hours in which a station's data collector was down. Such an outage arrives as a run of zeros.</summary>
+internal static class CollectorOutages
+{
+    private const int Day = 24;
+    private const double LogProbabilityMax = -20;
+
+    /// <summary>
+    /// Replaces improbable runs of zeros by NaN. The probability of a run is estimated from how often the same hours are zero on other days. A run
+    /// that has not ended is kept, because the station may be out of service.
+    /// </summary>
+    /// <param name="kw">Hourly values, oldest first.</param>
+    public static void Remove(Span<double> kw)
+    {
+        Span<int> known = stackalloc int[Day], zeros = stackalloc int[Day];
+        for (var hour = 0; hour < kw.Length; hour++)
+        {
+            if (!double.IsNaN(kw[hour])) known[hour % Day]++;
+            if (kw[hour] == 0) zeros[hour % Day]++;
+        }
+
+        for (var start = 0; start < kw.Length; start++)
+        {
+            var length = kw[start..].IndexOfAnyExcept(0.0);
+            if (length < 0) return;
+            var logProbability = 0.0;
+            for (var offset = 0; offset < Math.Min(length, Day); offset++)
+            {
+                var (hour, inRun) = ((start + offset) % Day, (length - offset + Day - 1) / Day);
+                logProbability += inRun * Math.Log((zeros[hour] - inRun + 0.5) / (known[hour] - inRun + 1));
+            }
+
+            if (logProbability < LogProbabilityMax) kw.Slice(start, length).Fill(double.NaN);
+            start += length;
+        }
+    }
+}
