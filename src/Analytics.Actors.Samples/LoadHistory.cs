@@ -19,7 +19,8 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
     /// The number of newest hours whose load is probably still incomplete. A table reports a session only when it has ended, so a busy charger looks
     /// idle in those hours. The number is twice the mean delay with which energy has been reported.
     /// </summary>
-    public int IncompleteHours => TotalKwh > 0 && DelayedKwh / TotalKwh is var delay and > 0.05 ? (int)Math.Min(Math.Ceiling(2 * delay), IncompleteHoursMax) : 0;
+    public int IncompleteHours =>
+        TotalKwh > 0 && DelayedKwh / TotalKwh is var delay and > 0.05 ? (int)Math.Min(Math.Ceiling(2 * delay), IncompleteHoursMax) : 0;
 
     /// <summary>Adds an hourly grid to the stored history. The grid's values replace the stored values of the same hours.</summary>
     /// <param name="newest">The start of the grid's newest hour, or null if the grid's times are unknown. The stored history is then not used.</param>

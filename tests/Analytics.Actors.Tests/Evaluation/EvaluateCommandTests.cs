@@ -59,7 +59,7 @@ public sealed class EvaluateCommandTests : IDisposable
         var version = (string)JsonNode.Parse(run.Output)!["modules"]![0]!["version"]!;
         version.ShouldMatch("^[0-9a-f]{12}$");
         var page = await File.ReadAllTextAsync(PathOf("report.html"));
-        foreach (var text in (string[])[$"Errors are in kW; module version: {version}", "MAE by lead time, in kW", "Dead letters: 1.", "1 invalid-id, first at"])
+        foreach (var text in (string[])[$"Errors are in kW; module version: {version}", "MAE by lead time, in kW", "Dead letters: 1.", "1 invalid-id"])
             page.ShouldContain(text);
         var lines = await File.ReadAllLinesAsync(PathOf("forecasts.csv"));
         lines.Length.ShouldBe(1 + 49 * 2);

@@ -44,7 +44,8 @@ public class AnalogDaysTests
         var random = new Random(1);
         var load = Days(128, (_, hour) => random.NextDouble() * (10 + hour));
         var pairs = Enumerable.Range(28, 100).Select(day => (Forecast: Forecast(load[((day - 28) * 24)..(day * 24)]), Day: day))
-            .SelectMany(one => Enumerable.Range(0, 24).Select(hour => (Low: one.Forecast.Low[hour], High: one.Forecast.High[hour], Kw: load[one.Day * 24 + hour])))
+            .SelectMany(one => Enumerable.Range(0, 24)
+                .Select(hour => (Low: one.Forecast.Low[hour], High: one.Forecast.High[hour], Kw: load[one.Day * 24 + hour])))
             .ToList();
         pairs.Average(pair => pair.Kw < pair.Low ? 1 : 0).ShouldBe(0.1, 0.04);
         pairs.Average(pair => pair.Kw > pair.High ? 1 : 0).ShouldBe(0.1, 0.04);

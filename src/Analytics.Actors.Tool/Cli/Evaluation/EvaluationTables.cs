@@ -107,7 +107,7 @@ internal static class EvaluationTables
         var (forecast, details) = (module.Forecast, module.Scores.Details);
         var periods = details.Periods.All;
         if (periods.Count - periods.Mean.Count is > 0 and var withoutMean)
-            yield return $"Warning: {Count(withoutMean)} scored periods of {module.Name} have no number in \"{forecast.Mean}\". RMSE and daily energy leave them out.";
+            yield return $"Warning: {Count(withoutMean)} periods of {module.Name} have no number in \"{forecast.Mean}\". RMSE and daily energy omit them.";
         if (forecast.Quantiles is { } field && periods.Count > 0 && details.Quantiles.Count == 0)
             yield return $"Warning: No quantile of {module.Name} was scored. \"{field}\" must map levels between 0 and 1 to lists, as in {{\"0.9\": [4, 7]}}.";
     }
