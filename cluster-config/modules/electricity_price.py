@@ -12,7 +12,7 @@ Melbourne's 37 stations, last fifth of the hours, drivers who answer as assumed:
 the days' largest loads are 4 % lower (``./analytics evaluate --data DIR --module electricity_price``).
 
 It reads ``car_price``; ``outputPowerPerStationAvg`` or else ``outputPowerPerGunAvg``, and ``sendTime``, of the last seven days; and where they
-are there ``loadForecast`` of load_prediction and ``pvForecast`` of pv_prediction.
+are there ``loadMean`` (or else ``loadForecast``) of load_prediction and ``pvForecast`` of pv_prediction.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from typing import Any, Dict, List, Optional, Union
 
 from analytics_actors import NoResult
 from analytics_actors.grids import hourly
+from expected_load import expected_load
 
 
 @dataclass(frozen=True)
@@ -57,7 +58,7 @@ def fees(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
     known = _by_hour(totals if any(kw is not None for kw in totals) else [sum(row) if row else None for row in by_gun], times)
     if min(map(len, known)) == 0:
         return NoResult(f"only {sum(map(len, known))} hours of measured load are available; pricing requires a value for each hour of the day")
-    for hour, forecast in enumerate(_by_hour(module_input.get("loadForecast"), module_input.get("forecastTime"))):
+    for hour, forecast in enumerate(_by_hour(expected_load(module_input), module_input.get("forecastTime"))):
         known[hour] += forecast
     # The hours beside it count too, and large loads more, as they make the peaks.
     load = [_mean([kw * kw for beside in (-1, 0, 1) for kw in known[(hour + beside) % 24]]) ** 0.5 for hour in range(24)]

@@ -2,27 +2,8 @@
 
 It returns no result, with the reason, if prices, load, times or a battery are missing.
 
-The plan is for 24 hours. Its limits hold for any load, and a station's controller follows them by three rules. The newest plan
-that has the running hour in ``planTime`` counts.
-
-1. While the battery is below ``chargeToSocPercent`` of the hour, it charges with ``batteryPowerMaxKw``, or with what the load
-   leaves of ``gridCapacityKw`` where that is less.
-2. While it is above ``dischargeToSocPercent`` of the hour, it gives what the load takes, up to ``batteryPowerMaxKw``. (Where feeding in
-   is allowed, and above ``feedInToSocPercent``, it gives ``batteryPowerMaxKw`` whatever the load is, but feeds in no more than
-   ``gridCapacityKw``. Else that member is null.)
-3. Between the two it rests.
-
-Members of the result, beside those limits; lists have a value an hour:
-
-- ``planTime``: the start of each hour, ``yyyy-MM-dd HH:mm:ss`` in the zone of the input's own times;
-- ``batteryPowerKw``: above 0 the battery gives, below 0 it charges, as in ``batteryGroupOutPower``; ``socPercent``: state of charge at
-  the hour's end; ``loadKw``, less the expected solar power; ``gridPowerKw`` = loadKw - batteryPowerKw. All are means over the days that may come (see below);
-- ``price`` of a kWh from the grid; ``costWithoutBattery`` = sum of loadKw x price; ``cost``: the same with the battery, and its wear;
-- ``storedValueChange``: what the battery holds more at the end than now, at what it costs to buy that in the cheapest hour;
-- ``saving`` = costWithoutBattery - cost + storedValueChange, all in the currency of the fees;
-- ``batteryCapacityKwh``, ``batteryPowerMaxKw``; ``gridCapacityKw``: null where no limit is known; ``socStartPercent``: null where no
-  state of charge was sent, then the means begin with an empty battery;
-- ``method``: changed whenever the plan for an equal input would.
+The plan is for 24 hours, and its limits hold for any load. docs/shipped-modules.md describes the controller's rules and the result's fields.
+battery_controller.py models that controller, peak_shaving.py chooses the import limit and the reserve, and battery_history.py tracks the billed peak.
 
 How it plans: nobody knows the load of an hour, but what it may be. Half of the weight has what that hour held on each of the last
 seven days, and the forecast; the other half has what any hour of the last day held. From the last hour back to the first, each part
@@ -32,7 +13,7 @@ values at its end, whatever the tariff is.
 
 What it reads, and what it does without:
 
-- ``loadForecast``, ``forecastTime`` of load_prediction; ``pvForecast``, ``pvForecastTime`` of pv_prediction;
+- ``loadMean`` or else ``loadForecast``, ``forecastTime`` of load_prediction; ``pvForecast``, ``pvForecastTime`` of pv_prediction;
 - ``outputPowerPerStationAvg`` or else ``outputPowerPerGunAvg``, and ``sendTime``, of SCHEDULE-STATION-REALTIME-DATA. Without them the load
   may be nothing, the forecast (twice as likely), or twice the forecast: the plan then saves a little less, and tells too little of it;
 - ``car_price``: the electricity fees are taken for what the station itself pays. A half hour without one has that of the half hour
@@ -45,15 +26,19 @@ What it reads, and what it does without:
 from __future__ import annotations
 
 import math
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Tuple, Union, cast
 
-from analytics_actors import NoResult
+import battery_history
+from analytics_actors import NoResult, State
 from analytics_actors.grids import hourly
+from battery_controller import Rules, Site, expected_flows, for_basic_controllers
+from expected_load import expected_load
+from peak_shaving import Billing, Shaving, shave
 
-METHOD = "value-of-stored-energy/2"
+METHOD = "value-of-stored-energy/3"
 
 HOURS = 24
 DAYS_BACK = 7
@@ -79,8 +64,12 @@ class Battery:
 
     capacityKwh: Optional[float] = None
     powerKw: Optional[float] = None
+    demandChargePerKw: Optional[float] = None
+    billingDay: Optional[int] = None
 
     def __post_init__(self) -> None:
+        _check("demandChargePerKw", self.demandChargePerKw, 0, NUMBER_MAX)
+        _check("billingDay", self.billingDay, 1, 31)
         _check("capacityKwh", self.capacityKwh, CAPACITY_MIN, NUMBER_MAX)
         _check("powerKw", self.powerKw, CAPACITY_MIN, NUMBER_MAX)
 
@@ -106,8 +95,14 @@ class Settings:
     #: ASSUMED, like the pipeline's code table of this name: the kind of tariff behind each code of ``feeNo``.
     tariffKinds: Dict[str, str] = field(
         default_factory=lambda: {"00": "sharp", "01": "peak", "02": "flat", "03": "ebb", "04": "other"})
+    #: The price per kW of the highest import in a billing period.
+    demandChargePerKw: float = 0.0
+    #: The day of the month on which a billing period starts.
+    billingDay: int = 1
 
     def __post_init__(self) -> None:
+        _check("demandChargePerKw", self.demandChargePerKw, 0, NUMBER_MAX)
+        _check("billingDay", self.billingDay, 1, 31)
         _check("capacityKwh", self.capacityKwh, CAPACITY_MIN, NUMBER_MAX)
         _check("powerKw", self.powerKw, CAPACITY_MIN, NUMBER_MAX)
         _check("efficiency", self.efficiency, 0.1, 1)
@@ -134,6 +129,8 @@ class Loads(NamedTuple):
     mean: float
     #: What the sun is expected to give in each hour: the days are without it already, any hour's load is not.
     solar: List[float] = [0.0] * HOURS
+    #: The measured load of the hours before ``start``, oldest first.
+    history: Sequence[Optional[float]] = ()
 
 
 class Storage(NamedTuple):
@@ -145,15 +142,9 @@ class Storage(NamedTuple):
     soc_percent: Optional[float]
 
 
-class Limits(NamedTuple):
-    """What holds in an hour, as states of charge in percent: the first is the lowest, the last the highest."""
-
-    charge_to: float
-    discharge_to: float
-    feed_in_to: float
-
-
-def plan(station_id: str, module_input: Dict[str, Any], settings: Settings = Settings()) -> Union[Dict[str, Any], NoResult]:
+def plan(
+    station_id: str, module_input: Dict[str, Any], settings: Settings = Settings(), state: Optional[State] = None,
+) -> Union[Dict[str, Any], NoResult]:
     """The plan of one station: see the module's description."""
     loads = _loads(hourly(module_input))
     if loads is None:
@@ -166,15 +157,32 @@ def plan(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
     if storage is None:
         return NoResult("the battery's capacity is unknown; set capacityKwh in the settings, or provide device_storage and a load above 0")
     grid_kw = _positive(module_input.get("gridCapacityKw")) or _positive(module_input.get("gridCapacity")) or math.inf
+    site = Site(storage.capacity_kwh, storage.power_kw, settings.efficiency, settings.socMinPercent, settings.socMaxPercent, grid_kw)
+    state = {} if state is None else state
+    billing = _billing(state, site, loads, storage.soc_percent, settings, settings.batteries.get(station_id) or Battery())
+    soc = battery_history.soc_at_start(state, loads.start, storage.soc_percent)
+    soc = site.soc_min if soc is None else soc
     # What a stored kWh costs; where the price is below 0, losing energy earns nothing.
     buys = [max(price, price / settings.efficiency) for price in prices]
-    limits = _limits(loads, prices, buys, storage, grid_kw, settings)
-    return _result(loads, prices, min(buys), storage, grid_kw, limits, settings)
+    shaving = shave(site, loads.days, soc, billing, buys, [price - settings.wearPerKwh for price in prices], PARTS)
+    limits = for_basic_controllers(site, _limits(loads, prices, buys, storage, shaving, settings), soc, loads.days)
+    battery_history.remember(state, loads.start, storage.soc_percent, limits if billing else None, loads.solar)
+    return _result(loads, prices, min(buys), storage, site, limits, billing, settings)
+
+
+def _billing(state: Dict[str, Any], site: Site, loads: Loads, soc: Optional[float], settings: Settings, own: Battery) -> Optional[Billing]:
+    """Return None if the station pays no demand charge."""
+    charge = settings.demandChargePerKw if own.demandChargePerKw is None else own.demandChargePerKw
+    if charge == 0:
+        return None
+    since, until = battery_history.billing_period(loads.start, own.billingDay or settings.billingDay)
+    peak = battery_history.update_peak(state, site, loads.start, soc, loads.history, loads.solar, since)
+    return Billing(charge, peak, math.ceil((until - loads.start) / battery_history.HOUR))
 
 
 def _limits(
-    loads: Loads, prices: List[float], buys: List[float], storage: Storage, grid_kw: float, settings: Settings,
-) -> List[Limits]:
+    loads: Loads, prices: List[float], buys: List[float], storage: Storage, shaving: Shaving, settings: Settings,
+) -> List[Rules]:
     """
     Goes back from the end, with the value of a kWh in each part of the battery. The values rise: the part that is filled last
     comes first.
@@ -188,33 +196,44 @@ def _limits(
         solar: _shares([(weight_of_days / len(loads.any_hour), max(0.0, load - solar)) for load in loads.any_hour], parts_per_kwh, most)
         for solar in set(loads.solar)
     }
-    expected = _mean(loads.days)
+    days = [(weight, [max(0.0, load) for load in day]) for weight, day in loads.days]
+    surpluses = [(weight, [min(storage.power_kw, max(0.0, -load)) for load in day]) for weight, day in loads.days]
+    expected, surplus = _mean(days), _mean(surpluses)
+    # Storing solar power forgoes its feed-in revenue.
+    solar_cost = max(0.0, settings.feedInPrice or 0.0) / settings.efficiency
     # Values are sums: two that should be equal differ by less than this.
     same = 1e-9 * max(map(abs, buys))
 
-    limits: List[Limits] = []
+    limits: List[Rules] = []
     # At the end a kWh is worth what it costs to buy it again.
     cheapest = min(buys)
     values = [cheapest] * PARTS
     for ahead in range(2 * HOURS - 1, -1, -1):
         hour = ahead % HOURS
-        buy = buys[hour]
+        buy = max(buys[hour], solar_cost) if surplus[hour] > expected[hour] else buys[hour]
         sell = prices[hour] - settings.wearPerKwh
         feed_in = -math.inf if settings.feedInPrice is None else min(sell, settings.feedInPrice - settings.wearPerKwh)
         if ahead < HOURS:
             # Where it makes no difference, nothing is bought, but what is there is given: a later load may not come.
             cautious = buy + CAUTION * (buy - cheapest)
-            limits.append(Limits(*[
-                settings.socMinPercent + (PARTS - bisect_right(values, price + same)) * percent for price in (cautious, sell, feed_in)
-            ]))
-            shares = _shares([(weight, day[hour]) for weight, day in loads.days], parts_per_kwh, most)
+            worth = [a + b for a, b in zip(values, shaving.values[hour])]
+            charge_to, discharge_to, feed_in_to, store_solar_to, for_peaks = [settings.socMinPercent + (PARTS - above) * percent for above in (
+                *[bisect_right(worth, price + same) for price in (cautious, sell, feed_in)],
+                bisect_left(worth, solar_cost - same), bisect_right(shaving.values[hour], 0.0))]
+            reserve = max(shaving.reserves[hour], min(charge_to, for_peaks))
+            feed_in_to = 100.0 if settings.feedInPrice is None else feed_in_to
+            limits.append(Rules(charge_to, discharge_to, feed_in_to, max(store_solar_to, charge_to, reserve), reserve, shaving.limits_kw[hour]))
+            shares = _shares([(weight, day[hour]) for weight, day in days], parts_per_kwh, most)
             shares = [a + b for a, b in zip(shares, usual_shares[loads.solar[hour]])]
         else:
             # The second day only tells what is worth keeping for it: there the expected load will do.
             shares = _shares([(1.0, expected[hour])], parts_per_kwh, most)
         if ahead > 0:
-            charge_kw = min(storage.power_kw, max(0.0, grid_kw - expected[hour]))
+            charge_kw = max(0.0, min(storage.power_kw - surplus[hour], shaving.limits_kw[min(ahead, HOURS - 1)] - expected[hour]))
             values = _bought(values, buy, min(float(PARTS), charge_kw * settings.efficiency * parts_per_kwh))
+            if surplus[hour] > 0:
+                stored = _shares([(weight, day[hour] * settings.efficiency) for weight, day in surpluses], parts_per_kwh, most)
+                values = _mean([(share, _bought(values, solar_cost, parts)) for parts, share in enumerate(stored) if share > 0])
             values = _given(values, sell, feed_in, shares, int(most))
     limits.reverse()
     return limits
@@ -269,22 +288,30 @@ def _shares(loads: Sequence[Tuple[float, float]], parts_per_kwh: float, most: fl
 
 
 def _result(
-    loads: Loads, prices: List[float], cheapest: float, storage: Storage, grid_kw: float, limits: List[Limits], settings: Settings,
+    loads: Loads, prices: List[float], cheapest: float, storage: Storage, site: Site, limits: List[Rules], billing: Optional[Billing],
+    settings: Settings,
 ) -> Dict[str, Any]:
     start_soc = settings.socMinPercent if storage.soc_percent is None else storage.soc_percent
-    followed = [(weight, _follow(day, start_soc, limits, storage, grid_kw, settings)) for weight, day in loads.days]
-    charged, given, fed_in, socs = (_mean([(weight, lists[which]) for weight, lists in followed]) for which in range(4))
-    load = _mean(loads.days)
-    grid = [a + b - c for a, b, c in zip(load, charged, given)]
+    flows = expected_flows(site, limits, start_soc, loads.days)
+    load, charged, given, fed_in, socs = flows.load_kw, flows.charge_kw, flows.discharge_kw, flows.feed_in_kw, flows.soc
+    grid = [a + b - c - d for a, b, c, d in zip(load, charged, given, flows.solar_stored_kw)]
+    has_limit = billing is not None or site.grid_kw < math.inf
     without = sum([kw * price for kw, price in zip(load, prices)])
     cost = sum([(kw + fed) * price for kw, fed, price in zip(grid, fed_in, prices)])
     cost += sum(given) * settings.wearPerKwh - sum(fed_in) * (settings.feedInPrice or 0)
+    cost += sum(flows.solar_stored_kw) * max(0.0, settings.feedInPrice or 0.0)
     stored = (socs[-1] - start_soc) / 100 * storage.capacity_kwh * cheapest
     return {
         "planTime": [str(loads.start + timedelta(hours=hour)) for hour in range(HOURS)],
         "chargeToSocPercent": [round(hour.charge_to, 2) for hour in limits],
         "dischargeToSocPercent": [round(hour.discharge_to, 2) for hour in limits],
         "feedInToSocPercent": None if settings.feedInPrice is None else [round(hour.feed_in_to, 2) for hour in limits],
+        "storeSolarToSocPercent": [round(hour.store_solar_to, 2) for hour in limits],
+        "reserveSocPercent": [round(hour.reserve, 2) for hour in limits],
+        "gridImportLimitKw": [min(site.grid_kw, round(hour.import_limit_kw, 3)) for hour in limits] if has_limit else None,
+        "billedPeakKw": None if billing is None else round(billing.peak_kw, 3),
+        "limitExceededKwh": round(sum(flows.exceeded_kw), 3),
+        "solarStoredKw": [round(kw, 3) for kw in flows.solar_stored_kw],
         "batteryPowerKw": [round(b - a, 3) for a, b in zip(charged, given)],
         "socPercent": [round(soc, 2) for soc in socs],
         "loadKw": [round(kw, 3) for kw in load],
@@ -296,42 +323,16 @@ def _result(
         "saving": round(without - cost + stored, 4),
         "batteryCapacityKwh": round(storage.capacity_kwh, 3),
         "batteryPowerMaxKw": round(storage.power_kw, 3),
-        "gridCapacityKw": None if grid_kw == math.inf else grid_kw,
+        "gridCapacityKw": None if site.grid_kw == math.inf else site.grid_kw,
         "socStartPercent": storage.soc_percent,
         "method": METHOD,
     }
 
 
-def _follow(
-    day: List[float], soc: float, limits: List[Limits], storage: Storage, grid_kw: float, settings: Settings,
-) -> Tuple[List[float], List[float], List[float], List[float]]:
-    """What the three rules make of a day's load, hour by hour: charged, given, fed in (kW), state of charge at the end (%)."""
-    kwh = storage.capacity_kwh / 100
-    charged: List[float] = []
-    given: List[float] = []
-    fed_in: List[float] = []
-    socs: List[float] = []
-    for load, (charge_to, discharge_to, feed_in_to) in zip(day, limits):
-        charge = give = 0.0
-        if soc < charge_to:
-            charge = min(storage.power_kw, max(0.0, grid_kw - load), (charge_to - soc) * kwh / settings.efficiency)
-            soc += charge * settings.efficiency / kwh
-        elif soc > discharge_to:
-            give = min(storage.power_kw, load, (soc - discharge_to) * kwh)
-            if settings.feedInPrice is not None:
-                give = max(give, min(storage.power_kw, load + grid_kw, (soc - feed_in_to) * kwh))
-            soc -= give / kwh
-        charged.append(charge)
-        given.append(give)
-        fed_in.append(max(0.0, give - load))
-        socs.append(soc)
-    return charged, given, fed_in, socs
-
-
 def _mean(days: Sequence[Tuple[float, List[float]]]) -> List[float]:
     """Hour by hour, over the days with their weights."""
     total = sum([weight for weight, _ in days])
-    mean = [0.0] * HOURS
+    mean = [0.0] * len(days[0][1])
     for weight, day in days:
         share = weight / total
         mean = [a + share * b for a, b in zip(mean, day)]
@@ -341,7 +342,7 @@ def _mean(days: Sequence[Tuple[float, List[float]]]) -> List[float]:
 def _loads(module_input: Dict[str, Any]) -> Optional[Loads]:
     """None where no load or no time is known."""
     history, history_start = _history(module_input)
-    forecast = [_load(value) for value in _list(module_input.get("loadForecast"))[:HOURS]]
+    forecast = [_load(value) for value in expected_load(module_input)[:HOURS]]
     forecast_start = _time(_list(module_input.get("forecastTime"))[:1])
     # A new hour reaches this module before load_prediction has answered it: then the forecast is an hour late.
     starts = [time for time in (forecast_start, history_start) if time is not None]
@@ -372,15 +373,15 @@ def _loads(module_input: Dict[str, Any]) -> Optional[Loads]:
     for first in range(len(history) - HOURS, -1, -HOURS)[:DAYS_BACK]:
         days.append((1.0, complete(history[first:first + HOURS])))
     last_day = [load for load in history[-HOURS:] if load is not None]
-    return Loads(start, days or [(1.0, complete([]))], last_day or known, mean)
+    return Loads(start, days or [(1.0, complete([]))], last_day or known, mean, history=history)
 
 
 def _without_solar(loads: Loads, module_input: Dict[str, Any]) -> Loads:
-    """What the sun gives need not be bought; what it gives beyond the load is not counted."""
+    """Subtract the solar forecast from each day. A negative load is a surplus."""
     told = zip(_list(module_input.get("pvForecastTime")), _list(module_input.get("pvForecast")))
     by_hour = {_time([time]): _load(value) or 0.0 for time, value in told}
     solar = [by_hour.get(loads.start + timedelta(hours=hour), 0.0) for hour in range(HOURS)]
-    return loads._replace(solar=solar, days=[(weight, [max(0.0, a - b) for a, b in zip(day, solar)]) for weight, day in loads.days])
+    return loads._replace(solar=solar, days=[(weight, [a - b for a, b in zip(day, solar)]) for weight, day in loads.days])
 
 
 def _history(module_input: Dict[str, Any]) -> Tuple[List[Optional[float]], Optional[datetime]]:

@@ -97,7 +97,7 @@ class OperationOptimizationTest(unittest.TestCase):
         hours = [str(MIDNIGHT + timedelta(hours=hour)) for hour in range(24)]
         result = self.planned(station(NIGHT, 0, pvForecastTime=hours, pvForecast=[0.0] * 8 + [4.0] * 2 + [30.0] * 2 + [None] * 12), LOSSLESS)
         self.assertEqual([10] * 8 + [6] * 2 + [0] * 2 + [10] * 12, result["loadKw"])
-        self.assertEqual([6] * 2 + [0] * 2 + [10] * 2, result["batteryPowerKw"][8:14])
+        self.assertEqual([6] * 2 + [-10] * 2 + [10] * 2, result["batteryPowerKw"][8:14])
 
     def test_the_grid_connection_limits_charging(self) -> None:
         result = self.planned(station(NIGHT, 0, gridCapacityKw="12", gridCapacity=1000), LOSSLESS)

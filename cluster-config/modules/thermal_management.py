@@ -6,13 +6,14 @@ what the hour held on each of the last seven days, what any hour of the last day
 of them, the host's own thermostat helps out at full speed; the level is the one that takes the least energy over all of them.
 
 A host's controller follows two rules: the fan turns at ``coolingLevel`` of the hour (0 still, 1 full speed); from ``boostAtC`` on it turns
-at full speed until ``boostUntilC`` is reached. So no host passes its limit, whatever comes.
+at full speed until ``boostUntilC`` is reached. In hot air even full speed may not keep the limit: see ``sustainableLoadShare``.
 
 A host with the constants below, under the loads of Melbourne's 37 stations, last fifth of the hours: 21 % of the energy that the thermostat
 alone takes (``./analytics evaluate --data DIR --module thermal_management``). Fans that follow the temperature by themselves, close below the limit,
 need no plan.
 
-It reads ``device_host_dcdc``, ``outputPowerPerStationAvg`` or else ``outputPowerPerGunAvg``, and ``loadForecast`` and ``forecastTime`` of load_prediction.
+It reads ``device_host_dcdc``, ``outputPowerPerStationAvg`` or else ``outputPowerPerGunAvg``, ``stationTemp``, and ``loadMean`` (or else
+``loadForecast``) and ``forecastTime`` of load_prediction.
 """
 
 from __future__ import annotations
@@ -20,8 +21,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Dict, List, Optional, Union
 
+from air_temperature import air_of
 from analytics_actors import NoResult
 from analytics_actors.grids import hourly
+from expected_load import expected_load
 
 HOURS = 24
 # Of levels that take as much the first is chosen: the highest switches least.
@@ -37,7 +40,7 @@ class Settings:
     moduleKw: float = 40.0
     #: No host is to be warmer. Chargers begin to give less at 55 degrees (exicom.com/wiki/thermal-management-system).
     limitC: float = 55.0
-    #: The air that the fans take in.
+    #: The air that the fans take in, for a station that reports no stationTemp.
     airC: float = 30.0
     #: By how much a host at full load is warmer than the air, at full speed.
     fullLoadRiseC: float = 20.0
@@ -46,8 +49,9 @@ class Settings:
     stillAir: float = 0.1
 
     def __post_init__(self) -> None:
-        if self.airC + self.fullLoadRiseC > self.boostUntilC:
-            raise ValueError(f"a host reaches {self.airC + self.fullLoadRiseC:g} degrees at full load and fan speed; limitC must be at least 5 degrees higher")
+        hottest = self.airC + self.fullLoadRiseC
+        if hottest > self.limitC:
+            raise ValueError(f"a host reaches {hottest:g} degrees at full load and fan speed; limitC must be at least {hottest - self.limitC:g} degrees higher")
 
     @property
     def boostAtC(self) -> float:
@@ -62,7 +66,7 @@ def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
     """The levels of one station's hosts: see the module's description."""
     hosts = {host["hostCode"]: host.get("dcPower") or [] for host in module_input.get("device_host_dcdc") or []}
     capacity = settings.moduleKw * sum(map(len, hosts.values()))
-    times, forecast = module_input.get("forecastTime") or [], module_input.get("loadForecast") or []
+    times, forecast = module_input.get("forecastTime") or [], expected_load(module_input)
     past = _past(hourly(module_input))
     measured = [kw for kw in past if kw is not None]
     if capacity == 0:
@@ -70,13 +74,17 @@ def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
     if len(measured) < HOURS or len(forecast) < HOURS:
         return NoResult(f"{len(measured)} hours of measured load and {len(forecast)} of forecast are available; a plan requires {HOURS} of each")
 
+    air = air_of(module_input, settings.airC)
     # Each host takes its modules' part of the station's load.
-    usual = _help(measured[-HOURS:], capacity, 0.15, settings)
-    now = {code: _help([sum(float(kw or 0) for kw in modules)], settings.moduleKw * max(1, len(modules)), 1.0, settings) for code, modules in hosts.items()}
+    usual = _help(measured[-HOURS:], capacity, 0.15, air.celsius, settings)
+    now = {
+        code: _help([sum(float(kw or 0) for kw in modules)], settings.moduleKw * max(1, len(modules)), 1.0, air.celsius, settings)
+        for code, modules in hosts.items()
+    }
     levels: Dict[str, List[float]] = {code: [] for code in hosts}
     for hour in range(HOURS):
         days = [forecast[hour], *(kw for kw in past[len(past) - HOURS + hour::-HOURS][:7] if kw is not None)]
-        coming = _help(days, capacity, 1.0, settings)
+        coming = _help(days, capacity, 1.0, air.celsius, settings)
         weight = 10 / (hour + 1)
         cases = 0.15 * HOURS + len(days) + weight
         for code, levels_of_host in levels.items():
@@ -89,6 +97,10 @@ def cool(station_id: str, module_input: Dict[str, Any], settings: Settings = Set
         "hosts": [{"hostCode": code, "coolingLevel": levels[code]} for code in hosts],
         "boostAtC": settings.boostAtC,
         "boostUntilC": settings.boostUntilC,
+        "airC": air.celsius,
+        "airSource": air.source,
+        "sustainableLoadShare": round(min(1.0, max(0.0, settings.limitC - air.celsius) / max(1e-9, settings.fullLoadRiseC)), 3),
+        **({"warning": air.warning} if air.warning else {}),
     }
 
 
@@ -101,10 +113,10 @@ def _past(module_input: Dict[str, Any]) -> List[Optional[float]]:
     return [sum(row) if row else None for row in by_gun]
 
 
-def _help(loads: List[float], capacity: float, weight: float, settings: Settings) -> List[float]:
+def _help(loads: List[float], capacity: float, weight: float, air_c: float, settings: Settings) -> List[float]:
     """For each level: how much of the time full speed has to help out, over all these loads."""
     # The speed at which a load's heat leaves, with the host as warm as it may be without help.
-    warm = settings.boostUntilC - settings.airC
+    warm = max(1e-9, settings.boostUntilC - air_c)
     needs = [min(1.0, (settings.fullLoadRiseC * kw / capacity / warm - settings.stillAir) / (1 - settings.stillAir)) for kw in loads]
     most = max(needs)
     return [weight * sum([(need - level) / (1 - level) for need in needs if need > level]) if level < most else 0.0 for level in LEVELS]

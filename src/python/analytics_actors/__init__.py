@@ -104,6 +104,7 @@ class ModuleInput(TypedDict, total=False):
     stationLat: Any
     gunNum: Any
     gridCapacity: Any
+    stationTemp: Any
 
     # SCHEDULE-STATION-REALTIME-DATA: a row an hour, oldest first; a column a gun, in the order of gunNo; its "fill"
     # makes holes 0, and without one they are None

@@ -74,7 +74,7 @@ public class DefaultPipelineTests
     }
 
     [Theory]
-    [InlineData(Param, "stationId stationLng stationLat gunNum gridCapacity meterId powerNum normalCap normalClap hostCode")]
+    [InlineData(Param, "stationId stationLng stationLat gunNum gridCapacity meterId powerNum normalCap normalClap hostCode stationTemp")]
     [InlineData(Calendar, "date isHoliday isWeekend")]
     [InlineData(Weather, "stationId weatherSituationYesterday seasonTomorrow weatherSituationTomorrow directIrradiance diffuseIrradiance irradianceTime")]
     [InlineData(Meter, "meterId meterPower rmeterLimitPower")]
@@ -143,7 +143,7 @@ public class DefaultPipelineTests
         new[] { "load_prediction", "pv_prediction", "evaluation_model", "SOH_model" }, new[] { Realtime, Price }, true)]
     [InlineData("station_guidance", true, new[] { Order, Gun }, new[] { "load_prediction", "evaluation_model" },
         new[] { Order, "MODULE-OUTPUT-LOAD_PREDICTION", "MODULE-OUTPUT-EVALUATION_MODEL" })]
-    [InlineData("thermal_management", true, new[] { Realtime, Price, Dcdc, Acdc, Storage }, new[] { "load_prediction", "operation_optimization" },
+    [InlineData("thermal_management", true, new[] { Param, Realtime, Price, Dcdc, Acdc, Storage }, new[] { "load_prediction", "operation_optimization" },
         new[] { Realtime, Dcdc, "MODULE-OUTPUT-LOAD_PREDICTION" }, true)]
     [InlineData("customer_mining", true, new[] { Order, Param }, new[] { "customer_mining" }, new[] { Order })]
     public void A_module_matches_the_specification(string name, bool enabled, string[] topics, string[] dependsOn, string[]? requires, bool waits = false)

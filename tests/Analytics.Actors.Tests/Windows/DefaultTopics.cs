@@ -42,6 +42,7 @@ internal static class DefaultTopics
     [
         ("operation_optimization", Realtime), ("pv_prediction", Output("load_prediction")), ("electricity_price", Output("load_prediction")),
         ("SOH_model", Output("SOH_model")), ("customer_mining", Output("customer_mining")), ("SOH_model", Gun), ("station_guidance", Gun),
+        ("thermal_management", Param),
     ];
 
     /// <summary>The topics of each module in the reference implementation, in merge order, with the outputs of dependencies last.</summary>
