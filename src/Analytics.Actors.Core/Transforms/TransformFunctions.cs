@@ -6,7 +6,8 @@ using Newtonsoft.Json.Linq;
 namespace Analytics.Actors.Core.Transforms;
 
 /// <summary>
-/// Adds <c>pow</c> and <c>from_json</c>, limits the built-in functions whose cost can exceed the size of their arguments, and replaces the incorrect ones.
+/// Adds <c>pow</c>, <c>from_json</c> and the time functions, limits the built-in functions whose cost can exceed the size of their arguments, and replaces
+/// the incorrect ones.
 /// </summary>
 internal static class TransformFunctions
 {
@@ -30,6 +31,10 @@ internal static class TransformFunctions
 
         Add("pow", 2, 2, Pow);
         Add("from_json", 1, 1, args => FromJson(args[0].Token, budget));
+        Add("date_time", 2, 2, TimeFunctions.DateTimeOf);
+        Add("next_time", 2, 2, TimeFunctions.NextTime);
+        Add("add_seconds", 2, 2, TimeFunctions.AddSeconds);
+        Add("to_seconds", 1, 2, TimeFunctions.ToSeconds);
         // The library reads "$" in a replacement as a regular expression does, and merges nested values.
         Add("replace", 3, 4, args => Replace(args, budget));
         Add("merge", 1, int.MaxValue, Merge);

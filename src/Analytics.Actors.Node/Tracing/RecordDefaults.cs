@@ -131,12 +131,25 @@ internal static partial class RecordDefaults
     public static IEnumerable<string> Declared(PipelineConfiguration pipeline, TopicConfiguration topic) =>
         !pipeline.Sources.TryGetValue(topic.Name, out var source) ? Declared(topic) : source.Readers.SelectMany(reader =>
             (reader.OcppViews.Count > 0 ? OcppFields : []).Concat(
-                reader.Transform is { } text ? InputNames().Matches(text).Select(match => match.Value)
+                reader.Transform is { } text ? InputNames().Matches(text).Select(NameOf)
                 : reader.IsDeviceWindow ? reader.StationPaths : Declared(reader)));
 
     // The names in a JMESPath expression, except for the document's own fields and the keys of the objects that the expression builds.
-    [GeneratedRegex(@"\b(?!(?<!\.)(?:value|key|headers|timestamp)\b)[A-Za-z_]\w*\b(?!\s*[:(])")]
+    [GeneratedRegex("""(?<quoted>"(?:[^"\\]|\\.)*")|\b(?!(?<!\.)(?:value|key|headers|timestamp)\b)[A-Za-z_]\w*\b(?!\s*[:(])""")]
     private static partial Regex InputNames();
+
+    private static string NameOf(Match name)
+    {
+        try
+        {
+            return name.Groups["quoted"].Success ? JsonSerializer.Deserialize<string>(name.Value)! : name.Value;
+        }
+        catch (JsonException)
+        {
+            // The quotes are part of a raw string.
+            return name.Value;
+        }
+    }
 
     private static IEnumerable<string> Declared(TopicConfiguration topic)
     {

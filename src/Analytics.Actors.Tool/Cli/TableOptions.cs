@@ -9,9 +9,11 @@ namespace Analytics.Actors.Tool.Cli;
 internal static class TableOptions
 {
     private const string Wide = "--wide", DateOrder = "--date-order", DecimalSeparator = "--decimal", TimeZone = "--time-zone";
+    private const string Separator = "--separator", Sheet = "--sheet";
 
     /// <summary>The part of the description of <c>--records</c> that all commands share.</summary>
-    public const string RecordsHelp = "A CSV or Parquet table, an OCPP log, the output of \"analytics records\" or kcat -J, or plain record values. "
+    public const string RecordsHelp = "A CSV, Excel or Parquet table, a folder of Parquet files, an OCPP log, the output of \"analytics records\" or "
+        + "kcat -J, or plain record values. "
         + "Use - for standard input. Repeat the option to merge files by time, and write TOPIC=FILE to name a file's topic.";
 
     /// <param name="zoneHelp">Replaces the description of <c>--time-zone</c>.</param>
@@ -32,6 +34,12 @@ internal static class TableOptions
             Description = "Decimal separator of numbers such as 1.234 in a table: point or comma. [default: detected from the table]",
             HelpName = "SIGN",
         }.AcceptOnlyFromAmong("point", "comma"));
+        command.Add(new Option<string?>(Separator)
+        {
+            Description = "Separator of a CSV file: comma, semicolon, tab, or one character. [default: detected from the first rows]",
+            HelpName = "SIGN",
+        });
+        command.Add(new Option<string?>(Sheet) { Description = "Sheet of an Excel workbook. [default: the largest sheet]", HelpName = "NAME" });
         command.Add(new Option<string?>(TimeZone)
         {
             Description = zoneHelp ?? "Time zone of an OCPP log's times, such as Europe/Berlin or +01:00, unless the backend's results show it. "
@@ -48,6 +56,8 @@ internal static class TableOptions
         WideField = parse.GetValue<string?>(Wide),
         IsDayFirst = parse.GetValue<string?>(DateOrder) is { } order ? order == "day-first" : null,
         DecimalSeparator = parse.GetValue<string?>(DecimalSeparator) is { } sign ? sign == "point" ? '.' : ',' : null,
+        Separator = ReadSeparator(parse.GetValue<string?>(Separator)),
+        Sheet = parse.GetValue<string?>(Sheet),
         TimeZone = ReadZone(parse),
         Error = parse.InvocationConfiguration.Error,
         Cancellation = cancellation,
@@ -57,4 +67,18 @@ internal static class TableOptions
     public static LocalClock? ReadZone(ParseResult parse) => parse.GetValue<string?>(TimeZone) is not { } text ? null
         : LocalClock.TryParse(text, out var zone) ? zone
         : throw new BadArgumentsException($"{TimeZone} {text}: The value must be {LocalClock.Form}.");
+
+    /// <summary>Returns the given options that every command needs to read the same table.</summary>
+    public static IEnumerable<string> Given(ParseResult parse) =>
+        ((string[])["--encoding", Separator, Sheet, DateOrder, DecimalSeparator]).Where(name => parse.GetValue<string?>(name) is not null);
+
+    private static char? ReadSeparator(string? text) => text switch
+    {
+        null => null,
+        "comma" => ',',
+        "semicolon" => ';',
+        "tab" or "\\t" => '\t',
+        [not ('"' or ' ' or '\r' or '\n') and var sign] => sign,
+        _ => throw new BadArgumentsException($"{Separator} {text}: The value must be comma, semicolon, tab, or one character other than a quote or a space."),
+    };
 }

@@ -9,36 +9,35 @@ internal sealed class CsvTable : ITable
     /// <summary>The supported separators. The comma is last, because it also occurs in numbers.</summary>
     public const string Separators = "\t;|,";
 
-    private const int SampleRows = 50;
-
     private readonly InputFile file;
     private readonly TextWriter error;
     private readonly char separator;
     private readonly int headerLine;
     private readonly string[] header;
+    private readonly bool isRegular;
     private bool hasWarned;
 
     /// <param name="isField">Returns true for a name that the pipeline reads. Such names identify the header.</param>
-    public CsvTable(InputFile file, Func<string, bool> isField, TextWriter error)
+    public CsvTable(InputFile file, Func<string, bool> isField, FileSettings settings)
     {
         this.file = file;
-        this.error = error;
+        error = settings.Error;
         var beginning = file.Text(TextLimit.Row).FirstOrDefault() ?? "";
         var lines = beginning.Split('\n');
         var first = Array.FindIndex(lines, line => line.AsSpan().ContainsAnyExcept(CsvText.Blank));
         var declared = first < 0 ? null : CsvText.DeclaredSeparator(lines[first].TrimEnd('\r'));
-        var splits = (declared?.ToString() ?? Separators)
-            .Select(candidate => (Separator: candidate, Rows: Sample(beginning, lines, candidate, declared is null ? 1 : first + 2))).ToList();
+        var splits = ((settings.Separator ?? declared)?.ToString() ?? Separators)
+            .Select(candidate => new Split(candidate, Sample(beginning, lines, candidate, declared is null ? 1 : first + 2))).ToList();
         if (splits[0].Rows.Count == 0) throw new BadArgumentsException($"{Name} is empty. A table needs a header with the names of the topic's fields.");
-        var named = splits.SelectMany(split => split.Rows.Select(row => (split.Separator, row.Line, Fields: row.Values.Select(OneLine).Count(isField))))
-            .OrderByDescending(row => row.Fields).ThenBy(row => row.Line).First();
-        var chosen = named.Fields > 1
-            ? splits.Find(split => split.Separator == named.Separator)
-            : splits.FirstOrDefault(split => 2 * split.Rows.Count(row => row.Values.Length > 1) > split.Rows.Count, splits[^1]);
+        splits.RemoveAll(split => split.Rows.Count == 0);
+        var named = splits.Select(split => (Split: split, Header: TableHeader.MostNamed(split.Rows, isField)))
+            .OrderByDescending(found => found.Header.Fields).ThenBy(found => found.Header.Row.Line).First();
+        var chosen = named.Header.Fields > 1 ? named.Split : Detect(splits);
         separator = chosen.Separator;
-        headerLine = named.Fields > 1 ? named.Line : FirstFullRow(chosen.Rows).Line;
+        headerLine = named.Header.Fields > 1 ? named.Header.Row.Line : chosen.Header.Line;
+        isRegular = chosen.Rows.Count > 2 && chosen.IsRegular;
         header = Parse().First().Values;
-        Columns = [.. header.Select(name => (OneLine(name), CellType.Unknown))];
+        Columns = [.. header.Select(name => (TableHeader.OneLine(name), CellType.Unknown))];
     }
 
     public string Name => file.Name;
@@ -52,10 +51,12 @@ internal sealed class CsvTable : ITable
         {
             // Concatenated files repeat their header.
             if (values.AsSpan().SequenceEqual(header) || !values.AsSpan().ContainsAnyExcept("")) continue;
-            if (values.Length < width || values.AsSpan(width).ContainsAnyExcept(""))
+            // If all rows have the header's columns without a name, a value in these columns is not the result of a stray separator.
+            if (values.Length < width || (values.AsSpan(width).ContainsAnyExcept("") && !(isRegular && values.Length == header.Length)))
             {
                 throw new BadArgumentsException($"{Name}:{line}: the row has {values.Length} values, but the header in line {headerLine} has {width}. "
-                    + (values.Length < width ? "Complete the row or remove it." : "Put values that contain the separator in quotes."));
+                    + (values.Length < width ? "Complete the row or remove it." : "Put values that contain the separator in quotes.")
+                    + $" If the separator is not {(separator == '\t' ? "a tab" : $"\"{separator}\"")}, pass --separator.");
             }
 
             var cells = values;
@@ -64,17 +65,15 @@ internal sealed class CsvTable : ITable
         }
     }
 
-    private static string OneLine(string name) => name.ReplaceLineEndings(" ");
-
     // A malformed line may be a title, or the separator may be wrong. Such a line is split without regard to quotes. It is an error only in the table.
     private static List<CsvRow> Sample(string text, string[] lines, char separator, int firstLine)
     {
         List<CsvRow> rows = [];
-        while (rows.Count < SampleRows)
+        while (rows.Count < TableHeader.SampleRows)
         {
             try
             {
-                foreach (var row in CsvText.Rows([text], separator, firstLine).Take(SampleRows - rows.Count)) rows.Add(row);
+                foreach (var row in CsvText.Rows([text], separator, firstLine).Take(TableHeader.SampleRows - rows.Count)) rows.Add(row);
                 break;
             }
             catch (NotReadableException wrong)
@@ -88,13 +87,11 @@ internal sealed class CsvTable : ITable
         return rows;
     }
 
-    // A title fills fewer cells than the rows of the table do. The header of an index column may be empty.
-    private static CsvRow FirstFullRow(List<CsvRow> rows)
+    // The separator of a list within a cell also splits most rows, but not the header. It makes the real header look like a title.
+    private static Split Detect(List<Split> splits)
     {
-        var usual = rows.Select(Filled).Order().ElementAt(rows.Count / 2);
-        return rows.First(row => Filled(row) >= usual || (Filled(row) == usual - 1 && row.Values[0].Length == 0));
-
-        static int Filled(CsvRow row) => row.Values.Count(cell => cell.Length > 0);
+        var plausible = splits.FindAll(split => 2 * split.Rows.Count(row => row.Values.Length > 1) > split.Rows.Count);
+        return plausible.Where(split => split.IsRegular).MinBy(split => split.Header.Line) ?? plausible.FirstOrDefault(splits[^1]);
     }
 
     private IEnumerable<CsvRow> Parse()
@@ -106,5 +103,13 @@ internal sealed class CsvTable : ITable
             hasWarned |= row.MayHideRows;
             yield return row;
         }
+    }
+
+    /// <summary>The first rows as one separator splits them.</summary>
+    private sealed record Split(char Separator, List<CsvRow> Rows)
+    {
+        public CsvRow Header => TableHeader.FirstFullRow(Rows);
+
+        public bool IsRegular => Header is var header && Rows.TrueForAll(row => row.Line < header.Line || row.Values.Length == header.Values.Length);
     }
 }

@@ -61,7 +61,7 @@ internal static class FileRecords
         var warnings = new DeferredWriter();
         try
         {
-            var frames = FrameTable.Find(format == FileFormat.Parquet ? new ParquetTable(file, warnings) : new CsvTable(file, _ => false, warnings));
+            var frames = FrameTable.Find(file.Table(format, _ => false, settings with { Error = warnings }));
             if (frames is not null) warnings.ForwardTo(settings.Error);
             return frames;
         }

@@ -14,7 +14,7 @@ internal enum CellType
 }
 
 /// <summary>One row of a table. A missing value is an empty cell.</summary>
-/// <param name="Line">The line in a CSV file, or the 1-based row in a Parquet file.</param>
+/// <param name="Line">The line in a CSV file, or the 1-based row in a worksheet or a Parquet file.</param>
 internal readonly record struct TableRow(long Line, string[] Cells);
 
 /// <summary>A table with named columns, whose rows can be read several times.</summary>
@@ -29,6 +29,9 @@ internal interface ITable
     bool SuggestsDecimalPoint { get; }
 
     IEnumerable<TableRow> Rows();
+
+    /// <summary>Returns the local time zone that the file declares for a column of times, or null.</summary>
+    LocalClock? FindZone() => null;
 }
 
 /// <summary>The options that settle how files of records are read.</summary>
@@ -44,6 +47,12 @@ internal sealed record FileSettings
 
     /// <summary>The decimal separator of numbers such as <c>1.234</c>. If null, the table must show it.</summary>
     public char? DecimalSeparator { get; init; }
+
+    /// <summary>The separator of a CSV file. If null, it is detected.</summary>
+    public char? Separator { get; init; }
+
+    /// <summary>The name of a workbook's sheet. If null, the largest sheet is read.</summary>
+    public string? Sheet { get; init; }
 
     /// <summary>True to sort JSON records by their timestamps, as logs and tables always are. Otherwise they keep the order of the file.</summary>
     public bool SortsByTime { get; init; }

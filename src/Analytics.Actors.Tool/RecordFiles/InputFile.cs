@@ -10,9 +10,9 @@ using Analytics.Actors.Tool.RecordFiles.Logs;
 namespace Analytics.Actors.Tool.RecordFiles;
 
 /// <summary>The format of a file of records.</summary>
-internal enum FileFormat { Json, Csv, Parquet, OcppLog }
+internal enum FileFormat { Json, Csv, Parquet, Workbook, OcppLog }
 
-/// <summary>A file of records that can be read several times. Input from a pipe is copied to a temporary file.</summary>
+/// <summary>A file of records, or a folder of Parquet files, that can be read several times. Input from a pipe is copied to a temporary file.</summary>
 internal sealed partial class InputFile : IDisposable
 {
     private const int BeginningBytes = 16 * 1024;
@@ -27,6 +27,7 @@ internal sealed partial class InputFile : IDisposable
     /// <summary>The name for messages.</summary>
     public string Name => path == "-" ? "standard input" : path;
 
+    /// <summary>The bytes of the file, or of a folder's first Parquet file.</summary>
     public FileStream Content { get; }
 
     /// <param name="path">The path, or <c>-</c> for standard input.</param>
@@ -34,12 +35,14 @@ internal sealed partial class InputFile : IDisposable
     public static InputFile Open(string path, string? encoding, Stream? standardInput = null)
     {
         InputFiles.CheckEncoding(encoding);
-        if (path != "-" && !File.Exists(path))
-            throw new BadArgumentsException($"--records {path}: {(Directory.Exists(path) ? "is a directory, not a file" : "the file does not exist")}.");
+        if (path != "-" && !Path.Exists(path)) throw new BadArgumentsException($"--records {path}: the file does not exist.");
         try
         {
+            var first = !IsFolder(path) ? path : ParquetFolder.FirstFile(path)
+                ?? throw new BadArgumentsException($"--records {path}: is a directory without Parquet files. Pass each of its files with --records.");
             // A spreadsheet keeps its file open for writing.
-            var source = path == "-" ? standardInput ?? Console.OpenStandardInput() : new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+            var source = path == "-" ? standardInput ?? Console.OpenStandardInput()
+                : new FileStream(first, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
             if (source is FileStream { CanSeek: true } file) return new InputFile(path, file, encoding);
             using (source)
             {
@@ -57,27 +60,36 @@ internal sealed partial class InputFile : IDisposable
     /// <summary>Detects the format from the content. The extension decides only whether a text that is not JSON is a table.</summary>
     public FileFormat Format()
     {
-        var format = FormatOf(path, Beginning());
+        var format = IsFolder(path) ? FileFormat.Parquet : FormatOf(path, Beginning());
+        if (format is FileFormat.Parquet or FileFormat.Workbook) return format;
         // The first frame of a log may follow any number of other lines.
         return format != FileFormat.OcppLog && IsPlainText() && Lines().Any(line => IsLogLine(Encoding.UTF8.GetString(line.Bytes)))
             ? FileFormat.OcppLog
             : format;
     }
 
+    /// <param name="format">The format of a table.</param>
+    /// <param name="isField">Returns true for a name that the pipeline reads. Such names identify the header.</param>
+    public ITable Table(FileFormat format, Func<string, bool> isField, FileSettings settings) => format switch
+    {
+        FileFormat.Parquet => IsFolder(path) ? Guarded(() => new ParquetFolder(path, settings.Error)) : new ParquetTable(this, settings.Error),
+        FileFormat.Workbook => new SheetTable(this, isField, settings),
+        _ => new CsvTable(this, isField, settings),
+    };
+
     /// <summary>Returns true if the file does not begin as JSON does, and its name does not say that it is JSON or a table.</summary>
     public bool IsPlainText() => IsPlainText(path, Beginning());
 
     public static bool IsPlainText(string path, ReadOnlySpan<byte> beginning) =>
-        !IsParquet(beginning) && ExtensionOf(path) is not (".JSON" or ".JSONL" or ".NDJSON" or ".CSV" or ".TSV") && LinesOf(beginning) is [var first, ..]
-        && !IsConsoleLine(first) && !JsonStart().IsMatch(first) && !IsJsonSequence(first);
+        !IsParquet(beginning) && !IsWorkbook(beginning) && ExtensionOf(path) is not (".JSON" or ".JSONL" or ".NDJSON" or ".CSV" or ".TSV")
+        && LinesOf(beginning) is [var first, ..] && !IsConsoleLine(first) && !JsonStart().IsMatch(first) && !IsJsonSequence(first);
 
     public static bool IsGzip(ReadOnlySpan<byte> beginning) => beginning is [0x1F, 0x8B, ..];
 
     public static FileFormat FormatOf(string path, ReadOnlySpan<byte> beginning)
     {
         if (IsParquet(beginning)) return FileFormat.Parquet;
-        if (beginning is [(byte)'P', (byte)'K', 3, 4, ..] or [0xD0, 0xCF, 0x11, 0xE0, ..])
-            throw new BadArgumentsException($"{path} is a spreadsheet or a ZIP archive. Save the sheet as CSV, or extract the archive.");
+        if (IsWorkbook(beginning)) return FileFormat.Workbook;
         var extension = ExtensionOf(path);
         if (extension is ".JSON" or ".JSONL" or ".NDJSON") return FileFormat.Json;
         var lines = LinesOf(beginning);
@@ -156,11 +168,15 @@ internal sealed partial class InputFile : IDisposable
         {
             throw new BadArgumentsException($"{Name}: the gzip data is damaged or truncated. Copy or create the file again.");
         }
-        catch (IOException wrong)
+        catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException)
         {
             throw new BadArgumentsException($"--records {path}: cannot read the file: {wrong.Message}");
         }
     }
+
+    private static bool IsFolder(string path) => path != "-" && Directory.Exists(path);
+
+    private static bool IsWorkbook(ReadOnlySpan<byte> beginning) => beginning is [(byte)'P', (byte)'K', 3, 4, ..] or [0xD0, 0xCF, 0x11, 0xE0, ..];
 
     // An encrypted Parquet file begins with PARE, as the name of a CSV column may.
     private static bool IsParquet(ReadOnlySpan<byte> beginning) =>

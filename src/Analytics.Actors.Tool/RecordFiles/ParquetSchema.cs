@@ -39,6 +39,14 @@ internal sealed class ParquetSchema
         }
     }
 
+    /// <summary>Returns the time zones of the timestamp columns. Parquet stores such times in UTC, and Arrow records the zone in its own schema.</summary>
+    public static List<string> ZoneNames(FileMetaData file, RandomAccessFile source)
+    {
+        if (Properties(file)?.ContainsKey("ARROW:schema") is not true) return [];
+        using var reader = new ParquetSharp.Arrow.FileReader(source);
+        return [.. reader.Schema.FieldsList.Select(column => (column.DataType as TimestampType)?.Timezone).OfType<string>()];
+    }
+
     /// <param name="level">The definition level of the node's parent.</param>
     /// <param name="listName">The name of the parent, if the parent is a list.</param>
     private void Add(SchemaNode node, string name, int level, int? elementLevel, string? listName = null)

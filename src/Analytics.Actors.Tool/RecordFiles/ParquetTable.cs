@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using ParquetSharp;
 using ParquetSharp.IO;
@@ -33,6 +34,14 @@ internal sealed class ParquetTable : ITable
         var moveNext = rows.MoveNext;
         while (Guarded(moveNext)) yield return rows.Current;
     }
+
+    public LocalClock? FindZone() => Guarded(() =>
+    {
+        using var source = new ManagedRandomAccessFile(content, leaveOpen: true);
+        using var reader = Open(source);
+        return ParquetSchema.ZoneNames(reader.FileMetaData, source).Select(name => LocalClock.TryParse(name, out var zone) ? zone : null)
+            .FirstOrDefault(zone => zone is not null && !(zone.IsFixed && zone.BaseOffsetMs == 0));
+    });
 
     private List<ParquetColumn> ReadColumns(TextWriter error)
     {

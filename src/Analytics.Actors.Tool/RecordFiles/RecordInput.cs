@@ -99,19 +99,27 @@ internal sealed class RecordInput : IDisposable
             using var text = RecordedLines.Edited(path, file.Text());
             using var parsed = new RecordSorter();
             Copy(new RecordedLines(path, settings.Topic).Read(text), parsed, $"{file.Name}: reading", settings);
-            AddWithDefaults(parsed.Read());
+            if (ListDocument.SplitSessions(pipeline, parsed.Read()) is not { } sessions)
+            {
+                AddWithDefaults(parsed.Read());
+                return;
+            }
+
+            var sorted = new RecordSorter();
+            owned.Add(sorted);
+            Copy(sessions, sorted, $"{file.Name}: sorting", settings, sorts: true);
+            AddSorted(sorted.Read(), sorted.Count);
             return;
         }
 
         owned.Add(records);
-        if (records is TableRecords or FrameRecords { HasTimes: true })
+        if (records is TableRecords or FrameRecords { HasTimes: true }) AddSorted(records.Records(), records.Count);
+        else AddWithDefaults(records.Records());
+
+        void AddSorted(IEnumerable<RecordedLine> lines, long count)
         {
-            sources.Add(HoldClock(records.Records()));
-            (Count, isSorted) = (Count + records.Count, true);
-        }
-        else
-        {
-            AddWithDefaults(records.Records());
+            sources.Add(HoldClock(lines));
+            (Count, isSorted) = (Count + count, true);
         }
 
         void AddWithDefaults(IEnumerable<RecordedLine> lines)

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Lenient;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 
@@ -13,7 +14,7 @@ internal sealed class TableColumn(ITable table, int index, TopicField field, boo
     private readonly CellType type = table.Columns[index].Type;
     private bool mayBeNumbers = true, mayBeTimes = true, mayBeBooleans = true;
     private (long Line, string Value)? firstInvalid;
-    private long invalidCount;
+    private long invalidCount, timeCount, otherCount;
 
     public int Index => index;
     public string Name => table.Columns[index].Name;
@@ -23,6 +24,9 @@ internal sealed class TableColumn(ITable table, int index, TopicField field, boo
 
     /// <summary>True if the column holds numbers, so that its notation is evidence for other columns.</summary>
     public bool IsNumeric => @field.Kind == FieldKind.Number || (@field.Kind == FieldKind.Inferred && type == CellType.Unknown && mayBeNumbers);
+
+    /// <summary>True if a declaration or its transform names the column.</summary>
+    public bool IsDeclared { get; init; }
 
     /// <summary>True if a cell holds a list.</summary>
     public bool HasLists { get; private set; }
@@ -40,7 +44,9 @@ internal sealed class TableColumn(ITable table, int index, TopicField field, boo
         {
             mayBeNumbers = mayBeNumbers && type == CellType.Unknown && !NumberColumn.IsCode(cell) && Numbers.Observe(cell, line);
             mayBeBooleans = mayBeBooleans && type == CellType.Unknown && bool.TryParse(cell, out _);
-            mayBeTimes = mayBeTimes && Times.Observe(cell, line);
+            if (mayBeTimes && Times.Observe(cell, line)) timeCount++;
+            // A few invalid cells must not keep the other times of the column in a notation that nodes cannot read.
+            else mayBeTimes &= ++otherCount <= 20 + timeCount / 10;
         }
     }
 
@@ -63,10 +69,20 @@ internal sealed class TableColumn(ITable table, int index, TopicField field, boo
             mayBeNumbers &= Numbers.DecimalSeparator is not null;
         }
 
+        mayBeTimes &= otherCount * 10 <= timeCount;
+        var isUsedAsTimes = field.Kind == FieldKind.Time || (IsDeclared && mayBeTimes);
         if (Times.Problem is var (problemLine, problem))
         {
             if (field.Kind == FieldKind.Time) throw Error(problemLine, problem);
+            if (isUsedAsTimes) settings.Error.WriteLine(Error(problemLine, problem).Message);
             mayBeTimes = false;
+        }
+
+        if (isUsedAsTimes && Times.TooEarly is var (earlyLine, early))
+        {
+            var implausible = Error(earlyLine, $"\"{Shorten(early)}\" counts as no time. {TimeColumn.Advice(early)}");
+            if (field.Kind == FieldKind.Time && !Times.HasTimes) throw implausible;
+            settings.Error.WriteLine(implausible.Message);
         }
 
         if (firstInvalid is not var (invalidLine, invalid)) return;
@@ -82,8 +98,8 @@ internal sealed class TableColumn(ITable table, int index, TopicField field, boo
         else if (cell[0] is '[' or '{' && Nested(cell) is { } json) writer.WriteRawValue(json.Span, true);
         else if (field.Kind is FieldKind.Id or FieldKind.Text) writer.WriteStringValue(CsvText.WithoutFormula(cell));
         else if (IsNumeric && Numbers.ToJson(cell) is { } number) writer.WriteRawValue(number, true);
+        else if ((IsNumeric || field.Kind == FieldKind.Time) && IsPlaceholder(cell)) writer.WriteNullValue();
         else if (field.Kind == FieldKind.Time) writer.WriteStringValue(Times.Normalize(cell));
-        else if (IsNumeric && IsPlaceholder(cell)) writer.WriteNullValue();
         else if (field.Kind == FieldKind.Number) writer.WriteStringValue(cell);
         else if (mayBeBooleans && bool.TryParse(cell, out var flag)) writer.WriteBooleanValue(flag);
         else writer.WriteStringValue(mayBeTimes ? Times.Normalize(cell) : CsvText.WithoutFormula(cell));
@@ -91,9 +107,11 @@ internal sealed class TableColumn(ITable table, int index, TopicField field, boo
 
     public BadArgumentsException Error(long line, string text) => new($"{table.Name}:{line}: column {Name}: {text}");
 
-    private static bool IsPlaceholder(string cell) => cell is "NaT" or "\\N" || LenientText.IsPlaceholder(Encoding.UTF8.GetBytes(cell));
+    /// <summary>Returns the beginning of a text from a file, without characters that control a terminal.</summary>
+    public static string Shorten(string cell) =>
+        string.Concat((cell.Length <= 60 ? cell : $"{cell[..60]}...").ReplaceLineEndings(" ").Select(sign => char.IsControl(sign) ? ' ' : sign));
 
-    private static string Shorten(string cell) => (cell.Length <= 60 ? cell : $"{cell[..60]}...").ReplaceLineEndings(" ");
+    private static bool IsPlaceholder(string cell) => TimeParts.IsMissing(cell);
 
     private void NoteInvalid(bool isInvalid, string cell, long line)
     {

@@ -21,9 +21,9 @@ internal sealed class TableLayout
         {
             // An exact name takes precedence over another spelling of the same field.
             var match = matches[column.Index] is { } found && (found.Path == column.Item || !names.Contains(found.Path)) ? found : null;
-            var field = match ?? new TopicField(column.Item, FieldKind.Inferred);
+            var field = match ?? new TopicField(PathOf(column.Item, names), FieldKind.Inferred);
             return new TableColumn(table, column.Index, column.Index == time && declared?.TimeField is null ? field with { Kind = FieldKind.Time } : field,
-                match is not null || topic.ReadsOtherFields, settings);
+                match is not null || topic.ReadsOtherFields, settings) { IsDeclared = match is not null };
         })];
         Time = Columns.FirstOrDefault(column => declared?.TimeField is { } field ? column.Field.Path == field : column.Index == time);
         Station = Columns.FirstOrDefault(column => topic.IsStation(column.Field.Path));
@@ -55,9 +55,7 @@ internal sealed class TableLayout
             : [.. pipeline.KafkaTopics.Where(topic => topic.OutputOf is null).Select(topic => new TopicFields(pipeline, topic.Name))];
         var known = topics.SelectMany(topic => topic.All).SelectMany(field => new[] { field.Path, field.Path.Split('.')[^1] }).Select(TopicFields.Simplify)
             .Where(name => name.Length > 0).ToHashSet(StringComparer.Ordinal);
-        ITable table = format == FileFormat.Parquet
-            ? new ParquetTable(file, settings.Error)
-            : new CsvTable(file, name => known.Contains(TopicFields.Simplify(name)), settings.Error);
+        var table = file.Table(format, name => known.Contains(TopicFields.Simplify(name)), settings);
         var names = table.Columns.Select(column => column.Name).ToList();
         // With several files, --wide applies to those that have no station column.
         var wide = topics.Exists(topic => names.Exists(name => topic.Find(name) is { } field && topic.IsStation(field.Path))) ? null : settings.WideField;
@@ -71,6 +69,10 @@ internal sealed class TableLayout
             table = new WideTable(table, chosen.Declaration?.StationPaths[0] ?? "stationId", chosen.Declaration?.TimeField ?? "timestamp", wide);
         return new TableLayout(table, chosen, settings);
     }
+
+    // A point does not always nest: it ends an abbreviation such as "No.", and R replaces spaces and brackets with it.
+    private static string PathOf(string name, List<string> names) =>
+        name.Split('.').Contains("") || names.Exists(other => name.StartsWith($"{other}.", StringComparison.Ordinal)) ? name.Replace('.', '_') : name;
 
     private static string Describe(ITable table) =>
         $"the header has the columns {string.Join(", ", table.Columns.Take(NamedMax).Select(column => $"\"{column.Name}\""))}"

@@ -3,6 +3,8 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Terminal;
@@ -46,6 +48,9 @@ internal sealed class TableRecords : IFileRecords
     /// <summary>The number of rows. It is an upper bound for the number of records.</summary>
     public long Count => sorter.Count;
 
+    /// <summary>Returns the local time zone that the file declares for a column of times, or null. The file must still be open.</summary>
+    public LocalClock? FindZone() => layout.Table.FindZone();
+
     /// <summary>Reads and validates the whole table. The file is not needed afterwards.</summary>
     public static TableRecords Read(PipelineConfiguration pipeline, InputFile file, FileFormat format, FileSettings settings) =>
         new(pipeline, TableLayout.Of(pipeline, file, format, settings), settings);
@@ -81,6 +86,7 @@ internal sealed class TableRecords : IFileRecords
         var zone = declared?.TimeZone ?? pipeline.TimeZone;
         var isTimedByRecord = layout.Topic.IsSource || declared is { Grid.IsSampled: true };
         var (split, items) = (new SplitRecord(), new SourceItems(pipeline));
+        using var repeated = new RepeatedHour(zone, layout.Topic.HasGrid);
         long? timeMs = null;
         foreach (var (line, cells) in Rows("sorted"))
         {
@@ -94,8 +100,28 @@ internal sealed class TableRecords : IFileRecords
             else if (layout.Time is { } time && time.Times.TryRead(cells[time.Index], out var parsed)) timeMs = parsed.ToUtcMs(zone);
             else if (layout.Time is { } other && declared?.TimeField is null)
                 throw other.Error(line, "the row has no valid time. Enter the time, or remove the row.");
-            sorter.Add(record with { Key = station, TimestampMs = timeMs }, timeMs ?? long.MinValue);
+            record = record with { Key = station, TimestampMs = timeMs };
+            // Sessions overlap, so the order of their ends shows nothing.
+            var isLocal = !zone.IsFixed && !layout.Topic.IsOfSpans
+                && !(layout.Time is { } own && own.Times.TryRead(cells[own.Index], out var written) && written.IsUtc);
+            if (!isLocal || !repeated.Hold(record, () => SeriesOf(record, cells, items))) sorter.Add(record, timeMs ?? long.MinValue);
         }
+
+        foreach (var record in repeated.Resolve()) sorter.Add(record, record.TimestampMs!.Value);
+        if (!repeated.IsUncertain) return;
+        settings.Error.WriteLine($"{layout.Table.Name}: some rows are in the hour that repeats at the end of daylight saving time. The table is not "
+            + "sorted, so these rows may be one hour off. Sort the rows by time, or add the UTC offset to the times.");
+    }
+
+    private string SeriesOf(RecordedLine record, string[] cells, SourceItems items)
+    {
+        var ids = layout.Columns.Where(column => column.Field.Kind == FieldKind.Id && column.Field.Path != layout.Topic.Declaration?.IdField)
+            .Select(column => cells[column.Index]);
+        var derived = items.Of(Topic, record with { Value = writer.Item([cells]) }).SelectMany(item =>
+            (item.Reader.Grid?.KeyParts ?? []).Append(item.Reader.Grid?.Keys).Append(item.Reader.DeviceField).OfType<string>()
+            .Select(path => Encoding.UTF8.GetString(new FieldLocator([path]).First(item.Json.Span).Of(item.Json.Span)))
+            .Append(item.Reader.Name).Append(item.Id));
+        return string.Join('\n', ids.Concat(derived));
     }
 
     // The rows of a station's guns at one time form one item, as producers send it. A gun that appears again begins the next item.

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -10,13 +9,17 @@ namespace Analytics.Actors.Tool.RecordFiles;
 /// <param name="givenDayFirst">The order that the user has specified. A year with two digits is accepted only with it.</param>
 internal sealed partial class TimeColumn(bool? givenDayFirst)
 {
-    private const int CharsMax = 64;
+    private const int CharsMax = EventTime.TextMax;
 
     private (long Line, string Value)? dayFirst;
     private (long Line, string Value)? monthFirst;
     private (long Line, string Value)? undecided;
 
+    /// <summary>True if a cell is a time with a plausible year, or a placeholder for a time.</summary>
     public bool HasTimes { get; private set; }
+
+    /// <summary>The first time whose year is too early, but is not that of a placeholder.</summary>
+    public (long Line, string Value)? TooEarly { get; private set; }
 
     private bool? IsDayFirst => givenDayFirst ?? (dayFirst is null == monthFirst is null ? null : dayFirst is not null);
 
@@ -32,23 +35,30 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
 
     public static bool LooksLikeTime(string cell) => Parse(cell, true, out _) || Parse(cell, false, out _) || ShortYear().IsMatch(cell);
 
+    /// <summary>Returns the year of a time before 1970, unless calendars and clocks begin in that year. Returns null for any other cell.</summary>
+    public static int? ImplausibleYear(string cell) => Parse(cell, true, out var time) || Parse(cell, false, out time) ? ImplausibleYear(time) : null;
+
     /// <summary>Returns what the user can do about a cell that is not a time.</summary>
     public static string Advice(string cell) =>
-        ShortYear().IsMatch(cell) ? "Its year has two digits. Pass --date-order day-first or --date-order month-first, or write the year with four digits."
+        ImplausibleYear(cell) is { } year
+            ? $"Its year {year:0000} is implausible. Correct the years in the file{(year < 100 ? $", such as {year:0000} to {2000 + year}" : "")}."
+        : Parse(cell, true, out _) || Parse(cell, false, out _)
+            ? "The rows do not show whether the day or the month comes first. Pass --date-order day-first or month-first, or write yyyy-MM-dd."
+        : ShortYear().IsMatch(cell) ? "Its year has two digits. Pass --date-order day-first or --date-order month-first, or write the year with four digits."
         : SerialDay().IsMatch(cell) ? "It looks like the day number of a spreadsheet. Format the column as yyyy-mm-dd hh:mm:ss and save the file again."
         : $"Use {EventTime.Form}.";
 
     /// <summary>Takes the evidence of a cell. Returns false if the cell is not a time.</summary>
     public bool Observe(string cell, long line)
     {
-        if (TryRead(cell, givenDayFirst, out _, out _)) return HasTimes = true;
+        if (TryRead(cell, givenDayFirst, out var time, out _)) return Note(time, cell, line);
         if (givenDayFirst is not null) return false;
         var (asDayFirst, asMonthFirst) = (Parse(cell, true, out var one), Parse(cell, false, out var other));
         if (!asDayFirst && !asMonthFirst) return false;
         if (!asMonthFirst) dayFirst ??= (line, cell);
         else if (!asDayFirst) monthFirst ??= (line, cell);
         else if (one != other) undecided ??= (line, cell);
-        return HasTimes = true;
+        return Note(asDayFirst ? one : other, cell, line);
     }
 
     public bool TryRead(string cell, out ParsedTime time) => TryRead(cell, IsDayFirst ?? true, out time, out _);
@@ -57,11 +67,18 @@ internal sealed partial class TimeColumn(bool? givenDayFirst)
     public string Normalize(string cell) =>
         !TryRead(cell, IsDayFirst ?? true, out var time, out var isLocalNotation) || !isLocalNotation
             ? cell
-            : Format(DateTime.UnixEpoch.AddMilliseconds(time.Ms), time.IsUtc);
+            : TimeParts.Format(time) ?? cell;
 
-    /// <summary>Formats a time without the letter T, because a grid would repeat that notation in the module input.</summary>
-    private static string Format(DateTime time, bool isUtc) =>
-        time.ToString(isUtc ? "yyyy-MM-dd HH:mm:ss.FFF'Z'" : "yyyy-MM-dd HH:mm:ss.FFF", CultureInfo.InvariantCulture);
+    private static int? ImplausibleYear(ParsedTime time) =>
+        time.Ms < 0 && DateTime.UnixEpoch.AddMilliseconds(Math.Max(time.Ms, DateTimeOffset.MinValue.ToUnixTimeMilliseconds())).Year
+            is not (1 or 1753 or 1899 or 1900 or 1969) and var year ? year : null;
+
+    private bool Note(ParsedTime time, string cell, long line)
+    {
+        if (ImplausibleYear(time) is null) HasTimes = true;
+        else TooEarly ??= (line, cell);
+        return true;
+    }
 
     private bool TryRead(string cell, bool? isDayFirst, out ParsedTime time, out bool isLocalNotation)
     {

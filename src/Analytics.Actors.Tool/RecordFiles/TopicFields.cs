@@ -24,6 +24,8 @@ internal sealed partial class TopicFields
         IsSource = pipeline.Sources.TryGetValue(Name, out var source);
         IReadOnlyList<TopicConfiguration> readers = source?.Readers ?? (pipeline.FindKafkaTopic(Name) is { } topic ? [topic] : []);
         var direct = readers.Where(reader => reader.Transform is null && reader.OcppViews.Count == 0).ToList();
+        IsOfSpans = readers.Any(HasSpans);
+        HasGrid = readers.Any(reader => reader.Grid is not null);
         Declaration = direct.FirstOrDefault();
         ReadsOtherFields = readers.Count == 0 || direct.Count < readers.Count || direct.Exists(reader => reader is { Fields: [], Grid: null, Aligned: null });
         foreach (var reader in direct) Add(reader);
@@ -42,6 +44,11 @@ internal sealed partial class TopicFields
 
     /// <summary>True if fields that are not declared can reach a module.</summary>
     public bool ReadsOtherFields { get; }
+
+    /// <summary>True if the items have a start and an end, as sessions do.</summary>
+    public bool IsOfSpans { get; }
+
+    public bool HasGrid { get; }
 
     public IEnumerable<TopicField> All => fields;
 
@@ -65,6 +72,9 @@ internal sealed partial class TopicFields
     }
 
     public bool IsStation(string path) => Declaration is { Scope: TopicScope.Station } topic && topic.StationPaths.Contains(path);
+
+    public static bool HasSpans(TopicConfiguration topic) =>
+        topic is { Ocpp: null, Grid: { } grid } && grid.KeyedSeries.Concat(grid.RowSeries).Any(series => series.Sampling?.Until is not null);
 
     public static string Simplify(string name) => string.Concat(name.Where(char.IsLetterOrDigit)).ToUpperInvariant();
 

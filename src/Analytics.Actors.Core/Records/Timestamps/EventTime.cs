@@ -18,7 +18,9 @@ internal static class EventTime
     /// <summary>A description of the accepted formats for messages.</summary>
     public const string Form = "yyyy-MM-dd HH:mm:ss, ISO 8601, yyyyMMddHHmmss, or Unix time in seconds, milliseconds, microseconds or nanoseconds";
 
-    private const int TextMax = 64;
+    /// <summary>The length limit of a time as text. JavaScript appends the full name of the zone.</summary>
+    public const int TextMax = 128;
+
     private static readonly long CalendarFromMs = (DateTime.MinValue - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
     private static readonly long CalendarToMs = (DateTime.MaxValue - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
 

@@ -4,9 +4,9 @@ namespace Analytics.Actors.Core.Records.Timestamps;
 
 /// <summary>
 /// Parses a timestamp string: <c>2025-11-04 10:30:00</c>, <c>2025/11/4 9:05</c>, <c>2025年11月4日 10时30分</c>, ISO 8601 with or without a zone, <c>Nov 4,
-/// 2025 10:30:00 PM</c>, <c>Tue, 04 Nov 2025 10:30:00 GMT</c>, or a number that <see cref="EventTime"/> accepts. A numeric date that ends with the
-/// year is unambiguous only with dots (<c>4.11.2025</c>), where the day comes first. With other separators, the caller must supply the order of day
-/// and month. Zone abbreviations other than Z, UTC and GMT are ambiguous and are rejected.
+/// 2025 10:30:00 PM</c>, <c>Tue, 04 Nov 2025 10:30:00 GMT</c>, <c>Tue Nov 04 2025 10:30:00 GMT+0100 (CET)</c>, or a number that
+/// <see cref="EventTime"/> accepts. A numeric date that ends with the year is unambiguous only with dots (<c>4.11.2025</c>), where the day comes first.
+/// With other separators, the caller must supply the order of day and month. Zone abbreviations other than Z, UTC and GMT are ambiguous and are rejected.
 /// </summary>
 internal ref struct TimeText
 {
@@ -32,8 +32,12 @@ internal ref struct TimeText
 
     /// <param name="text">Modified in place: full-width characters and all kinds of whitespace are converted to ASCII.</param>
     /// <param name="isDayFirst">Whether the day comes first in a date such as <c>04/11/2025</c>. Null if unknown.</param>
-    public static bool TryRead(Span<char> text, bool? isDayFirst, out ParsedTime time)
+    public static bool TryRead(Span<char> text, bool? isDayFirst, out ParsedTime time) => TryRead(text, isDayFirst, out time, out _);
+
+    /// <summary>Also returns the UTC offset in the text, or 0 if the text has none.</summary>
+    public static bool TryRead(Span<char> text, bool? isDayFirst, out ParsedTime time, out long zoneMs)
     {
+        zoneMs = 0;
         foreach (ref var character in text)
         {
             if (character is >= '\uFF01' and <= '\uFF5E') character -= '\uFEE0';
@@ -42,13 +46,13 @@ internal ref struct TimeText
 
         ReadOnlySpan<char> trimmed = text.Trim(' ');
         return trimmed.ContainsAnyExcept("0123456789.") || trimmed.Count('.') > 1
-            ? new TimeText(trimmed, isDayFirst).TryRead(out time)
+            ? new TimeText(trimmed, isDayFirst).TryRead(out time, out zoneMs)
             : EventTime.TryReadNumber(trimmed, out time);
     }
 
-    private bool TryRead(out ParsedTime time)
+    private bool TryRead(out ParsedTime time, out long zoneMs)
     {
-        time = default;
+        (time, zoneMs) = (default, 0);
         if (!TryReadDate(out var year, out var month, out var day)) return false;
         // A date without a time means midnight.
         var (timeOfDayMs, offsetMs, withT) = (0L, (long?)null, false);
@@ -61,7 +65,8 @@ internal ref struct TimeText
         }
 
         if (!IsAtEnd || !EventTime.TryReadDay(year, month, day, out var dayMs)) return false;
-        time = new ParsedTime(dayMs + timeOfDayMs - (offsetMs ?? 0), offsetMs is not null, withT) { IsEndOfDay = timeOfDayMs == 24 * 3_600_000 };
+        zoneMs = offsetMs ?? 0;
+        time = new ParsedTime(dayMs + timeOfDayMs - zoneMs, offsetMs is not null, withT) { IsEndOfDay = timeOfDayMs == 24 * 3_600_000 };
         return true;
     }
 
@@ -213,9 +218,10 @@ internal ref struct TimeText
         return hours <= 18 && minutes < 60 && SkipZoneName();
     }
 
-    // Java appends the zone name to the offset: +08:00[Asia/Shanghai].
+    // Java appends the zone name to the offset: +08:00[Asia/Shanghai]. JavaScript appends it in parentheses: GMT+0100 (CET).
     private bool SkipZoneName()
     {
+        if (text[at..] is [' ', '(', .., ')']) at = text.Length;
         if (Next != '[') return true;
         var end = text[at..].IndexOf(']');
         at += end + 1;

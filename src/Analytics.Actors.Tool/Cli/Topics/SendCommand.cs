@@ -57,7 +57,7 @@ internal sealed class SendCommand
         command.SetAction(async (parse, cancellation) =>
         {
             var (topic, file) = parse.GetValue(arguments) is [var first, var second] ? (first, second) : (null, parse.GetValue(arguments)![0]);
-            if (file != "-" && !File.Exists(file))
+            if (file != "-" && !Path.Exists(file))
                 throw new BadArgumentsException(
                     $"File {file} was not found.{(topic is null ? " After a topic, specify a file, or - for standard input." : "")}");
             if (parse.GetValue(create) is < 1 or > 10_000)
@@ -96,8 +96,8 @@ internal sealed class SendCommand
             and is sent byte for byte. A saved record (a line from "analytics records", kcat -J or a similar tool) is sent to the topic
             that it specifies, with its key, headers and timestamp.
 
-            The input can also be a CSV or Parquet table whose columns are named as the topic's fields. Its rows are sent in the order
-            of their event times, which become their Kafka timestamps.
+            The input can also be a CSV, Excel or Parquet table whose columns are named as the topic's fields. Its rows are sent in the
+            order of their event times, which become their Kafka timestamps.
 
             A log of SteVe or of the Python library ocpp, and a table with a column of OCPP frames, give one record per frame. The
             charger id is its key, and the time of the line is its Kafka timestamp.

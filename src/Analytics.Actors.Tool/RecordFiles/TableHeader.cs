@@ -1,0 +1,24 @@
+using Analytics.Actors.Node.Texts;
+
+namespace Analytics.Actors.Tool.RecordFiles;
+
+/// <summary>Finds the header among the first rows of a CSV file or a worksheet, which may begin with titles.</summary>
+internal static class TableHeader
+{
+    public const int SampleRows = 50;
+
+    /// <summary>Returns the first row with the most names that the pipeline reads, and their number. More than one name identifies the header.</summary>
+    public static (CsvRow Row, int Fields) MostNamed(List<CsvRow> rows, Func<string, bool> isField) =>
+        rows.Select(row => (Row: row, Fields: row.Values.Select(OneLine).Count(isField))).MaxBy(row => row.Fields);
+
+    /// <summary>Returns the first row that fills as many cells as the rows of the table do. The header of an index column may be empty.</summary>
+    public static CsvRow FirstFullRow(List<CsvRow> rows)
+    {
+        var usual = rows.Select(Filled).Order().ElementAt(rows.Count / 2);
+        return rows.First(row => Filled(row) >= usual || (Filled(row) == usual - 1 && row.Values[0].Length == 0));
+
+        static int Filled(CsvRow row) => row.Values.Count(cell => cell.Length > 0);
+    }
+
+    public static string OneLine(string name) => name.ReplaceLineEndings(" ");
+}
