@@ -11,6 +11,9 @@ internal sealed class ListDocument
 {
     private const int DepthMax = 4, ProbedMax = 50;
 
+    // Each part repeats the rest of the document.
+    private const long CopiedBytesMax = 1L << 30;
+
     private readonly RecordedLine whole;
     private readonly JsonElement root;
     private readonly JsonElement list;
@@ -30,7 +33,8 @@ internal sealed class ListDocument
         try
         {
             var root = JsonElement.Parse(line.Value);
-            return Lists(root, []).OrderByDescending(found => found.List.GetArrayLength())
+            return Lists(root, []).OrderByDescending(found => found.List.GetArrayLength()).Take(1)
+                .Where(found => (long)(line.Value.Length - JsonMarshal.GetRawUtf8Value(found.List).Length) * found.List.GetArrayLength() <= CopiedBytesMax)
                 .Select(found => new ListDocument(line, root, found.List, found.Path)).FirstOrDefault();
         }
         catch (Exception invalid) when (invalid is JsonException or InvalidOperationException)

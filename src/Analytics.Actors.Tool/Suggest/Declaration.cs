@@ -20,6 +20,12 @@ internal sealed class Declaration(string topic)
     /// <summary>The local time zone that the event times show, or null if they show none.</summary>
     public PipelineZone? Zone { get; set; }
 
+    /// <summary>For sessions, the series of the grid that has their power. Otherwise null.</summary>
+    public string? PowerSeries { get; set; }
+
+    /// <summary>The lines that the command prints about the columns that it has chosen.</summary>
+    public IReadOnlyList<string> Summary { get; set; } = [];
+
     public IReadOnlyList<string> Remarks => remarks;
 
     /// <summary>Adds a comment above the declaration.</summary>
@@ -32,21 +38,29 @@ internal sealed class Declaration(string topic)
 
     public void Set(string key, long number, string why = "") => Set(key, DeclaredValue.Of(number), why);
 
+    /// <summary>Sets a key in front of the key <c>time</c>, if the declaration has that key.</summary>
+    public void SetBeforeTime(string key, string text, string why)
+    {
+        if (keys.FindIndex(entry => entry.Key == "time") is >= 0 and var index) keys.Insert(index, (key, DeclaredValue.Of(text), why));
+    }
+
     public bool Has(string key) => keys.Exists(entry => entry.Key == key);
 
     /// <summary>Starts the value of the key <c>shape</c>.</summary>
     public static DeclaredValue.ObjectBuilder Shape(string kind) => new DeclaredValue.ObjectBuilder().With("kind", kind);
 
     /// <param name="indent">The number of spaces before each line.</param>
-    public string Write(int indent)
+    /// <param name="omitted">A key that is left out.</param>
+    public string Write(int indent, string? omitted = null)
     {
+        var written = keys.FindAll(entry => entry.Key != omitted);
         var text = new StringBuilder();
         foreach (var remark in remarks) Line(0, $"// {Plain(remark)}");
         Line(0, $"{DeclaredValue.Of(Name ?? topic)}: {{");
         if (Name is not null && Name != topic) Line(2, $"{DeclaredValue.Of("source")}: {DeclaredValue.Of(topic)},");
-        foreach (var (index, (key, value, why)) in keys.Index())
+        foreach (var (index, (key, value, why)) in written.Index())
         {
-            var comma = index < keys.Count - 1 ? "," : "";
+            var comma = index < written.Count - 1 ? "," : "";
             if (why.Length > 0) Line(2, $"// {Plain(why)}");
             Line(2, $"{DeclaredValue.Of(key)}: {value.Indented(indent + 2)}{comma}");
         }

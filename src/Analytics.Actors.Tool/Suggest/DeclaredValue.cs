@@ -12,6 +12,8 @@ internal sealed class DeclaredValue
 
     private DeclaredValue(string json) => this.json = json;
 
+    public static DeclaredValue True { get; } = new("true");
+
     public static DeclaredValue Of(string text) => new(JsonSerializer.Serialize(text, Readable));
 
     public static DeclaredValue Of(double number) => new(JsonSerializer.Serialize(number));

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.Suggest;
@@ -8,19 +9,35 @@ namespace Analytics.Actors.Tool.Suggest;
 /// <param name="Doubt">A sentence that begins with a space, or no text.</param>
 internal sealed partial record PipelineZone(LocalClock Zone, string Origin, string Doubt = "")
 {
+    // One zone for each common rule of daylight saving time.
+    private static readonly string[] SeasonalZones =
+    [
+        "Europe/Berlin", "Europe/London", "Europe/Helsinki", "America/New_York", "America/Chicago", "America/Denver", "America/Los_Angeles",
+        "America/Halifax", "America/Anchorage", "America/Santiago", "Australia/Sydney", "Australia/Adelaide", "Pacific/Auckland", "Asia/Jerusalem",
+    ];
+
+    public static PipelineZone? OfOffsets(Sample sample) => OfOffsets(sample.Documents.Select(document => WithPlusSigns(document.GetRawText())));
+
     /// <summary>Returns null if no time has a local offset. Producers everywhere use UTC, so UTC does not show where the stations are.</summary>
-    public static PipelineZone? OfOffsets(Sample sample)
+    /// <param name="texts">Texts that contain times.</param>
+    public static PipelineZone? OfOffsets(IEnumerable<string> texts)
     {
-        var offsets = sample.Documents.SelectMany(document => Offset().Matches(WithPlusSigns(document.GetRawText())))
-            .Select(time => $"{time.Groups[1].Value}:{time.Groups[2].Value}").Where(offset => offset[1..] != "00:00").CountBy(offset => offset).ToList();
-        return offsets.Count > 0 && LocalClock.TryParse(offsets.MaxBy(offset => offset.Value).Key, out var zone)
-            ? new PipelineZone(zone, "the most frequent local offset of the times in the records")
-            : null;
+        List<(long UtcMs, long OffsetMs)> times = [];
+        foreach (var found in texts.SelectMany(text => TimeWithOffset().Matches(text)))
+            if (TimeParts.Read(found.ValueSpan, out var offsetMs) is { } time && Math.Abs(offsetMs) <= 14 * Milliseconds.HourMs) times.Add((time.Ms, offsetMs));
+        var offsets = times.CountBy(time => time.OffsetMs).ToList();
+        var seasonal = offsets.Count != 2 ? null : SeasonalZones.Select(name => LocalClock.TryParse(name, out var zone) ? zone : LocalClock.Utc)
+            .FirstOrDefault(zone => times.TrueForAll(time => zone.OffsetAt(time.UtcMs) == time.OffsetMs));
+        if (seasonal is not null) return new PipelineZone(seasonal, "a zone with the summer and winter offsets of the times in the records");
+        offsets.RemoveAll(offset => offset.Key == 0);
+        return offsets.Count == 0 ? null : new PipelineZone(
+            LocalClock.Of(TimeSpan.FromMilliseconds(offsets.MaxBy(offset => offset.Value).Key)), "the most frequent local offset of the times in the records");
     }
 
     // The JSON serializer of .NET escapes the plus sign.
     private static string WithPlusSigns(string json) => json.Replace(@"\u002B", "+", StringComparison.OrdinalIgnoreCase);
 
-    [GeneratedRegex(@"[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]{1,9})?([+-][0-9]{2}):?([0-9]{2})")]
-    private static partial Regex Offset();
+    [GeneratedRegex("(?:[0-9]{4}[-/][0-9]{2}[-/][0-9]{2}[T ]|(?:[A-Z][a-z]{2} [0-9]{2}|[0-9]{1,2} [A-Z][a-z]{2}) [0-9]{4} )"
+        + @"[0-9]{2}:[0-9]{2}(?::[0-9]{2}(?:\.[0-9]{1,9})?)? ?(?:GMT)?[+-][0-9]{2}(?::?[0-9]{2})?(?![0-9:])")]
+    private static partial Regex TimeWithOffset();
 }

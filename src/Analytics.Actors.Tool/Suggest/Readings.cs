@@ -110,9 +110,7 @@ internal sealed class Readings
         selection.Declare(declaration);
         if (Items[0].Record == Items[^1].Record) declaration.Remark("Uncertain: this declaration is based on a single record. Sample more records.");
         var path = Station!.Path;
-        var doubt = ChargingHints.IsGun(path)
-            ? $" Uncertain: {path} identifies a connector, and no field names its station. Declare the topic or CSV file that assigns connectors to "
-                + $"stations in \"lookups\", and set \"station\": {{ \"lookup\": NAME, \"by\": {DeclaredValue.Of(path)} }}."
+        var doubt = ChargingHints.IsGun(path) ? $" Uncertain: {AdviseLookup(path)}"
             : StationRank(Station) <= FieldNameHints.Unlikely ? " Uncertain: no field name suggests a station id." : "";
         var others = Fields.Where(found => found != Station && !Keys.Contains(found) && FieldNameHints.StationRank(found.Path) > FieldNameHints.Unlikely)
             .Select(found => $"{found.Path} ({found.Distinct:#,0} distinct)").ToList();
@@ -120,6 +118,10 @@ internal sealed class Readings
         declaration.Set("station", path, $"{Station.Distinct:#,0} {(Station.Distinct == 1 ? "station" : "stations")}.{doubt}");
         return declaration;
     }
+
+    public static string AdviseLookup(string path) =>
+        $"{path} identifies a connector, and no field names its station. Declare the topic or CSV file that assigns connectors to "
+        + $"stations in \"lookups\", and set \"station\": {{ \"lookup\": NAME, \"by\": {DeclaredValue.Of(path)} }}.";
 
     /// <param name="latest">The time that is closest to the record timestamp, from which the time zone is inferred.</param>
     public void DeclareZone(Declaration declaration, FieldProfile latest, long periodMs)
@@ -146,20 +148,26 @@ internal sealed class Readings
     /// <summary>Declares a grid of one week of hours.</summary>
     /// <param name="series">The entries of the series: one value per gun if there are keys, otherwise one per station.</param>
     public void DeclareGrid(
-        Declaration declaration, (string Times, string Keys) names, List<FieldEntry> series, string why, FieldEntry? stationSeries = null)
+        Declaration declaration, (string Times, string Keys) names, List<FieldEntry> series, string why, FieldEntry? stationSeries = null) =>
+        DeclareGrid(declaration, names, Keys.ConvertAll(key => key.Path), series,
+            why + (Keys.Count > 0 && !HasGun ? $" Uncertain: each {Keys[0].Path} is treated as a gun." : ""), stationSeries);
+
+    /// <summary>Declares a grid of one week of hours, whose guns are identified by the fields with these paths.</summary>
+    public static void DeclareGrid(
+        Declaration declaration, (string Times, string Keys) names, List<string> keyPaths, List<FieldEntry> series, string why,
+        FieldEntry? stationSeries = null)
     {
         var entries = DeclaredValue.Lines(series.Select(entry => entry.ToValue()));
         var shape = Declaration.Shape("grid").With("times", names.Times);
-        if (Keys.Count == 0)
+        if (keyPaths.Count == 0)
         {
             shape.NewLine().With("rowSeries", entries);
         }
         else
         {
-            var keys = Keys is [var only] ? DeclaredValue.Of(only.Path) : DeclaredValue.List(Keys.Select(key => key.Path));
+            var keys = keyPaths is [var only] ? DeclaredValue.Of(only) : DeclaredValue.List(keyPaths);
             shape.With("keys", keys).With("keysName", names.Keys);
             shape.NewLine().With("series", entries);
-            if (!HasGun) why += $" Uncertain: each {Keys[0].Path} is treated as a gun.";
         }
 
         if (stationSeries is not null) shape.NewLine().With("rowSeries", DeclaredValue.List([stationSeries.ToValue()]));

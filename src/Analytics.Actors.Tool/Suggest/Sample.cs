@@ -172,7 +172,8 @@ internal sealed class Sample
     private static ReadOnlyMemory<byte> ReadLeniently(ReadOnlyMemory<byte> value) =>
         LenientReader.Read(LenientText.FromUtf16(value.Span) ?? value, EnvelopePlan.For(DefaultTopic).Schema) ?? value;
 
-    private static JsonElement Parse(ReadOnlyMemory<byte> value)
+    /// <summary>Returns an undefined element if the value is not JSON.</summary>
+    public static JsonElement Parse(ReadOnlyMemory<byte> value)
     {
         try
         {

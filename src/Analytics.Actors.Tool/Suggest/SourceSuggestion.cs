@@ -2,21 +2,21 @@ using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Tool.Suggest.Ocpp;
+using Analytics.Actors.Tool.Suggest.Sessions;
 
 namespace Analytics.Actors.Tool.Suggest;
 
 /// <summary>Chooses and names the declarations for one Kafka topic: OCPP views, or the declarations of each message type.</summary>
-internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock clock)
+internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock clock, SuggestionSettings settings)
 {
     // Without a gun, a shorter sample is no evidence of a time series.
     private const long SpanMinMs = 10 * 60_000;
     private const int ListsMax = 5, BusyRecordsMin = 100;
 
-    /// <param name="taken">The names that the pipeline already declares.</param>
-    public List<Declaration> Declare(IEnumerable<string> taken)
+    public List<Declaration> Declare()
     {
         var declarations = Choose();
-        HashSet<string> existing = [.. taken], used = [.. existing];
+        HashSet<string> existing = [.. settings.Taken], used = [.. existing];
         foreach (var declaration in declarations.OrderBy(declaration => declaration.Priority))
         {
             var wanted = declaration.Name ?? (declarations.Count == 1 ? topic : NameFor(declaration));
@@ -38,7 +38,9 @@ internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock c
 
     private List<Declaration> Choose()
     {
-        if (ShippedNames.Contains(topic) && sample.HasObjects) return [TopicSuggestion.Of(topic, sample, clock, new Selection())];
+        if (settings.Sessions is { } sessions) return SessionSuggestion.Of(topic, sessions, sample, clock);
+        if (ShippedNames.Contains(topic) && sample.HasObjects && !settings.Choices.AreSessions)
+            return [TopicSuggestion.Of(topic, sample, clock, new Selection())];
         var types = MessageTypes.Of(sample);
         var views = OcppSuggestion.Of(topic, sample, types);
         // The status view has only the current status, so a topic of status changes also gets their history.
@@ -78,8 +80,8 @@ internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock c
         foreach (var list in type.Fields.Where(found => found.IsObjectList).Take(ListsMax).Prepend(null))
         {
             var readings = new Readings(topic, sample, Select(type, list, mayUseKey: true), clock);
+            if (SessionSuggestion.Of(readings, settings.Choices) is { Count: > 0 } sessions) return sessions;
             if (readings.Station is null) continue;
-            if (SessionSuggestion.Of(readings) is { Count: > 0 } sessions) return sessions;
             if (!readings.HasGun && (readings.SpanMs < SpanMinMs || readings.Time is null)) continue;
             List<Declaration> found = [.. new[] { new SeriesSuggestion(readings).Declare(), StateSuggestion.Of(readings) }.OfType<Declaration>()];
             if (found.Count > 0) return found;

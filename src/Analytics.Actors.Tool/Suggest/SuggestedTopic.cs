@@ -32,20 +32,49 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
     /// <summary>The doubts that the command prints after the declarations, by the name of their declaration.</summary>
     public IReadOnlyDictionary<string, string> Advice { get; private init; } = new Dictionary<string, string>();
 
+    /// <summary>The lines that name the chosen columns of sessions, and the doubts about them.</summary>
+    public IReadOnlyList<string> Summary { get; private init; } = [];
+
+    /// <summary>The declaration and the series that have the power of sessions, or null if the records are not sessions.</summary>
+    public (string Declaration, string Series)? SessionPower { get; private init; }
+
     /// <summary>The local time zone that the records show, or null if they show none.</summary>
     public PipelineZone? Zone { get; private init; }
 
+    /// <summary>What the <see cref="Modules"/> read, for messages.</summary>
+    public string Content => SessionPower is null ? "OCPP" : "sessions";
+
+    /// <summary>Returns the entries of the shipped modules that need no other data.</summary>
+    /// <param name="nameOf">Returns the name that a declaration has in the pipeline.</param>
+    public List<(string Name, DeclaredValue Entry)> Modules(Func<string, string> nameOf) => SessionPower is var (declaration, series)
+        ? [OcppModules.LoadPrediction(nameOf(declaration), series)]
+        : [.. OcppModules.For([.. OcppViews.Select(nameOf)])];
+
     /// <param name="clock">The time zone of the pipeline.</param>
-    /// <param name="taken">The names that the pipeline already declares.</param>
-    public static SuggestedTopic Of(string topic, IReadOnlyList<RecordedLine> records, LocalClock clock, IEnumerable<string>? taken = null)
+    public static SuggestedTopic Of(string topic, IReadOnlyList<RecordedLine> records, LocalClock clock, SuggestionSettings? settings = null)
     {
+        settings ??= new SuggestionSettings();
         var sample = new Sample(records);
-        var declarations = new SourceSuggestion(topic, sample, clock).Declare(taken ?? []);
+        var declarations = new SourceSuggestion(topic, sample, clock, settings).Declare();
         if (declarations.Count == 0) throw new BadArgumentsException($"{topic}: {ExplainNoObjects(sample)}");
+        var sessions = declarations.Find(declaration => declaration.PowerSeries is not null);
+        if (sessions is null && settings.Choices.AreSessions)
+        {
+            throw new BadArgumentsException($"{topic}: the records are not recognized as sessions, so the options that name columns do not apply. "
+                + "Pass --start, --end and --energy, or remove these options.");
+        }
+
+        if (settings.OwnZone is { } own)
+        {
+            foreach (var declaration in declarations.Where(declaration => !declaration.Has("timeZone")))
+                declaration.SetBeforeTime("timeZone", own.Zone.Text, $"This is {own.Origin}. Modules get their times in this zone.");
+        }
+
         // A global declaration triggers no module, and has no window per station.
         var readers = declarations.Where(declaration => !declaration.Has("scope"))
             .Select((declaration, index) => new LastInputs($"window{index}", declaration.Name!)).ToList();
-        var pipeline = Pipeline(Write(declarations), readers, clock);
+        // The preview needs no call for each idle hour.
+        var pipeline = Pipeline(Write(declarations, omitted: "triggers"), readers, clock);
         var topics = declarations.ConvertAll(declaration => pipeline.Topics[declaration.Name!]);
         var tried = Newest(topics[0].IsDerived ? WithTimestamps(sample, topics[0].TimeZone ?? clock) : sample.Records, topic);
         // In the time after the sample, every charger would go offline.
@@ -71,12 +100,15 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         {
             Entries = declarations.ConvertAll(declaration => declaration.Write(Indent)),
             Advice = advice,
+            Summary = [.. declarations.SelectMany(declaration => declaration.Summary)],
+            SessionPower = sessions is null ? null : (sessions.Name!, sessions.PowerSeries!),
             OcppViews = [.. topics.Where(declared => declared.Ocpp is not null).Select(declared => declared.Name)],
             Zone = declarations.Find(declaration => declaration.Zone is not null)?.Zone ?? PipelineZone.OfOffsets(sample),
         };
     }
 
-    private static string Write(List<Declaration> declarations) => string.Join(",\n", declarations.Select(declaration => declaration.Write(Indent)));
+    private static string Write(List<Declaration> declarations, string? omitted = null) =>
+        string.Join(",\n", declarations.Select(declaration => declaration.Write(Indent, omitted)));
 
     /// <summary>Builds a pipeline of the declarations, with a module for each of them.</summary>
     private static PipelineConfiguration Pipeline(string declarations, List<LastInputs> readers, LocalClock clock)

@@ -28,8 +28,8 @@ internal static partial class TimeParts
         return TimeText.TryRead(copy, null, out var time, out offsetMs) ? time : null;
     }
 
-    /// <summary>Returns true for a text that stands for a missing value, including those of R, pandas and MySQL.</summary>
-    public static bool IsMissing(string text) => text is "NA" or "NaT" or "\\N" || LenientText.IsPlaceholder(Encoding.UTF8.GetBytes(text.Trim()));
+    /// <summary>Returns true for a text that stands for a missing value, including those of pandas and MySQL.</summary>
+    public static bool IsMissing(string text) => text is "NaT" or "\\N" || LenientText.IsPlaceholder(Encoding.UTF8.GetBytes(text.Trim()));
 
     /// <summary>Returns true for a text such as <c>08:30</c> or <c>8:30:15 PM</c>.</summary>
     public static bool IsTimeOfDay(string text) => text.AsSpan().ContainsAny(":：时時点") && TimeOfDay(text) is not null;

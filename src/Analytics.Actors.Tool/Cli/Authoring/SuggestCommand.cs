@@ -12,6 +12,7 @@ using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.RecordFiles.Logs;
 using Analytics.Actors.Tool.Suggest;
 using Analytics.Actors.Tool.Suggest.Ocpp;
+using Analytics.Actors.Tool.Suggest.Sessions;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
 
@@ -24,16 +25,17 @@ internal sealed class SuggestCommand
     private readonly Argument<string> source = new("TOPIC or FILE") { Description = "Kafka topic, or a file of records in a format that \"trace\" reads." };
     private readonly Option<string?> topic = new("--topic")
     {
-        Description = $"Topic name, if the file specifies none or several. [default for an OCPP log: {DefaultOcppTopic}]",
+        Description = $"Topic name, if the file specifies none or several. [default: {DefaultOcppTopic} for an OCPP log, {SessionFile.DefaultTopic} for sessions]",
         HelpName = "NAME",
     };
-    private readonly LimitOption limit = new("--last", $"Number of latest records to sample. [default: {DefaultLimit}]");
+    private readonly LimitOption limit = new("--last", $"Number of latest records to sample. [default: {DefaultLimit}, or 50000 rows of sessions]");
     private readonly Option<string?> write = new("--write")
     {
         Description = "Add the declaration to this pipeline file. The file is created if it does not exist.",
         HelpName = "FILE",
     };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
+    private readonly SessionOptions columns = new();
 
     public Command Command()
     {
@@ -41,6 +43,7 @@ internal sealed class SuggestCommand
         {
             source, topic, limit.Current, limit.Released, write, encoding,
         };
+        columns.AddTo(command);
         var kafka = new KafkaTarget.Options(command);
         TableOptions.AddTo(command, "Time zone of your stations, such as Europe/Berlin or +01:00. --write sets it as the pipeline's timeZone. "
             + "[default: the file's timeZone, else detected from the records, else UTC]");
@@ -50,15 +53,12 @@ internal sealed class SuggestCommand
             var given = parse.GetValue(source)!;
             var zone = TableOptions.ReadZone(parse);
             var target = parse.GetValue(write) is { } file ? new SuggestedPipeline(file) : null;
-            var (pipeline, name, records, logZone) = given == "-" || File.Exists(given)
+            var sampled = given == "-" || File.Exists(given) || IsParquetFolder(given)
                 ? OfFile(parse, kafka.PipelineFile(parse), given, target)
                 : await OfKafkaAsync(parse, kafka, given, cancellation).ConfigureAwait(false);
-            if (records.Count == 0) throw new BadArgumentsException($"{given} contains no records to sample.");
-            var inEffect = zone ?? (target is null ? pipeline.TimeZone : target.Zone);
-            var suggested = SuggestedTopic.Of(name, records, inEffect ?? LocalClock.Utc, target?.TopicNames);
-            var found = logZone ?? suggested.Zone;
-            // The preview must show the times that the written pipeline gives.
-            if (inEffect is null && found is not null) suggested = SuggestedTopic.Of(name, records, found.Zone, target?.TopicNames);
+            var (pipeline, name) = (sampled.Pipeline, sampled.Topic);
+            var (suggested, found, ownZone) = Suggest(parse, sampled, zone ?? (target is null ? pipeline.TimeZone : target.Zone), target is null && zone is null,
+                target?.TopicNames ?? []);
             var output = parse.InvocationConfiguration.Output;
             await output.WriteLineAsync($"{suggested.Text}\n").ConfigureAwait(false);
             foreach (var (declaration, input) in suggested.Inputs)
@@ -69,7 +69,12 @@ internal sealed class SuggestCommand
                 await output.WriteLineAsync($"{title}\n{ModuleCommands.Summarize(fields, "")}\n").ConfigureAwait(false);
             }
 
-            var report = target?.Write(name, suggested, zone, found) ?? DescribeUnwritten(suggested, zone ?? pipeline.TimeZone, zone is not null, found);
+            if (suggested.Summary.Count > 0)
+                await output.WriteLineAsync($"{string.Join('\n', suggested.Summary.Select(line => Tables.Visible(line)))}\n").ConfigureAwait(false);
+            var report = target?.Write(name, suggested, zone, found)
+                ?? DescribeUnwritten(suggested, zone ?? pipeline.TimeZone, zone is not null, found, ownZone);
+            if (sampled.Sessions is not null && TableOptions.Given(parse).ToList() is [_, ..] needed)
+                report += $"\nThe pipeline does not store how a file is read. Pass {string.Join(" and ", needed)} to each command that reads this file.";
             await output.WriteLineAsync(HelpText.AsTyped(report)).ConfigureAwait(false);
             return CommandRoot.Done;
         });
@@ -79,20 +84,46 @@ internal sealed class SuggestCommand
               analytics config suggest METERS --write pipeline.json
               analytics config suggest saved.jsonl --topic METERS
               analytics config suggest steve.log --write pipeline.json --time-zone +01:00
+              analytics config suggest sessions.xlsx --write pipeline.json --station "CP ID"
 
-            Comments in the declaration describe what the samples contain and what is uncertain. For OCPP, the command also prints the
-            shipped modules that need no other data. --write adds them, unless the file has modules.
+            Comments in the declaration describe what the samples contain and what is uncertain. For OCPP and for sessions, the command
+            also prints the shipped modules that need no other data. --write adds them, unless the file has modules.
             """);
         return command;
     }
 
     private int SampleSize(ParseResult parse) => limit.Read(parse) ?? DefaultLimit;
 
-    private static string DescribeUnwritten(SuggestedTopic suggested, LocalClock zone, bool isGiven, PipelineZone? found)
+    // A folder of another kind may have the name of a topic.
+    private static bool IsParquetFolder(string path) => Directory.Exists(path) && ParquetFolder.FirstFile(path) is not null;
+
+    /// <param name="inEffect">The zone of the pipeline, or null if the sample determines it.</param>
+    /// <param name="mayDiffer">True if the declarations may set a zone of their own, because nobody has chosen the pipeline's zone for them.</param>
+    private (SuggestedTopic Topic, PipelineZone? Found, bool HasOwnZone) Suggest(
+        ParseResult parse, Sampled sampled, LocalClock? inEffect, bool mayDiffer, IEnumerable<string> taken)
+    {
+        if (sampled.Records.Count == 0) throw new BadArgumentsException($"{parse.GetValue(source)} contains no records to sample.");
+        var settings = new SuggestionSettings { Taken = taken, Choices = columns.Read(parse), Sessions = sampled.Sessions };
+        var suggested = In(inEffect ?? sampled.Zone?.Zone ?? LocalClock.Utc);
+        var found = sampled.Zone ?? suggested.Zone;
+        // The preview must show the times that the written pipeline gives.
+        if (inEffect is null) return (found is null || sampled.Zone is not null ? suggested : In(found.Zone), found, false);
+        if (!mayDiffer || suggested.OcppViews.Count > 0 || SuggestedPipeline.DescribeConflict(inEffect, found).Length == 0) return (suggested, found, false);
+        settings = settings with { OwnZone = found };
+        return (In(inEffect), found, true);
+
+        SuggestedTopic In(LocalClock clock) => SuggestedTopic.Of(sampled.Topic,
+            sampled.Sessions?.InOrder(sampled.Sessions.Layout.NamedZone?.Zone ?? settings.OwnZone?.Zone ?? clock).TakeLast(DefaultLimit).ToList()
+                ?? sampled.Records, clock, settings);
+    }
+
+    private static string DescribeUnwritten(SuggestedTopic suggested, LocalClock zone, bool isGiven, PipelineZone? found, bool hasOwnZone)
     {
         List<string> lines = [];
-        if (OcppModules.For(suggested.OcppViews).ToList() is [_, ..] modules) lines.Add($"{OcppModules.Offer(modules)}\n");
-        lines.Add($"The declaration assumes \"timeZone\": \"{zone.Text}\", {(isGiven ? "as --time-zone specifies" : "as in the current pipeline")}."
+        if (suggested.Modules(name => name) is [_, ..] modules) lines.Add($"{OcppModules.Offer(modules, suggested.Content)}\n");
+        lines.Add((hasOwnZone && suggested.Text.Contains("\"timeZone\": ", StringComparison.Ordinal)
+            ? $"The declaration sets its own \"timeZone\", because the current pipeline has \"{zone.Text}\"."
+            : $"The declaration assumes \"timeZone\": \"{zone.Text}\", {(isGiven ? "as --time-zone specifies" : "as in the current pipeline")}.")
             + SuggestedPipeline.DescribeConflict(zone, found));
         lines.AddRange(suggested.Advice.Values);
         lines.Add("Review the declaration and add it to \"topics\" in your pipeline file, or use --write FILE. Then run \"analytics config apply FILE\".");
@@ -117,12 +148,15 @@ internal sealed class SuggestCommand
             return new Sampled(pipeline, log.Topic, [.. log.Records().TakeLast(SampleSize(parse))], local);
         }
 
+        using var rows = new SessionFile(opened, format, settings);
+        var choices = columns.Read(parse);
+        // The modules read the fields of a shipped topic as they are.
+        if ((choices.AreSessions || !ShippedNames.Contains(settings.Topic ?? "")) && rows.Find(choices, limit.Read(parse), settings.Error) is { } sessions)
+            return new Sampled(pipeline, settings.Topic ?? SessionFile.DefaultTopic, sessions.Records, sessions.Zone) { Sessions = sessions };
         if (format != FileFormat.Json)
         {
             if (settings.Topic is null) throw new BadArgumentsException($"{file} does not specify a topic. Use --topic NAME.");
-            using var table = TableRecords.Read(undeclared, opened, format, settings);
-            var rows = table.Records().TakeLast(SampleSize(parse));
-            return new Sampled(pipeline, settings.Topic, [.. rows.Select(row => row with { Key = null, TimestampMs = null })]);
+            return new Sampled(pipeline, settings.Topic, [.. rows.Records.TakeLast(SampleSize(parse))], rows.Zone);
         }
 
         using var input = RecordedLines.Edited(file, opened.Text());
@@ -147,6 +181,9 @@ internal sealed class SuggestCommand
 
     /// <summary>The records to analyze.</summary>
     /// <param name="Pipeline">The current pipeline, which is not the file of <c>--write</c>.</param>
-    /// <param name="LogZone">The local time zone of a log's lines, if the log shows one.</param>
-    private sealed record Sampled(PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records, PipelineZone? LogZone = null);
+    /// <param name="Zone">The local time zone of a log or a table, if the file shows one.</param>
+    private sealed record Sampled(PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records, PipelineZone? Zone = null)
+    {
+        public FoundSessions? Sessions { get; init; }
+    }
 }

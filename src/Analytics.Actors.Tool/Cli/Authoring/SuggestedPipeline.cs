@@ -49,16 +49,16 @@ internal sealed class SuggestedPipeline
         var sibling = suggested.OcppViews.Select(view => same[view]).OfType<string>().Select(name => topics[name]).FirstOrDefault();
         var changed = ModuleScaffold.AddEntry(text, "topics", string.Join(",\n", missing.Select(added => Like(sibling, added.Entry))), topics.Count > 0);
         List<string> report = [$"Added {string.Join(", ", missing.Select(added => added.Name))} to {file}."];
-        var modules = OcppModules.For([.. suggested.OcppViews.Select(view => same[view] ?? view)]).ToList();
+        var modules = suggested.Modules(name => same[name] ?? name);
         // Modules that the user has chosen get no others beside them.
         if (root["modules"] is JsonObject { Count: 0 } && modules.Count > 0)
         {
             changed = ModuleScaffold.AddEntry(changed, "modules", OcppModules.Write(modules), hasOthers: false);
-            report.Add($"Added the shipped modules that need only OCPP: {string.Join(", ", modules.Select(module => module.Name))}.");
+            report.Add($"Added the shipped modules that need only {suggested.Content}: {string.Join(", ", modules.Select(module => module.Name))}.");
         }
         else if (root["modules"] is JsonObject chosen && modules.FindAll(module => !chosen.ContainsKey(module.Name)) is [_, ..] others)
         {
-            report.Add($"The file already has modules, so none were added. {OcppModules.Offer(others)}");
+            report.Add($"The file already has modules, so none were added. {OcppModules.Offer(others, suggested.Content)}");
         }
 
         report.AddRange(DescribeUnusedViews(modules, [.. missing.Select(added => added.Name)]));

@@ -12,9 +12,7 @@ internal static class OcppModules
         if (views.Contains(Availability))
             yield return ("reliability", Module([Availability, Attempts]).With("trigger", Trigger(Availability)).NewLine().With("history", "400d").Block());
         if (!views.Contains(Power)) yield break;
-        var forecast = new DeclaredValue.ObjectBuilder().With("values", "loadForecast").With("mean", "loadMean").With("quantiles", "loadQuantiles")
-            .With("of", "outputPowerPerGunAvg").Inline();
-        yield return ("load_prediction", Module([Power], Power).With("forecast", forecast).NewLine().With("history", "90d").Block());
+        yield return LoadPrediction(Power, "outputPowerPerGunAvg");
         yield return ("evaluation_model", Module([Power, Orders, Availability], Power).With("trigger", Trigger(Power, Orders)).Block());
         yield return ("SOH_model", Module([Power, Errors, Availability], Power).With("code", "python:SOH_model:health").Block());
         if (!views.Contains(Orders)) yield break;
@@ -30,11 +28,22 @@ internal static class OcppModules
             new DeclaredValue.ObjectBuilder().With("event", DeclaredValue.List(topics.Where(views.Contains))).Inline();
     }
 
+    /// <summary>Returns the entry of the module that forecasts a series of a declaration.</summary>
+    public static (string Name, DeclaredValue Entry) LoadPrediction(string declaration, string series)
+    {
+        var forecast = new DeclaredValue.ObjectBuilder().With("values", "loadForecast").With("mean", "loadMean").With("quantiles", "loadQuantiles")
+            .With("of", series).Inline();
+        var topics = DeclaredValue.List([declaration]);
+        return ("load_prediction", new DeclaredValue.ObjectBuilder().With("topics", topics).NewLine().With("requires", topics).NewLine()
+            .With("forecast", forecast).NewLine().With("history", "90d").Block());
+    }
+
     /// <summary>Returns the entries for the section <c>modules</c> of a pipeline file.</summary>
     public static string Write(IEnumerable<(string Name, DeclaredValue Entry)> modules) =>
         string.Join(",\n", modules.Select(module => $"    {DeclaredValue.Of(module.Name)}: {module.Entry.Indented(4)}"));
 
     /// <summary>Returns the entries with the instruction to add them.</summary>
-    public static string Offer(IEnumerable<(string Name, DeclaredValue Entry)> modules) =>
-        $"These shipped modules need only OCPP. To run them, add them to \"modules\":\n{Write(modules)}";
+    /// <param name="input">What the modules read, such as OCPP.</param>
+    public static string Offer(IEnumerable<(string Name, DeclaredValue Entry)> modules, string input) =>
+        $"These shipped modules need only {input}. To run them, add them to \"modules\":\n{Write(modules)}";
 }

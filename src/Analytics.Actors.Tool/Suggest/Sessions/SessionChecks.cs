@@ -1,0 +1,70 @@
+using Analytics.Actors.Core.Times;
+using static System.FormattableString;
+using static Analytics.Actors.Core.Times.Milliseconds;
+
+namespace Analytics.Actors.Tool.Suggest.Sessions;
+
+/// <summary>Describes the rows of a table that would make the load wrong.</summary>
+internal static class SessionChecks
+{
+    /// <summary>Returns what is wrong with a row, as the end of a sentence about rows.</summary>
+    public static string Describe(SessionFault fault) => fault switch
+    {
+        SessionFault.NoStation => "without a station",
+        SessionFault.NoStart => "without a valid start",
+        SessionFault.EndBeforeStart => "that end before they start",
+        SessionFault.NoEnergy => "without an energy",
+        SessionFault.NoEnd => "without a valid end",
+        SessionFault.NegativeEnergy => "with a negative energy",
+        SessionFault.TooLong => Invariant($"that last more than {SessionLayout.PlausibleMs / DayMs} days"),
+        _ => "with a mean power that no charger delivers",
+    };
+
+    /// <summary>Returns sentences about the faults of the rows, and about their effect in a pipeline.</summary>
+    /// <param name="lines">The line of each row in its file.</param>
+    public static IEnumerable<string> Faults(SessionLayout layout, IReadOnlyList<long> lines, LocalClock zone)
+    {
+        var sessions = layout.Rows.Items.Zip(lines, (item, line) => (Session: TableSession.Of(layout, item, zone), Line: line)).ToList();
+        foreach (var rows in sessions.GroupBy(row => row.Session.Fault).Where(rows => rows.Key != SessionFault.None).OrderBy(rows => rows.Key))
+            yield return Tally($"Rows {Describe(rows.Key)}", [.. rows], EffectOf(rows.Key));
+        var repeats = sessions.Where(row => row.Session is { Fault: SessionFault.None, Kwh: > 0 }).GroupBy(row => row.Session with { Id = null })
+            .SelectMany(same => layout.Id is null ? same.Skip(1) : same.DistinctBy(row => row.Session.Id).Skip(1)).ToList();
+        if (repeats.Count > 0)
+        {
+            yield return Tally("Rows with the station, gun, times and energy of another row", repeats,
+                layout.Id is null ? "They count once." : $"They count, because their {layout.Id.Label} differs.");
+        }
+
+        static string Tally(string what, List<(TableSession Session, long Line)> rows, string effect) =>
+            Invariant($"{what}: {rows.Count:N0}, with {rows.Sum(row => row.Session.Kwh):#,0.#} kWh, first in line {rows.Min(row => row.Line)}. {effect}");
+    }
+
+    /// <summary>Returns sentences about times that may mean something else than they seem to.</summary>
+    public static IEnumerable<string> TimeDoubts(SessionLayout layout)
+    {
+        var (rows, start) = (layout.Rows, layout.Span.Start);
+        var zones = rows.Columns.Find(column => ChargingHints.Has(column.Path, "zone", "timezone", "tz") && SessionLayout.IsAbbreviation(column));
+        if (zones is not null && rows.Items.Select(start.Read).FirstOrDefault(time => time is not null) is { IsUtc: true }
+            && PipelineZone.OfOffsets(start.Columns.SelectMany(column => column.Values.Take(100))) is null)
+        {
+            yield return $"{start.Label} is marked as UTC, but {zones.Label} has local zones such as {zones.Values[0]}. "
+                + "If the times are local times, keep the zone +00:00, so that they are not shifted.";
+        }
+
+        // If day and month are swapped, a session over midnight lasts a month longer.
+        var swapped = layout.Lengths.Count(ms => ms is >= 27 * DayMs and <= 32 * DayMs);
+        if (swapped >= 3 && swapped > layout.Lengths.Count(ms => ms is >= 7 * DayMs and < 27 * DayMs))
+            yield return Invariant($"{swapped:N0} sessions last about one month. The file probably has dates in which the day and the month are swapped.");
+    }
+
+    private static string EffectOf(SessionFault fault) => fault switch
+    {
+        SessionFault.NoStation or SessionFault.EndBeforeStart => "They become dead letters.",
+        SessionFault.NoStart => "Their energy counts at their end, or they become dead letters.",
+        SessionFault.NoEnergy => "They add no load.",
+        SessionFault.NoEnd => "Their energy counts in the hour of their start.",
+        SessionFault.NegativeEnergy => "They lower the load. To ignore them, add \"min\": 0 to the series.",
+        SessionFault.TooLong => "Their energy is missing from the hours before \"lateness\".",
+        _ => "They count as they are. To ignore them, add a \"max\" in kWh to the series.",
+    };
+}

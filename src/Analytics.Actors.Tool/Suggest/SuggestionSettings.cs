@@ -1,0 +1,18 @@
+using Analytics.Actors.Tool.Suggest.Sessions;
+
+namespace Analytics.Actors.Tool.Suggest;
+
+/// <summary>What is known about a topic besides its sample records.</summary>
+internal sealed record SuggestionSettings
+{
+    /// <summary>The names that the pipeline already declares.</summary>
+    public IEnumerable<string> Taken { get; init; } = [];
+
+    public SessionChoices Choices { get; init; } = SessionChoices.Detected;
+
+    /// <summary>The sessions of the file from which the records come, or null if the records must show what they are.</summary>
+    public FoundSessions? Sessions { get; init; }
+
+    /// <summary>The zone that the declarations set themselves, because the pipeline has another zone. Null if they use the pipeline's zone.</summary>
+    public PipelineZone? OwnZone { get; init; }
+}
