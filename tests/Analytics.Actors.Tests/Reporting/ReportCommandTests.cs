@@ -119,7 +119,7 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
     [InlineData("a.log", "", "is empty")]
     [InlineData("a.log", "The server has started.\nIt has stopped.", "has no line with an OCPP frame")]
     [InlineData("a.jsonl", """{"stationId": "S1", "power": 3}""", "has no OCPP messages")]
-    [InlineData("a.csv", "station,start,end,kwh\nS1,2025-11-03 08:00,2025-11-03 09:00,5", "does not support tables of sessions")]
+    [InlineData("a.csv", "station,time,kwh\nS1,2025-11-03 08:00,5", "does not support tables of meter readings")]
     [InlineData("a.log", """2025-11-03T08:00:00Z INFO A: send [2,"1","Reset",{"type":"Soft"}]""", "has no valid OCPP message of a charger")]
     public async Task A_file_without_chargers_is_an_error_and_leaves_no_output(string name, string content, string message)
     {

@@ -12,10 +12,11 @@ internal static class FileRecognition
     public const int SampleSize = 2_000;
 
     private const string Expected = "Pass a log of SteVe or of the Python library ocpp, a table with a column of frames, or OCPP messages as JSON records. "
-        + "For another format, pass --pipeline FILE with an OCPP view.";
+        + "For another format, pass --pipeline FILE with an OCPP view. For a table of sessions, pass --start, --end and --energy.";
 
-    /// <exception cref="BadArgumentsException">The file is empty or has no OCPP messages.</exception>
-    public static ReportViews Recognize(InputFile file, FileSettings settings)
+    /// <summary>Returns null if the file has no OCPP messages.</summary>
+    /// <exception cref="BadArgumentsException">The file is empty or cannot be read.</exception>
+    public static ReportViews? Recognize(InputFile file, FileSettings settings)
     {
         var quiet = settings with { Error = TextWriter.Null };
         var format = file.Format();
@@ -30,11 +31,15 @@ internal static class FileRecognition
         };
         using var table = TableRecords.Read(undeclared, file, format, quiet with { Topic = topic });
         var rows = table.Records().Take(SampleSize).Select(row => row with { Key = null, TimestampMs = null });
-        return ReportViews.Recognize(topic, rows) ?? throw new BadArgumentsException(
-            $"{file.Name} is a table without OCPP messages. The report does not support tables of sessions or of meter readings. {Expected}");
+        return ReportViews.Recognize(topic, rows);
     }
 
-    private static ReportViews OfJson(InputFile file, string? topic)
+    /// <summary>Returns the error for a file that has neither OCPP messages nor sessions.</summary>
+    public static BadArgumentsException NotRecognized(InputFile file, string? topic) => new(
+        $"{file.Name} has no OCPP messages{(topic is null ? "" : $" of the topic {topic}")} in its first 2,000 records, and is not a table of sessions. "
+        + $"The report does not support tables of meter readings. {Expected}");
+
+    private static ReportViews? OfJson(InputFile file, string? topic)
     {
         if (!file.Lines().Any()) throw new BadArgumentsException($"{file.Name} is empty. {Expected}");
         List<RecordedLine> records;
@@ -53,8 +58,7 @@ internal static class FileRecognition
         return found switch
         {
             [var only] => only,
-            [] => throw new BadArgumentsException($"{file.Name} has no OCPP messages{(topic is null ? "" : $" of the topic {topic}")}"
-                + $"{(records.Count == SampleSize ? " in its first 2,000 records" : "")}. {Expected}"),
+            [] => null,
             _ => throw new BadArgumentsException(
                 $"{file.Name} has OCPP messages of several topics: {string.Join(", ", found.Select(views => views.Topic))}. Select one with --topic."),
         };

@@ -15,13 +15,17 @@ internal sealed record FleetReport(
     /// <summary>How the input was read, in sentences.</summary>
     public IReadOnlyList<string> Assumptions { get; init; } = [];
 
+    /// <summary>False for a table of sessions, which shows neither states nor attempts.</summary>
+    public bool HasStatuses => Guns.Any(gun => gun.HasStatuses);
+
     public Totals Fleet { get; } = Totals.Of(Guns.Select(gun => gun.Totals));
 
-    /// <summary>The chargers with the lowest uptime come first, then those with the most failed attempts.</summary>
+    /// <summary>The chargers with the lowest uptime come first, then those with the most failed attempts. Without statuses, the energy decides.</summary>
     public IReadOnlyList<ChargerReport> Chargers { get; } =
     [
         .. Guns.GroupBy(gun => gun.Station, (station, guns) => new ChargerReport(station, [.. guns], Totals.Of(guns.Select(gun => gun.Totals))))
-            .OrderBy(charger => charger.Totals.Uptime ?? 1).ThenByDescending(charger => charger.Totals.FailedAttempts),
+            .OrderBy(charger => charger.Totals.Uptime ?? 1).ThenByDescending(charger => charger.Totals.FailedAttempts)
+            .ThenByDescending(charger => charger.Guns[0].HasStatuses ? 0 : charger.Totals.EnergyKwh),
     ];
 
     /// <summary>All outages, sorted by start.</summary>

@@ -4,7 +4,7 @@ using Analytics.Actors.Tool.Cli.Offline;
 
 namespace Analytics.Actors.Tool.Cli.Reporting;
 
-/// <summary>The <c>report</c> command: turns past OCPP messages into a report on the reliability and the use of the chargers.</summary>
+/// <summary>The <c>report</c> command: turns past OCPP messages or sessions into a report on the reliability and the use of the chargers.</summary>
 internal sealed class ReportCommand
 {
     private readonly Option<string?> destination = new("--out")
@@ -20,7 +20,7 @@ internal sealed class ReportCommand
 
     public Command Command()
     {
-        var command = new Command("report", "Report the uptime, outages, failed attempts and energy of each gun, from an OCPP log or a Kafka topic.")
+        var command = new Command("report", "Report the uptime, outages, failed attempts and energy of each gun, from OCPP messages or a table of sessions.")
         {
             destination, json, spreadsheet,
         };
@@ -30,9 +30,11 @@ internal sealed class ReportCommand
             Examples:
               analytics report --records steve.log
               analytics report --records steve.log --out report.html
+              analytics report --records sessions.xlsx
               analytics report --since 30d --out reports/
 
-            A file needs no Kafka, no node and no pipeline. The report ends at the last record.
+            A file needs no Kafka, no node and no pipeline. The report ends at the last record. A table of sessions gives only the
+            sessions and the energy.
             """);
         return command;
     }
@@ -49,7 +51,7 @@ internal sealed class ReportCommand
         using var page = path is null || isFolder ? null : new PendingFile(path);
         using var tables = isFolder ? new ReportCsv(path!, parse.GetValue(spreadsheet)) : null;
         Action<ReportedSession>? takeSession = tables is null ? null : tables.Add;
-        var report = await source.ReadAsync(parse, input => ReportCollector.Run(input, takeSession, error, cancellation), cancellation).ConfigureAwait(false);
+        var report = await source.ReadAsync(parse, takeSession, cancellation).ConfigureAwait(false);
         tables?.Complete(report, error);
         if (page is not null)
         {

@@ -41,20 +41,33 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
 
             """);
         WriteFigures();
-        WriteChargers();
-        WriteOutages();
-        WriteFailures();
+        if (report.HasStatuses)
+        {
+            WriteChargers();
+            WriteOutages();
+            WriteFailures();
+        }
+        else
+        {
+            WriteStations();
+        }
+
         WriteUse();
         page.WriteLine("<h2 id=\"warnings\">Warnings about the data</h2>");
         WriteList(report.Warnings, "There are no warnings.");
         page.WriteLine("<h2>How to read this report</h2>");
-        WriteList(
+        string[] definitions = !report.HasStatuses ?
+        [
+            "The energy of a session is spread evenly over its charging time. A session counts in the hour in which it ends.",
+            "A table of sessions has no statuses, so the report has no uptime, outages or failed attempts.",
+        ] :
         [
             "Uptime is the time in which a gun (connector) was available or occupied, divided by the time in which its state was known.",
             "Utilization is the time in which a gun was occupied, divided by the time in which its state was known. Downtime is added up over the guns.",
             "An attempt succeeds if a transaction delivers at least 0.1 kWh and does not end in a fault.",
-            "No time is excluded, such as grid outages or maintenance. This report is not a certification.", .. report.Assumptions,
-        ], "");
+            "No time is excluded, such as grid outages or maintenance. This report is not a certification.",
+        ];
+        WriteList([.. definitions, .. report.Assumptions], "");
         page.WriteLine("</body></html>");
     }
 
@@ -67,7 +80,11 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         var fleet = report.Fleet;
         var downCount = report.Guns.Count(gun => gun.Outages.Any(outage => outage.EndMs is null));
         var failedShare = fleet.Attempts == 0 ? null : (double?)fleet.FailedAttempts / fleet.Attempts;
-        (string Name, string Value, string Detail)[] figures =
+        (string Name, string Value, string Detail)[] figures = !report.HasStatuses ?
+        [
+            ("Stations", Count(report.Chargers.Count), report.Guns[0].Gun is null ? "" : Count(report.Guns.Count, "gun")),
+            ("Energy", $"{Kwh(fleet.EnergyKwh)} kWh", Count(fleet.Sessions, "session")),
+        ] :
         [
             ("Uptime", UptimeText(fleet), $"{Count(report.Chargers.Count, "charger")}, {Count(report.Guns.Count(gun => gun.Timeline is not null), "gun")}"),
             ("Outages", Count(report.Guns.Sum(gun => gun.Outages.Count())), $"{Count(downCount, "gun")} down at the end"),
@@ -80,6 +97,13 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         page.WriteLine("</div>");
         if (report.Warnings.Count > 0)
             page.WriteLine($"<p class=\"alert\">Some figures may be affected by <a href=\"#warnings\">{Count(report.Warnings.Count, "warning")}</a>.</p>");
+    }
+
+    private void WriteStations()
+    {
+        page.WriteLine("<h2>Stations, most energy first</h2>");
+        WriteTable(["Station", "Gun", ">Sessions", ">kWh"], report.Chargers.SelectMany(station => station.Guns)
+            .Select(gun => (string[])[gun.Station, gun.Gun ?? "-", Count(gun.Totals.Sessions), Kwh(gun.Totals.EnergyKwh)]), "There is no session.");
     }
 
     private void WriteChargers()
@@ -111,7 +135,7 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
             var durations = Totals.States.Where(state => totals.MsOf(state) > 0)
                 .Select(state => $"{ReliabilityJson.NameOf(state)} {Duration(totals.MsOf(state))}");
             var states = gun.Timeline is null ? "<td></td>" : $"<td title=\"{Encode(string.Join(", ", durations))}\">{timelines.Of(gun.Timeline)}</td>";
-            var attempts = gun.HasStatuses ? Cells(Count(totals.Attempts), Count(totals.FailedAttempts)) : Cells("-", "-");
+            var attempts = Cells(Count(totals.Attempts), Count(totals.FailedAttempts));
             page.WriteLine($"<tr>{name}{Cells(gun.Gun ?? "-", UptimeText(totals))}{states}{Cells(Duration(totals.DownMs))}{attempts}"
                 + $"{Cells(Count(totals.Sessions), Kwh(totals.EnergyKwh))}</tr>");
         }
@@ -148,7 +172,7 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
     {
         var days = By(localMs => LocalClock.Floor(localMs, Milliseconds.DayMs));
         var hoursOfDay = By(localMs => localMs % Milliseconds.DayMs);
-        page.WriteLine("<section><h2>Energy and utilization</h2><div class=\"columns\">");
+        page.WriteLine($"<section><h2>{(report.HasStatuses ? "Energy and utilization" : "Energy")}</h2><div class=\"columns\">");
         WriteCharts("day", days, Milliseconds.DayMs, "MMM d");
         WriteCharts("hour of the day", hoursOfDay, Milliseconds.HourMs, "HH:mm");
         page.WriteLine("</div></section>");
@@ -164,7 +188,7 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         if (byLocalMs.Count == 0) return;
         // A period in which nothing is known is a gap, and not 0 kWh.
         Chart($"Energy by {period}", "kWh", totals => totals is { Uptime: null, EnergyKwh: 0 } ? null : totals.EnergyKwh);
-        Chart($"Utilization by {period}", "%", totals => 100 * totals.Utilization);
+        if (report.HasStatuses) Chart($"Utilization by {period}", "%", totals => 100 * totals.Utilization);
 
         void Chart(string title, string unit, Func<Totals, double?> valueOf) => page.Write(SvgChart.Columns(
             $"{title} ({unit})", [.. byLocalMs.Keys], stepMs, localMs => Local(localMs, LocalClock.Utc, format),
@@ -174,12 +198,14 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
     private void WritePeriods(string period, SortedList<long, Totals> byLocalMs, string format)
     {
         page.WriteLine($"<details class=\"numbers\"><summary>{period} by {period.ToLowerInvariant()}, in numbers</summary>");
-        WriteTable([period, ">kWh", ">Utilization", ">Uptime", ">Sessions", ">Attempts", ">Failed"], byLocalMs.Select(entry => (string[])
+        WriteTable(Known([period, ">kWh", ">Utilization", ">Uptime", ">Sessions", ">Attempts", ">Failed"]), byLocalMs.Select(entry => Known(
         [
             Local(entry.Key, LocalClock.Utc, format), Kwh(entry.Value.EnergyKwh), Percent(entry.Value.Utilization), UptimeText(entry.Value),
             Count(entry.Value.Sessions), Count(entry.Value.Attempts), Count(entry.Value.FailedAttempts),
-        ]), "There is no data.");
+        ])), "There is no data.");
         page.WriteLine("</details>");
+
+        string[] Known(string[] cells) => report.HasStatuses ? cells : [cells[0], cells[1], cells[4]];
     }
 
     // Columns whose name begins with > are numeric.

@@ -11,6 +11,7 @@ using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Suggest;
+using Analytics.Actors.Tool.Suggest.Sessions;
 using static System.FormattableString;
 
 namespace Analytics.Actors.Tool.Cli.Reporting;
@@ -20,7 +21,7 @@ internal sealed class ReportSource
 {
     private readonly Option<string[]> records = new("--records")
     {
-        Description = "Read this file instead of Kafka: an OCPP log, a table of frames, or JSON records. Use - for standard input. "
+        Description = "Read this file instead of Kafka: an OCPP log, a table of frames or of sessions, or JSON records. Use - for standard input. "
             + "Repeat the option to merge files by time.",
         HelpName = "FILE",
     };
@@ -42,12 +43,14 @@ internal sealed class ReportSource
     };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
     private readonly TimeRangeOptions times = new("Report what happened");
+    private readonly SessionOptions columns = new();
     private readonly KafkaTarget.Options kafka;
 
     public ReportSource(Command command)
     {
         foreach (var option in (Option[])[records, times.Since, times.Until, offlineAfter, topic, pipeline, encoding]) command.Add(option);
-        TableOptions.AddTo(command, "Time zone of the report's days and hours, and of a log's times unless the backend's results show it. "
+        columns.AddTo(command);
+        TableOptions.AddTo(command, "Time zone of the report's days and hours, and of a file's times unless the backend's results show it. "
             + "[default: the pipeline's timeZone, else detected, else UTC]");
         kafka = new KafkaTarget.Options(command);
     }
@@ -57,28 +60,31 @@ internal sealed class ReportSource
     /// <summary>Returns the paths of the input files.</summary>
     public IEnumerable<string> Files(ParseResult parse) => (parse.GetValue(records) ?? []).Select(entry => RecordInput.Split(entry).Path);
 
-    /// <summary>Opens the records, prints what it assumes, and passes the records to <paramref name="run"/>.</summary>
-    public async Task<FleetReport> ReadAsync(ParseResult parse, Func<ReportInput, FleetReport> run, CancellationToken cancellation)
+    /// <summary>Opens the records, prints what it assumes, and builds the report.</summary>
+    /// <param name="takeSession">Receives each session of the report.</param>
+    public async Task<FleetReport> ReadAsync(ParseResult parse, Action<ReportedSession>? takeSession, CancellationToken cancellation)
     {
         // An invalid option must fail before a long file is read.
         times.Read(parse, TableOptions.ReadZone(parse) ?? LocalClock.Utc, NowMs);
-        if (parse.GetValue(records) is [_, ..] files) return ReadFiles(parse, files, run, cancellation);
+        if (parse.GetValue(records) is [_, ..] files) return ReadFiles(parse, files, takeSession, cancellation);
         if (parse.GetValue(times.Since) is null)
             throw new BadArgumentsException("Pass --records FILE to read a file, or --since TIME to read from Kafka, such as --since 30d.");
         if (parse.GetValue(encoding) is not null) throw new BadArgumentsException("--encoding applies only to a file. Remove it, or add --records FILE.");
-        return await ReadKafkaAsync(parse, run, cancellation).ConfigureAwait(false);
+        if (columns.Read(parse).AreSessions) throw new BadArgumentsException("The options that name columns apply only to a file. Add --records FILE.");
+        return await ReadKafkaAsync(parse, takeSession, cancellation).ConfigureAwait(false);
     }
 
-    private FleetReport ReadFiles(ParseResult parse, string[] files, Func<ReportInput, FleetReport> run, CancellationToken cancellation)
+    private FleetReport ReadFiles(ParseResult parse, string[] files, Action<ReportedSession>? takeSession, CancellationToken cancellation)
     {
         // A log is empty just after its rotation.
         if (Array.FindAll(files, entry => !IsEmptyFile(RecordInput.Split(entry).Path)) is [_, ..] filled) files = filled;
         var (named, path) = RecordInput.Split(files[0]);
         var settings = TableOptions.Read(parse, parse.GetValue(encoding), named ?? parse.GetValue(topic), cancellation) with { SortsByTime = true };
         using var first = InputFile.Open(path, settings.Encoding);
-        var views = parse.GetValue(pipeline) is null && parse.GetValue<string?>("--config") is null
-            ? FileRecognition.Recognize(first, settings)
+        var views = columns.Read(parse).AreSessions ? null
+            : parse.GetValue(pipeline) is null && parse.GetValue<string?>("--config") is null ? FileRecognition.Recognize(first, settings)
             : ReportViews.Of(kafka.LocalFiles(parse).Pipeline, settings.Topic) ?? throw NoViews(settings.Topic);
+        if (views is null) return ReadSessions(parse, first, settings, takeSession, [.. files.Skip(1).Select(entry => RecordInput.Split(entry).Path)]);
         var reading = views.Pipeline(settings.TimeZone ?? views.Zone?.Zone ?? LocalClock.Utc, null);
         // The declarations of the user's pipeline are not part of the report's pipeline, so the files get the name of the topic itself.
         string[] paths = [.. files.Select(entry => RecordInput.Split(entry).Path)];
@@ -96,13 +102,38 @@ internal sealed class ReportSource
         var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
         var past = new PastRecords(configured, new CodeOptions(), input.Lines) { File = input.Name, Progress = input.Progress };
         List<string> assumptions = [.. input.Logs.SelectMany(log => log.Notes), .. Announce(parse, views, zone, configured)];
-        return run(new ReportInput(input.Name ?? "The input", past, zone.Zone, range.SinceMs, assumptions, warnings) { UntilMs = range.UntilMs });
+        var report = new ReportInput(input.Name ?? "The input", past, zone.Zone, range.SinceMs, assumptions, warnings) { UntilMs = range.UntilMs };
+        return ReportCollector.Run(report, takeSession, settings.Error, cancellation);
+    }
+
+    // All files are read with the columns of the first file, so that their stations agree.
+    private FleetReport ReadSessions(ParseResult parse, InputFile first, FileSettings settings, Action<ReportedSession>? takeSession, string[] others)
+    {
+        if (first.Format() == FileFormat.OcppLog) throw new BadArgumentsException($"{first.Name} is an OCPP log. Remove the options that name columns.");
+        using var rows = new SessionFile(first, first.Format(), settings);
+        var found = rows.Find(columns.Read(parse), null, settings.Error) ?? throw FileRecognition.NotRecognized(first, settings.Topic);
+        if (found.Layout.AreIntervals && found.Layout.Rows.Count > 2 && !columns.Read(parse).AreSessions)
+            throw FileRecognition.NotRecognized(first, settings.Topic);
+        var zone = ZoneOf(parse, found.Zone);
+        List<string> assumptions = [.. found.Layout.Describe(), $"Days and hours are in {zone.Zone.Text}, {zone.Origin}."];
+        foreach (var line in assumptions) settings.Error.WriteLine(Tables.Visible(line));
+        var report = new SessionReport(found.Layout, zone.Zone, found.Layout.NamedZone?.Zone ?? zone.Zone);
+        report.Add(rows, settings.Cancellation);
+        foreach (var path in others)
+        {
+            using var file = InputFile.Open(path, settings.Encoding);
+            using var more = new SessionFile(file, file.Format(), settings);
+            report.Add(more, settings.Cancellation);
+        }
+
+        var range = times.Read(parse, zone.Zone, NowMs);
+        return report.Finish(range.SinceMs, range.UntilMs, assumptions, takeSession);
     }
 
     // A pipe has the length 0 too, but its path is a link or has no extension.
     private static bool IsEmptyFile(string path) => File.Exists(path) && new FileInfo(path) is { Length: 0, LinkTarget: null, Extension.Length: > 0 };
 
-    private async Task<FleetReport> ReadKafkaAsync(ParseResult parse, Func<ReportInput, FleetReport> run, CancellationToken cancellation)
+    private async Task<FleetReport> ReadKafkaAsync(ParseResult parse, Action<ReportedSession>? takeSession, CancellationToken cancellation)
     {
         var (error, nowMs, named) = (parse.InvocationConfiguration.Error, NowMs, parse.GetValue(topic));
         using var target = await kafka.FindAsync(parse, "analytics-report", cancellation).ConfigureAwait(false);
@@ -119,10 +150,11 @@ internal sealed class ReportSource
         foreach (var warning in source.Warnings) warnings.Add("compacted", () => warning);
         if (keptFromMs is { } keptMs && keptMs > range.SinceMs)
             warnings.Add("retention", () => $"Retention has removed records from before {RecordTimestamp.Format(keptMs)}. Earlier figures are incomplete.");
-        return run(new ReportInput($"The topic {views.Topic}", past, zone.Zone, range.SinceMs, Announce(parse, views, zone, configured), warnings)
+        var input = new ReportInput($"The topic {views.Topic}", past, zone.Zone, range.SinceMs, Announce(parse, views, zone, configured), warnings)
         {
             ExpectedUntilMs = Math.Min(range.UntilMs ?? nowMs, nowMs),
-        });
+        };
+        return ReportCollector.Run(input, takeSession, error, cancellation);
     }
 
     private static async Task<ReportViews> RecognizeAsync(KafkaTarget target, string? named, TextWriter error, CancellationToken cancellation)

@@ -9,14 +9,21 @@ internal static class ReportSummary
 {
     private const int ChargersMax = 10, OutagesMax = 5, ErrorsMax = 5;
 
-    public static string Headline(FleetReport report) =>
-        $"{Count(report.Chargers.Count, "charger")}, uptime {UptimeText(report.Fleet)}, {Count(report.Guns.Sum(gun => gun.Outages.Count()), "outage")}, "
+    public static string Headline(FleetReport report) => !report.HasStatuses
+        ? $"{Count(report.Chargers.Count, "station")}, {Kwh(report.Fleet.EnergyKwh)} kWh in {Count(report.Fleet.Sessions, "session")}."
+        : $"{Count(report.Chargers.Count, "charger")}, uptime {UptimeText(report.Fleet)}, {Count(report.Guns.Sum(gun => gun.Outages.Count()), "outage")}, "
         + $"{Count(report.Fleet.FailedAttempts)} of {Count(report.Fleet.Attempts, "attempt")} failed, "
         + $"{Kwh(report.Fleet.EnergyKwh)} kWh in {Count(report.Fleet.Sessions, "session")}.";
 
     public static void Write(FleetReport report, TextWriter output)
     {
         output.WriteLine($"{Period(report)}\n{Headline(report)}\n");
+        if (!report.HasStatuses)
+        {
+            WriteStations(report, output);
+            return;
+        }
+
         output.WriteLine(Tables.Render(["CHARGER", ">UPTIME", ">DOWNTIME", ">ATTEMPTS", ">FAILED", ">SESSIONS", ">KWH"],
             report.Chargers.Take(ChargersMax).Select(charger => (string[])
             [
@@ -46,5 +53,15 @@ internal static class ReportSummary
     public static void WriteWarnings(FleetReport report, TextWriter output)
     {
         foreach (var warning in report.Warnings) output.WriteLine($"Warning: {Tables.Visible(warning)}");
+    }
+
+    private static void WriteStations(FleetReport report, TextWriter output)
+    {
+        output.WriteLine(Tables.Render(["STATION", ">GUNS", ">SESSIONS", ">KWH"], report.Chargers.Take(ChargersMax).Select(station => (string[])
+            [station.Station, station.Guns[0].Gun is null ? "-" : Count(station.Guns.Count), Count(station.Totals.Sessions), Kwh(station.Totals.EnergyKwh)])));
+        if (report.Chargers.Count > ChargersMax)
+            output.WriteLine($"These are the {ChargersMax} stations with the most energy. Pass --out report.html for all of them.");
+        if (report.Warnings.Count > 0) output.WriteLine();
+        WriteWarnings(report, output);
     }
 }

@@ -41,7 +41,8 @@ internal sealed class PlaceFinder
         var gun = choices.Gun is null or SessionChoices.None ? null : rows.Named("--gun", choices.Gun);
         groupings.RemoveAll(column => column == gun);
         var named = groupings.FindAll(column => column.Has(Hint.Station | Hint.Site | Hint.Charger) && !column.Has(Hint.Gun));
-        if (known?.Station is { } given && choices is { Station: null, Gun: null } && (named.Count == 0 || named.Contains(given)))
+        if (known?.Station is { } given && choices is { Station: null, Gun: null }
+            && (named.Count == 0 || named.Contains(given) || FieldNameHints.StationRank(given.Path) > FieldNameHints.Unlikely))
             return known with { Others = [.. named.Except([given, .. known.Keys])] };
         var station = choices.Station is SessionChoices.None ? null
             : choices.Station is { } name ? rows.Named("--station", name)
@@ -53,7 +54,8 @@ internal sealed class PlaceFinder
 
     private bool MayGroup(SessionColumn column)
     {
-        if (column.Has(Hint.Property | Hint.Session | Hint.Time | Hint.Duration | Hint.NotDelivered | Hint.Calendar) && !IsAddress(column)) return false;
+        if (column.Has(Hint.Property | Hint.Time | Hint.Duration | Hint.NotDelivered | Hint.Calendar) && !IsAddress(column)) return false;
+        if (column.Has(Hint.Session) && (!column.Has(Places) || column.Distinct.Count * 2 > column.Values.Count)) return false;
         if (column.Values.Count * 2 <= rows.Count || column.Has(Hint.Energy | Hint.Meter)) return false;
         if (column.Has(Places)) return column.Distinct.Count < column.Values.Count || rows.Count < RowsMin || !rows.IsTable;
         return !column.Has(Hint.Unrelated) && column.Distinct.Count > 1 && column.Distinct.Count * 3 <= column.Values.Count && !column.HasFractions

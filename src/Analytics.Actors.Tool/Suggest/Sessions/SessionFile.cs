@@ -18,25 +18,23 @@ internal sealed class SessionFile : IDisposable
     private readonly TableRecords? table;
     private readonly RecordSorter values = new();
     private readonly ListDocument? document;
-    private readonly PipelineZone? declaredZone;
-    private readonly string name;
     private readonly bool isPlain = true;
 
     /// <summary>Reads and validates the whole file.</summary>
     public SessionFile(InputFile file, FileFormat format, FileSettings settings)
     {
-        name = file.Name;
+        Name = file.Name;
         var topic = settings.Topic ?? DefaultTopic;
         if (format != FileFormat.Json)
         {
             // An existing declaration must not shape the rows from which a new declaration is generated.
             table = TableRecords.Read(Undeclared, file, format, settings with { Topic = topic });
-            declaredZone = table.FindZone() is { } zone ? new PipelineZone(zone, "the zone of the file's timestamps") : null;
+            Zone = table.FindZone() is { } zone ? new PipelineZone(zone, "the zone of the file's timestamps") : null;
             return;
         }
 
-        using var text = RecordedLines.Edited(name, file.Text());
-        foreach (var line in new RecordedLines(name, topic).Read(text))
+        using var text = RecordedLines.Edited(Name, file.Text());
+        foreach (var line in new RecordedLines(Name, topic).Read(text))
         {
             isPlain = line is { IsRecord: true, TimestampMs: null, Key: null, Value: not null } && line.Topic == topic && Unwrapping.Find(line.Value) is null;
             if (!isPlain) return;
@@ -47,12 +45,15 @@ internal sealed class SessionFile : IDisposable
         if (values.Read().FirstOrDefault() is { } first && (values.Count == 1 || first.Value is [(byte)'[', ..])) document = ListDocument.Of(first);
     }
 
+    /// <summary>The file name for messages.</summary>
+    public string Name { get; }
+
     /// <summary>One record per row, without a key and a timestamp.</summary>
     public IEnumerable<RecordedLine> Records => table?.Records().Select(row => row with { Key = null, TimestampMs = null })
         ?? (!isPlain ? [] : document is null ? values.Read() : values.Read().SelectMany(line => ListDocument.Of(line)?.Parts() ?? []));
 
     /// <summary>The zone that the file declares for its times, or null.</summary>
-    public PipelineZone? Zone => declaredZone;
+    public PipelineZone? Zone { get; }
 
     /// <summary>How a declaration gets the row from one of the <see cref="Records"/>.</summary>
     public Selection Selection => document is null ? new Selection() : new Selection
@@ -90,10 +91,10 @@ internal sealed class SessionFile : IDisposable
             while (last.Count > (limit ?? RowsMax) || (bytes > BytesMax && last.Count > 1)) bytes -= last.Dequeue().Value!.Length;
         }
 
-        var rows = new SessionRows(name, [.. last.Select(RowOf)], choices, isTable: true);
+        var rows = new SessionRows(Name, [.. last.Select(RowOf)], choices, isTable: true);
         if (SessionLayout.Find(rows) is not { } layout)
         {
-            foreach (var doubt in rows.Doubts) error.WriteLine($"{name}: {doubt}");
+            foreach (var doubt in rows.Doubts) error.WriteLine($"{Name}: {doubt}");
             return null;
         }
 

@@ -1,3 +1,5 @@
+using System.Text.RegularExpressions;
+
 namespace Analytics.Actors.Tool.Suggest.Sessions;
 
 /// <summary>What the name of a column suggests. A name may have several of these meanings.</summary>
@@ -36,7 +38,7 @@ internal enum Hint
 }
 
 /// <summary>The words with which tables of sessions name their columns, in several languages.</summary>
-internal static class SessionWords
+internal static partial class SessionWords
 {
     private const string Accented = "àáâãäåąçćčďèéêëęěìíîïıİłñńňòóôõöøřśšşťùúûüůýźżžğ", Plain = "aaaaaaacccdeeeeeeiiiiiilnnnoooooorssstuuuuuyzzzg";
 
@@ -55,13 +57,13 @@ internal static class SessionWords
         (Hint.Idle, "idle inactiv blocking blockier overstay =wait =waiting"),
         (Hint.Time, "time zeit tijd =temps =tiempo =tempo =czas время 时间 時間 시간"),
         (Hint.Energy, "energ kwh =wh =mwh consum consomm verbrauch verbruik forbruk forbrug forbrukning kulutus lademenge =volume zuzycie spotreba enerji "
-            + "tuketim энерг квтч 电量 電量 電力量 度数 충전량 전력량"),
+            + "tuketim энерг 电量 電量 電力量 度数 충전량 전력량"),
         (Hint.Meter, "meter register zahler compteur contador contatore 表值 读数 示数"),
         (Hint.Total, "total gesamt totaal deliver geliefert =charged geladen =sum итог 总 總 合計"),
         (Hint.NotDelivered, "price preis prix precio prezzo preco prijs =pris cost =cout kost =fee tarif dollar =eur =euro =usd =gbp =amt betrag montant importe "
             + "capac kapaz kapas request =needed remaining =limit =max effici =km whkm =mile =miles =per =pro =par =soc percent saving =co2 =ghg export "
             + "=kw =w power leistung puissance potencia potenza vermogen =volt voltage =current =temp temperat distance =lat =lon =lng latitude longitude "
-            + "=rate цена стоим мощн 价 费 費 金额 金額 料金 容量 功率 电压 电流 요금 금액"),
+            + "=rate цена стоим мощн 价 电费 服务费 费用 費用 金额 金額 料金 容量 功率 电压 电流 요금 금액"),
         (Hint.Station, "station estacion estacao stazione stasjon stacja stanice istasyon asema станци 站 ステーション 충전소"),
         (Hint.Site, "=site siteid sitename location standort locatie =lieu emplacement ubicacion =sito =depot garage =carpark parkhaus lokaliz 场地 場所 拠点"),
         (Hint.Charger, "charger =chargepoint chargepointid =chargingpoint chargebox =cp =cpid evse =borne =pdc ladepunkt saule wallbox laadpaal laadpunt "
@@ -100,15 +102,18 @@ internal static class SessionWords
 
     /// <summary>Returns the factor from the unit in a name to kWh, or null if the name has no unit.</summary>
     public static double? EnergyScale(string name) =>
-        Matches(WordsOf(name), ["kwh", "=kwh", "=квтч", "度", "千瓦"]) ? 1 : ChargingHints.ScaleOf(name);
+        Matches(WordsOf(name), ["kwh", "度", "千瓦"]) ? 1 : ChargingHints.ScaleOf(name);
 
     /// <summary>Returns the name without the words for start and end, so that the two times of a pair give the same text.</summary>
     public static string WithoutRole(string name) => string.Concat(WordsOf(name).Where(word => (Of(word) & (Hint.Start | Hint.Stop)) == 0));
 
-    private static List<string> WordsOf(string name) => FieldNameHints.Words(name).ConvertAll(word =>
+    private static List<string> WordsOf(string name) => FieldNameHints.Words(SplitUnit().Replace(name, " kwh ")).ConvertAll(word =>
         string.Concat(word.Select(sign => Accented.IndexOf(sign, StringComparison.Ordinal) is >= 0 and var index ? Plain[index] : sign)));
 
     private static bool Matches(List<string> words, string[] stems) => Array.Exists(stems, stem => stem[0] == '='
         ? words.Concat(words.Zip(words.Skip(1), string.Concat)).Any(word => stem.AsSpan(1).SequenceEqual(word))
         : words.Exists(word => word.Contains(stem, StringComparison.Ordinal)));
+
+    [GeneratedRegex(@"(?:kW[·.* -]|кВт[·.* -]?)(?:h|ч)\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex SplitUnit();
 }

@@ -1,0 +1,114 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Suggest.Sessions;
+using static System.FormattableString;
+
+namespace Analytics.Actors.Tool.Cli.Reporting;
+
+/// <summary>Builds a <see cref="FleetReport"/> from tables of sessions. Such tables have no statuses, so the report has only sessions and energy.</summary>
+/// <param name="zone">The zone of the report's days and hours.</param>
+/// <param name="rowZone">The zone of times without an offset.</param>
+internal sealed class SessionReport(SessionLayout layout, LocalClock zone, LocalClock rowZone)
+{
+    private readonly Dictionary<TableSession, TableSession> sessions = [];
+    private readonly Dictionary<SessionFault, (long Count, double Kwh, string Place)> faults = [];
+    private long repeats;
+
+    /// <summary>Takes the rows of a file. A session that is already known counts once, as it does in a pipeline.</summary>
+    public void Add(SessionFile file, CancellationToken cancellation)
+    {
+        if (!file.Records.Any()) throw new BadArgumentsException($"{file.Name} has no rows of sessions. Pass only tables with the same columns.");
+        foreach (var record in file.Records)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var session = TableSession.Of(layout, file.RowOf(record), rowZone);
+            if (session.Fault is not SessionFault.None and var fault)
+            {
+                var (count, kwh, place) = faults.GetValueOrDefault(fault, (0, 0, Invariant($"{file.Name}:{record.Line}")));
+                faults[fault] = (count + 1, kwh + (session.Kwh ?? 0), place);
+            }
+
+            if (IsSkipped(session.Fault)) continue;
+            var identity = session.Id is null ? session : session with { EndMs = null, ChargedMs = null, Kwh = null };
+            if (sessions.TryGetValue(identity, out var known)) repeats++;
+            if (known is null || ChargedMs(session) >= ChargedMs(known)) sessions[identity] = session;
+        }
+    }
+
+    /// <param name="takeSession">Receives each session of the report, in the order of their ends.</param>
+    /// <exception cref="BadArgumentsException">No session is in the requested time.</exception>
+    public FleetReport Finish(long? sinceMs, long? untilMs, IReadOnlyList<string> assumptions, Action<ReportedSession>? takeSession)
+    {
+        var hours = new FleetHours(zone);
+        var (fromMs, toMs) = (sinceMs is { } ms ? hours.Periods.Floor(ms) : long.MinValue, untilMs ?? long.MaxValue);
+        var covered = sessions.Values.Where(session => EndMs(session) >= fromMs && session.StartMs < toMs).OrderBy(EndMs).ToList();
+        if (covered.Count == 0)
+            throw new BadArgumentsException(string.Join('\n', Warnings().Prepend($"{layout.Rows.Name} has no valid session in the requested time.")));
+
+        Dictionary<(string Station, string? Gun), Totals> guns = [];
+        foreach (var session in covered)
+        {
+            var totals = CollectionsMarshal.GetValueRefOrAddDefault(guns, (session.Station!, session.Gun), out _) ??= new Totals();
+            totals.EnergyKwh += Spread(session, fromMs, toMs, hours);
+            if (EndMs(session) >= toMs) continue;
+            totals.Sessions++;
+            hours.At(EndMs(session)).Sessions++;
+            string[] warnings = session.Fault == SessionFault.None ? [] : [KindOf(session.Fault)];
+            takeSession?.Invoke(new ReportedSession(
+                session.Station!, session.Gun, session.Id ?? "", session.StartMs!.Value, EndMs(session), session.Kwh, null, null, [], warnings));
+        }
+
+        List<GunReport> reports =
+        [
+            .. guns.OrderBy(gun => gun.Key.Station, StringComparer.Ordinal).ThenBy(gun => gun.Key.Gun?.Length).ThenBy(gun => gun.Key.Gun, StringComparer.Ordinal)
+                .Select(gun => new GunReport(gun.Key.Station, gun.Key.Gun, gun.Value, null) { HasStatuses = false }),
+        ];
+        return new FleetReport(
+            Math.Max(fromMs, covered.Min(session => session.StartMs!.Value)), Math.Min(toMs, EndMs(covered[^1])), zone, reports, hours.All, [], [.. Warnings()])
+        {
+            Assumptions = assumptions,
+        };
+    }
+
+    private static long ChargedMs(TableSession session) => session.ChargedMs ?? session.StartMs!.Value;
+
+    private static long EndMs(TableSession session) => Math.Max(session.EndMs ?? 0, ChargedMs(session));
+
+    // Returns the energy within the range. A wrong year must not create millions of hours, so such a session counts at its start.
+    private static double Spread(TableSession session, long fromMs, long toMs, FleetHours hours)
+    {
+        var (startMs, kwh) = (session.StartMs!.Value, session.Kwh ?? 0);
+        var lengthMs = ChargedMs(session) - startMs;
+        var endMs = lengthMs is > 0 and <= SessionLayout.PlausibleMs ? startMs + lengthMs : startMs + 1;
+        var within = 0.0;
+        for (var atMs = Math.Max(startMs, fromMs); atMs < Math.Min(endMs, toMs);)
+        {
+            var nextMs = Math.Min(Math.Min(endMs, toMs), hours.Periods.StartOf(hours.Periods.IndexOf(atMs) + 1));
+            var share = kwh * (nextMs - atMs) / (endMs - startMs);
+            hours.At(atMs).EnergyKwh += share;
+            (within, atMs) = (within + share, nextMs);
+        }
+
+        return within;
+    }
+
+    private static bool IsSkipped(SessionFault fault) => fault is SessionFault.NoStation or SessionFault.NoStart or SessionFault.EndBeforeStart;
+
+    private static string KindOf(SessionFault fault) => JsonNamingPolicy.KebabCaseLower.ConvertName(fault.ToString());
+
+    private IEnumerable<string> Warnings()
+    {
+        foreach (var (fault, (count, kwh, place)) in faults.OrderBy(entry => entry.Key))
+        {
+            var effect = IsSkipped(fault) ? "They were skipped."
+                : fault is SessionFault.NoEnd or SessionFault.TooLong ? "Their energy counts in the hour of their start."
+                : "They count as they are.";
+            yield return Invariant($"{KindOf(fault)}: Rows {SessionChecks.Describe(fault)}: {count:N0}, with {kwh:#,0.#} kWh, first at {place}. {effect}");
+        }
+
+        if (repeats > 0) yield return Invariant($"repeated-session: Rows that repeat a session: {repeats:N0}. Each session counts once.");
+        foreach (var doubt in layout.Rows.Doubts.Distinct()) yield return $"uncertain: {doubt}";
+    }
+}
