@@ -47,6 +47,8 @@ public class EventTimeTests
     [InlineData("\"November 4, 2025 12:20 AM\"", "2025-11-03T16:20:00Z")]
     [InlineData("\"Tue, 04 Nov 2025 03:20:00 GMT\"", "2025-11-04T03:20:00Z")]
     [InlineData("\"Tue Nov 04 03:20:00 UTC 2025\"", "2025-11-04T03:20:00Z")]
+    [InlineData("\"Tue Mar 13 2018 08:00:00 GMT+0100 (CET)\"", "2018-03-13T07:00:00Z")]
+    [InlineData("\"Tue Mar 13 2018 08:00:00 GMT+0100 (heure normale d’Europe centrale)\"", "2018-03-13T07:00:00Z")]
     [InlineData("\"04-Nov-2025 03:20:00\"", "2025-11-03T19:20:00Z")]
     [InlineData("1762198800", "2025-11-03T19:40:00Z")]
     [InlineData("1762198800.5", "2025-11-03T19:40:00.5Z")]

@@ -45,6 +45,40 @@ public class TransformExpressionTests
         Evaluate(expression, Document).ShouldBe(expected);
 
     [Theory]
+    [InlineData("date_time('2018-03-13T00:00:00+13:00', '8:05 PM')", "\"2018-03-13 20:05:00\"")]
+    [InlineData("date_time(`20180313`, '08:05+01:00')", "\"2018-03-13 07:05:00Z\"")]
+    [InlineData("next_time('2018-03-13T22:00:00+01:00', '01:30')", "\"2018-03-14 00:30:00Z\"")]
+    [InlineData("next_time('2018-03-13 22:00:40', '22:00')", "\"2018-03-13 22:00:40\"")]
+    [InlineData("add_seconds('2018-03-13 23:00', to_seconds('1,5', 'h'))", "\"2018-03-14 00:30:00\"")]
+    [InlineData("[to_seconds('1:30'), to_seconds('1:30', 'min'), to_seconds('26:00:05'), to_seconds('1 days 02:00:05')]", "[5400,90,93605,93605]")]
+    [InlineData("[to_seconds('PT1H30M'), to_seconds('1h 30min'), to_seconds('1.02:00:05'), to_seconds(n)]", "[5400,5400,93605,2]")]
+    [InlineData("[date_time(absent, '08:00'), next_time('2018-03-13', 'N/A'), add_seconds('0000-00-00', n), to_seconds('')]", "[null,null,null,null]")]
+    public void Times_are_built_from_their_parts(string expression, string expected) => Evaluate(expression, Document).ShouldBe(expected);
+
+    [Fact]
+    public void A_damaged_part_of_a_time_gives_a_value_or_a_transform_error()
+    {
+        var (random, results) = (TestSeed.Random(53), 0);
+        string[] pieces = ["9999-12-31", "2018-03-13", " ", "T", "24:00", "23:59", ":", "1", "99999999999", "e308", "-", "+14:00", "P", "h", "d", ".", ","];
+        foreach (var function in (string[])["date_time(a, b)", "next_time(a, b)", "add_seconds(a, b)", "to_seconds(b, 'd')"])
+        {
+            for (var round = 0; round < 50; round++)
+            {
+                var failure = Record.Exception(() => Evaluate(function, $$"""{"a": "{{pieces[round % 2]}}{{Text(0)}}", "b": "{{Text(1)}}"}"""));
+                if (failure is null) results++;
+                else failure.ShouldBeOfType<TransformException>().Message.ShouldStartWith("invalid-value, function");
+            }
+        }
+
+        results.ShouldBeGreaterThan(5);
+
+        string Text(int countMin) => string.Concat(random.GetItems(pieces, random.Next(countMin, 3)));
+    }
+
+    [Theory]
+    [InlineData("date_time('13/03/2018', '08:00')", "expects a date and a time of day, but got \"13/03/2018\" and \"08:00\"")]
+    [InlineData("to_seconds('P1M')", "function to_seconds expects a duration")]
+    [InlineData("to_seconds(n, 'weeks')", "but got \"weeks\"")]
     [InlineData("pow('2', n)", "function pow expects two numbers")]
     [InlineData("pow(`10`, `999`)", "not a finite number")]
     [InlineData("from_json('{\"a\":')", "from_json is not valid JSON")]

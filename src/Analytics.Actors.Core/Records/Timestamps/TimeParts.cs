@@ -34,7 +34,7 @@ internal static partial class TimeParts
     /// <summary>Returns true for a text such as <c>08:30</c> or <c>8:30:15 PM</c>.</summary>
     public static bool IsTimeOfDay(string text) => text.AsSpan().ContainsAny(":：时時点") && TimeOfDay(text) is not null;
 
-    /// <summary>Joins the date of a time with a time of day. Only the time of day can give the result a zone, because exports add zones to mere dates.</summary>
+    /// <summary>Joins the date of a time with a time of day. Only the time of day gives the result a zone, because exports add zones to mere dates.</summary>
     public static ParsedTime? OnDate(string date, string timeOfDay) => Read(date, out var offsetMs) is { } day && TimeOfDay(timeOfDay) is { } clock
         ? clock with { Ms = LocalClock.Floor(day.Ms + offsetMs, DayMs) + clock.Ms }
         : null;

@@ -25,7 +25,8 @@ internal sealed class SuggestCommand
     private readonly Argument<string> source = new("TOPIC or FILE") { Description = "Kafka topic, or a file of records in a format that \"trace\" reads." };
     private readonly Option<string?> topic = new("--topic")
     {
-        Description = $"Topic name, if the file specifies none or several. [default: {DefaultOcppTopic} for an OCPP log, {SessionFile.DefaultTopic} for sessions]",
+        Description = "Topic name, if the file specifies none or several. "
+            + $"[default: {DefaultOcppTopic} for an OCPP log, {SessionFile.DefaultTopic} for sessions]",
         HelpName = "NAME",
     };
     private readonly LimitOption limit = new("--last", $"Number of latest records to sample. [default: {DefaultLimit}, or 50000 rows of sessions]");
@@ -57,8 +58,8 @@ internal sealed class SuggestCommand
                 ? OfFile(parse, kafka.PipelineFile(parse), given, target)
                 : await OfKafkaAsync(parse, kafka, given, cancellation).ConfigureAwait(false);
             var (pipeline, name) = (sampled.Pipeline, sampled.Topic);
-            var (suggested, found, ownZone) = Suggest(parse, sampled, zone ?? (target is null ? pipeline.TimeZone : target.Zone), target is null && zone is null,
-                target?.TopicNames ?? []);
+            var inEffect = zone ?? (target is null ? pipeline.TimeZone : target.Zone);
+            var (suggested, found, ownZone) = Suggest(parse, sampled, inEffect, target is null && zone is null, target?.TopicNames ?? []);
             var output = parse.InvocationConfiguration.Output;
             await output.WriteLineAsync($"{suggested.Text}\n").ConfigureAwait(false);
             foreach (var (declaration, input) in suggested.Inputs)

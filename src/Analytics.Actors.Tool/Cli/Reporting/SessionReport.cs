@@ -62,7 +62,8 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
 
         List<GunReport> reports =
         [
-            .. guns.OrderBy(gun => gun.Key.Station, StringComparer.Ordinal).ThenBy(gun => gun.Key.Gun?.Length).ThenBy(gun => gun.Key.Gun, StringComparer.Ordinal)
+            .. guns.OrderBy(gun => gun.Key.Station, StringComparer.Ordinal).ThenBy(gun => gun.Key.Gun?.Length)
+                .ThenBy(gun => gun.Key.Gun, StringComparer.Ordinal)
                 .Select(gun => new GunReport(gun.Key.Station, gun.Key.Gun, gun.Value, null) { HasStatuses = false }),
         ];
         return new FleetReport(
