@@ -79,7 +79,8 @@ internal sealed record SessionEnergy(SessionColumn Column, SessionColumn? First 
         if (candidates.Count > 1)
             throw rows.Undecided("the energy", "--energy", candidates.Select(column => column.Label), ", or --energy none if the rows are not sessions");
         if (candidates is not [var only]) return null;
-        rows.Doubts.Add($"No name suggests an energy. {only.Label} is the only column with plausible values. If the rows are not sessions, pass --energy none.");
+        rows.Doubts.Add($"No name suggests an energy. {only.Label} is the only column with plausible values. "
+            + "If the rows are not sessions, pass --energy none.");
         return new SessionEnergy(only);
     }
 

@@ -65,7 +65,8 @@ internal sealed class SessionLayout
     public IEnumerable<string> Describe()
     {
         var stations = Place.Station?.Distinct.Count ?? 1;
-        yield return Invariant($"Read {Rows.Count:N0} {(AreIntervals ? "interval" : "session")}{(Rows.Count == 1 ? "" : "s")} of {Rows.Name} with these columns:");
+        yield return Invariant($"Read {Rows.Count:N0} {(AreIntervals ? "interval" : "session")}{(Rows.Count == 1 ? "" : "s")}")
+            + $" of {Rows.Name} with these columns:";
         yield return Invariant($"  --station  {Place.Station?.Label ?? SessionChoices.None} ({stations:N0} station{(stations == 1 ? "" : "s")})")
             + (Place.Others.Count > 0 ? $". Other candidates: {SessionRows.List(Place.Others)}" : "");
         yield return $"  --gun      {(Place.Keys.Count == 0 ? SessionChoices.None : string.Join(" / ", Place.Keys.Select(key => key.Label)))}";
@@ -86,6 +87,7 @@ internal sealed class SessionLayout
         return isNamed && !column.Has(Hint.Time | Hint.Duration | Hint.NotDelivered | Hint.Property) && column.Values.Count == Rows.Count
             && column.Distinct.Count * 2 > Rows.Count && (column.Has(Hint.Id) || column.Distinct.Count == Rows.Count)
             && Enumerable.Range(0, Rows.Count).GroupBy(row => (Place.Station?.Cells[row], column.Cells[row]))
-                .All(versions => versions.DistinctBy(row => (Span.Start.Values[row], string.Join('\n', Place.Keys.Select(key => key.Cells[row])))).Count() == 1);
+                .All(versions => versions
+                    .DistinctBy(row => (Span.Start.Values[row], string.Join('\n', Place.Keys.Select(key => key.Cells[row])))).Count() == 1);
     }
 }

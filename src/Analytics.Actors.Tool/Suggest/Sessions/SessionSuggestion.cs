@@ -55,7 +55,8 @@ internal sealed class SessionSuggestion
             : null;
         if (SessionLayout.Find(rows, known) is not { } layout) return [];
         if (readings.Items[0].Record == readings.Items[^1].Record) rows.Doubts.Add("This declaration is based on a single record. Sample more records.");
-        if (layout.Place.Station is { } chosen && choices.Station is null && ChargingHints.IsGun(chosen.Path)) rows.Doubts.Add(Readings.AdviseLookup(chosen.Path));
+        if (layout.Place.Station is { } chosen && choices.Station is null && ChargingHints.IsGun(chosen.Path))
+            rows.Doubts.Add(Readings.AdviseLookup(chosen.Path));
         var zone = layout.Span.End.Path is { } end ? ZoneSuggestion.Infer(readings.Sample, readings.Items, new FieldProfile(end), 0, readings.Clock) : null;
         var sent = readings.Time is { } time && FieldNameHints.TimeRank(time.Path) > 0 && layout.Span.Columns.All(used => used.Path != time.Path)
             ? time.Path

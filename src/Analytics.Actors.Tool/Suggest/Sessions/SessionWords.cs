@@ -60,7 +60,8 @@ internal static partial class SessionWords
             + "tuketim энерг 电量 電量 電力量 度数 충전량 전력량"),
         (Hint.Meter, "meter register zahler compteur contador contatore 表值 读数 示数"),
         (Hint.Total, "total gesamt totaal deliver geliefert =charged geladen =sum итог 总 總 合計"),
-        (Hint.NotDelivered, "price preis prix precio prezzo preco prijs =pris cost =cout kost =fee tarif dollar =eur =euro =usd =gbp =amt betrag montant importe "
+        (Hint.NotDelivered, "price preis prix precio prezzo preco prijs =pris cost =cout kost =fee tarif dollar =eur =euro =usd =gbp =amt "
+            + "betrag montant importe "
             + "capac kapaz kapas request =needed remaining =limit =max effici =km whkm =mile =miles =per =pro =par =soc percent saving =co2 =ghg export "
             + "=kw =w power leistung puissance potencia potenza vermogen =volt voltage =current =temp temperat distance =lat =lon =lng latitude longitude "
             + "=rate цена стоим мощн 价 电费 服务费 费用 費用 金额 金額 料金 容量 功率 电压 电流 요금 금액"),
