@@ -8,38 +8,67 @@ internal sealed record LoadDistribution(double[] Low, double[] Median, double[] 
 
 /// <summary>
 /// Forecasts the distribution of a load in each of the next 24 hours. The distribution consists of past values with weights: the same hour and its two
-/// neighbours on earlier days, and the latest value. Days that resemble the coming day have more weight.
+/// neighbours on earlier days, the latest value, and the last 24 hours. Days that resemble the coming day have more weight.
 /// </summary>
 /// <remarks>The logarithm of each weight is linear in the features below. All differences are relative to the station's mean load, so the same
-/// coefficients apply to every station.</remarks>
-internal static class AnalogDays
+/// coefficients apply to every station. They minimize the continuous ranked probability score on the first 80% of the Melbourne, Boulder and EPFL data.
+/// Hour 0 is the first hour of the forecast, and past hours are negative.</remarks>
+internal sealed class AnalogDays
 {
     public const int Horizon = 24, DaysMax = 28;
 
-    private const int Day = 24;
+    private const int Day = 24, Week = 7 * Day;
 
-    // The weight of an earlier day.
-    private const double LogAge = -0.5, SameWeekday = 0.5, OtherDayType = -0.7, StartDistance = -0.3, NearStartDistance = -2, NearHours = 6;
+    // The weight of an earlier day. A constant that ends in "Idle" is multiplied by the station's share of idle hours.
+    private const double LogAge = -1.03, LogAgeIdle = 0.6, SameWeekday = 1.14, OtherDayType = -0.63;
 
-    // The weight of a neighbouring hour relative to that of its day, and the weight of the latest value.
-    private const double Neighbour = -1.5, Latest = 2, LatestLogLead = -1.5;
+    // The distances compare the latest value and the last 24 hours with their counterparts before the earlier day.
+    private const double StartDistance = -0.35, NearStartDistance = -1.94, NearHours = 6, EveDistance = -0.94;
+
+    // The weight of a neighbouring hour relative to that of its day, and the weight of each of the last 24 hours.
+    private const double Neighbour = -0.67, NeighbourIdle = 0.68, Recent = -3.16, RecentIdle = 1.63;
+
+    // The weight of the latest value.
+    private const double Latest = 0.72, LatestIdle = -2.04, LatestZero = 1.07, LatestLogLead = -0.71, LatestLogRun = 2.72 / 3, LatestLogError = -1.39;
+
+    // Differences below this share of the mean load are noise.
+    private const double Tolerance = 0.1;
+
+    private readonly double[] kw, known;
+    private readonly Func<int, bool> isFree;
+    private readonly int latest;
+    private readonly double scale, idleShare;
+
+    private AnalogDays(double[] kw, Func<int, bool> isFree)
+    {
+        (this.kw, this.isFree, known) = (kw, isFree, Array.FindAll(kw, value => !double.IsNaN(value)));
+        latest = kw.AsSpan().LastIndexOfAnyExcept(double.NaN) - kw.Length;
+        scale = Average(known.Length, index => Math.Abs(known[index])) is > 0 and var level ? level : 1;
+        idleShare = (double)known.AsSpan().Count(0.0) / known.Length;
+    }
 
     /// <param name="history">Hourly values, oldest first. A missing value is NaN.</param>
     /// <param name="incompleteHours">The number of newest hours to ignore.</param>
-    /// <param name="isFree">Tells whether an hour is on a non-working day. Hour 0 is the first hour of the forecast.</param>
+    /// <param name="isFree">Tells whether an hour is on a non-working day.</param>
     public static LoadDistribution Forecast(double[] history, int incompleteHours, Func<int, bool> isFree)
     {
         var kw = history[Math.Max(0, history.Length - DaysMax * Day)..];
         CollectorOutages.Remove(kw);
         var complete = Math.Max(0, kw.Length - incompleteHours);
         if (kw.AsSpan(0, complete).ContainsAnyExcept(double.NaN)) kw.AsSpan(complete).Fill(double.NaN);
-        var latest = kw.AsSpan().LastIndexOfAnyExcept(double.NaN) - kw.Length;
-        var known = Array.FindAll(kw, value => !double.IsNaN(value));
-        var scale = known.Length > 0 && known.Average(Math.Abs) is > 0 and var level ? level : 1;
-        var startDistances = Centered(age => Math.Log(1 + Math.Abs(At(latest - age * Day) - At(latest)) / scale));
+        return new AnalogDays(kw, isFree).Forecast();
+    }
+
+    private LoadDistribution Forecast()
+    {
+        var startDistances = Distances(age => Math.Abs(At(latest - age * Day) - At(latest)));
+        var eveDistances = Distances(age => Average(Day, hour => Math.Abs(At(hour - Day - age * Day) - At(hour - Day))));
+        var (neighbour, recent) = (Math.Exp(Neighbour + NeighbourIdle * idleShare), Math.Exp(Recent + RecentIdle * idleShare));
+        var run = kw.Length - 1 - Array.FindLastIndex(kw, value => Math.Abs(value - At(latest)) > Tolerance * scale);
+        var latestLogWeight = Latest + LatestIdle * idleShare + (At(latest) == 0 ? LatestZero : 0) + LatestLogRun * Math.Log(1 + run);
 
         var forecast = new LoadDistribution(new double[Horizon], new double[Horizon], new double[Horizon], new double[Horizon], known.Length);
-        var samples = new WeightedSamples(3 * DaysMax + 1);
+        var samples = new WeightedSamples(3 * DaysMax + 1 + Day);
         for (var hour = 0; hour < Horizon; hour++)
         {
             var (lead, isFreeDay) = (hour - latest, isFree(hour));
@@ -48,28 +77,70 @@ internal static class AnalogDays
             for (var age = 1; age <= DaysMax && hour - age * Day + 1 >= -kw.Length; age++)
             {
                 var past = hour - age * Day;
-                var weight = Math.Exp(LogAge * Math.Log(age) + (age % 7 == 0 ? SameWeekday : 0) + (isFree(past) == isFreeDay ? 0 : OtherDayType)
-                    + perStartDistance * startDistances[age - 1]);
+                var weight = Math.Exp((LogAge + LogAgeIdle * idleShare) * Math.Log(age) + (age % 7 == 0 ? SameWeekday : 0)
+                    + (isFree(past) == isFreeDay ? 0 : OtherDayType) + perStartDistance * startDistances[age - 1] + EveDistance * eveDistances[age - 1]);
                 samples.Add(At(past), weight);
-                samples.Add(At(past - 1), weight * Math.Exp(Neighbour));
-                samples.Add(At(past + 1), weight * Math.Exp(Neighbour));
+                samples.Add(At(past - 1), weight * neighbour);
+                samples.Add(At(past + 1), weight * neighbour);
             }
 
-            samples.Add(At(latest), Math.Exp(Latest + LatestLogLead * Math.Log(lead)));
+            samples.Add(At(latest), Math.Exp(latestLogWeight + LatestLogLead * Math.Log(lead) + LatestLogError * LogPersistenceError(hour)));
+            for (var past = -Day; past < 0; past++) samples.Add(At(past), recent);
             (forecast.Low[hour], forecast.Median[hour], forecast.High[hour]) = (samples.Quantile(0.1), samples.Quantile(0.5), samples.Quantile(0.9));
             forecast.Mean[hour] = samples.Mean;
         }
 
+        CorrectEnergy(forecast.Mean);
         return forecast;
-
-        double At(int hour) => hour < 0 && hour >= -kw.Length ? kw[kw.Length + hour] : double.NaN;
     }
 
-    // Returns a feature for each age in days, minus its mean. A day for which it is unknown gets 0, so that it counts as an average day.
-    private static double[] Centered(Func<int, double> feature)
+    // Compares two errors for this hour on earlier days: that of repeating the value at the time of the forecast, and that of the hour's mean.
+    private double LogPersistenceError(int hour)
     {
-        double[] values = [.. Enumerable.Range(1, DaysMax).Select(feature)];
-        var mean = values.Where(double.IsFinite).DefaultIfEmpty().Average();
-        return Array.ConvertAll(values, value => double.IsFinite(value) ? value - mean : 0);
+        var mean = OverDays(hour, At);
+        var (persistence, spread) = (OverDays(hour, past => Math.Abs(At(past) - At(past - hour + latest))), OverDays(hour, past => Math.Abs(At(past) - mean)));
+        return Math.Log((persistence + Tolerance * scale) / (spread + Tolerance * scale)) is var error && double.IsFinite(error) ? error : 0;
+    }
+
+    // Weights that depend on the values bias the energy of a rarely used charger by up to 20%. The energy therefore moves, by the share of idle
+    // hours, to an unbiased estimate: the mean of the last week, adjusted for the day type.
+    private void CorrectEnergy(double[] mean)
+    {
+        var (sameType, anyType) = (0.0, 0.0);
+        for (var hour = 0; hour < Horizon; hour++)
+        {
+            var isFreeDay = isFree(hour);
+            var any = OverDays(hour, past => Math.Abs(At(past)));
+            var same = OverDays(hour, past => double.IsNaN(At(past)) || isFree(past) != isFreeDay ? double.NaN : Math.Abs(At(past)));
+            if (!double.IsNaN(any)) (sameType, anyType) = (sameType + (double.IsNaN(same) ? any : same), anyType + any);
+        }
+
+        var energy = Horizon * Average(Math.Min(Week, known.Length), age => known[^(age + 1)]) * (anyType > 0 ? sameType / anyType : 1);
+        var correction = idleShare * (energy - mean.Sum()) / mean.Sum(Math.Abs);
+        if (!double.IsFinite(correction)) return;
+        var (lowest, highest) = (known.Min(), known.Max());
+        foreach (ref var value in mean.AsSpan()) value = Math.Clamp(value + correction * Math.Abs(value), lowest, highest);
+    }
+
+    // Returns a distance for each age in days, on a logarithmic scale and minus its mean. A day whose distance is unknown counts as an average day.
+    private double[] Distances(Func<int, double> distance)
+    {
+        double[] values = [.. Enumerable.Range(1, DaysMax).Select(age => Math.Log(1 + distance(age) / scale))];
+        var mean = Average(DaysMax, index => values[index]);
+        return Array.ConvertAll(values, value => double.IsFinite(value - mean) ? value - mean : 0);
+    }
+
+    private double At(int hour) => hour < 0 && hour >= -kw.Length ? kw[kw.Length + hour] : double.NaN;
+
+    // Averages a function of the same hour on all earlier days.
+    private static double OverDays(int hour, Func<int, double> ofPastHour) => Average(DaysMax, index => ofPastHour(hour - (index + 1) * Day));
+
+    // Skips NaN, and returns NaN if no term remains.
+    private static double Average(int count, Func<int, double> term)
+    {
+        var (sum, terms) = (0.0, 0);
+        for (var index = 0; index < count; index++)
+            if (term(index) is var value && !double.IsNaN(value)) (sum, terms) = (sum + value, terms + 1);
+        return sum / terms;
     }
 }
