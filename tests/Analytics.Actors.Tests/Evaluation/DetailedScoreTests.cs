@@ -173,7 +173,7 @@ public class DetailedScoreTests
             ShouldBe(json["baselines"]![name]!["mae"], days.Average(day => Math.Abs(day.Baselines[index] - day.Actual)));
     }
 
-    private static void ShouldBe(JsonNode? actual, double expected) => ((double)actual!).ShouldBe(expected, 1e-8, actual.GetPath());
+    private static void ShouldBe(JsonNode? actual, double expected) => ((double)actual!).ShouldBe(expected, 1e-8, actual!.GetPath());
 
     private sealed record Value(int Station, int Origin, int Lead, double Actual, double Mean, double[] Baselines)
     {

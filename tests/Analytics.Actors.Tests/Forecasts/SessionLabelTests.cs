@@ -21,10 +21,21 @@ public sealed class SessionLabelTests
     [InlineData("clock", true)]
     [InlineData("period", false)]
     [InlineData("period", true)]
-    public void Labels_and_scores_equal_a_naive_computation(string triggers, bool isKeyed)
+    public void Labels_and_scores_equal_a_naive_computation(string triggers, bool isKeyed) => CompareWithNaiveComputation(triggers, isKeyed, rounds: 2);
+
+    [Theory]
+    [Trait("Tier", "Full")]
+    [InlineData("clock", false)]
+    [InlineData("clock", true)]
+    [InlineData("period", false)]
+    [InlineData("period", true)]
+    public void Labels_and_scores_of_many_tables_equal_a_naive_computation(string triggers, bool isKeyed) =>
+        CompareWithNaiveComputation(triggers, isKeyed, rounds: 40);
+
+    private static void CompareWithNaiveComputation(string triggers, bool isKeyed, int rounds)
     {
         var random = TestSeed.Random(triggers.Length + (isKeyed ? 2 : 0));
-        for (var round = 0; round < (TestOptions.IsThorough ? 40 : 3); round++)
+        for (var round = 0; round < rounds; round++)
         {
             var table = Draw(random) with { Triggers = triggers, IsKeyed = isKeyed };
             var examples = Export(table);

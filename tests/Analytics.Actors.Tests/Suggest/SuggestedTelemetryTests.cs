@@ -150,7 +150,7 @@ public class SuggestedTelemetryTests
     public void A_name_that_is_taken_is_replaced_and_reported()
     {
         var suggested = SuggestedTopic.Of(
-            "T", [.. Readings(["""{"site":"S1","gun":@gun,"ts":@ms,"kw":@kw}"""])], LocalClock.Utc, [ShippedNames.Power, "T-POWER"]);
+            "T", [.. Readings(["""{"site":"S1","gun":@gun,"ts":@ms,"kw":@kw}"""])], LocalClock.Utc, new() { Taken = [ShippedNames.Power, "T-POWER"] });
         suggested.Names.ShouldBe(["T-POWER-2"]);
         suggested.Text.ShouldContain($"The pipeline already declares {ShippedNames.Power}");
     }

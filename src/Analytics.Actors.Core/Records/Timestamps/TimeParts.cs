@@ -42,9 +42,9 @@ internal static partial class TimeParts
     /// <summary>Returns the first time with a time of day that is not before the minute of another time. It has the zone of that other time.</summary>
     public static ParsedTime? Next(string time, string timeOfDay)
     {
-        if (Read(time, out var offsetMs) is not { } from || TimeOfDay(timeOfDay) is not { } clock) return null;
-        var aheadMs = clock.Ms - (clock.IsUtc ? 0 : offsetMs) - LocalClock.Floor(from.Ms, MinuteMs);
-        return from with { Ms = Math.Max(from.Ms, LocalClock.Floor(from.Ms, MinuteMs) + aheadMs - LocalClock.Floor(aheadMs, DayMs)) };
+        if (Read(time, out var offsetMs) is not { } start || TimeOfDay(timeOfDay) is not { } clock) return null;
+        var aheadMs = clock.Ms - (clock.IsUtc ? 0 : offsetMs) - LocalClock.Floor(start.Ms, MinuteMs);
+        return start with { Ms = Math.Max(start.Ms, LocalClock.Floor(start.Ms, MinuteMs) + aheadMs - LocalClock.Floor(aheadMs, DayMs)) };
     }
 
     public static ParsedTime? Add(ParsedTime time, double seconds) =>
