@@ -133,5 +133,7 @@ class ModuleInput(TypedDict, total=False):
 
     # load_prediction
     loadForecast: List[float]
+    loadMean: List[float]
+    loadQuantiles: Dict[str, List[float]]
     forecastTime: Optional[List[str]]
     gridCapacityKw: Optional[float]
