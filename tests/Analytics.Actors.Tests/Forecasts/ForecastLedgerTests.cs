@@ -155,7 +155,7 @@ public class ForecastLedgerTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData(24, 123.45, 1_700)]
-    [InlineData(24, Math.PI, 3_500)]
+    [InlineData(24, Math.PI, 3_600)]
     [InlineData(180, Math.PI, 160_000)]
     [InlineData(1_000, Math.PI, 170_000)]
     [Trait("Tier", "Full")]
