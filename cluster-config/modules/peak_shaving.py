@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from itertools import accumulate
 from typing import NamedTuple
 
 from battery_controller import Scenarios, Site
@@ -12,14 +13,10 @@ from battery_controller import Scenarios, Site
 GRID_MARGIN = 0.15
 #: If the standard deviation reaches this share of the mean load, a peak is expected at any hour of the day.
 IRREGULAR = 0.2
-#: A billing period starts with a limit that the battery can keep in this share of the scenarios.
-START_QUANTILE = 0.75
-#: A billing period has higher peaks than one week shows. Each pair is a number of standard deviations to add to a scenario, and its probability.
-STRESS = ((0.0, 0.6), (1.0, 0.3), (2.0, 0.1))
 #: A missing kWh raises the peak by 1 kW divided by this duration.
 PEAK_HOURS = 4.0
-#: The probability that the whole battery is needed for a peak that resembles no scenario.
-SURPRISE = 0.01
+#: The daily probability of a peak that resembles no scenario. The more of the battery such a peak needs, the rarer it is.
+SURPRISE = 0.03
 
 
 class Billing(NamedTuple):
@@ -41,7 +38,10 @@ class Shaving(NamedTuple):
 
 
 def shave(site: Site, scenarios: Scenarios, soc: float, billing: Billing | None, buys: list[float], sells: list[float], parts: int) -> Shaving:
-    """Plan the peak shaving. ``buys`` is the hourly cost of storing a kWh, and ``sells`` is the hourly saving of discharging it."""
+    """Plan the peak shaving.
+
+    The scenarios are consecutive days, newest first. ``buys`` is the hourly cost of storing a kWh, and ``sells`` is the hourly saving of discharging it.
+    """
     hours = len(buys)
     limits = [site.grid_kw] * hours
     reserves = [site.soc_min] * hours
@@ -58,8 +58,10 @@ def shave(site: Site, scenarios: Scenarios, soc: float, billing: Billing | None,
     critical = [[load + margin for load in day] for _, day in scenarios if max(day) + margin > site.grid_kw]
 
     if billing is not None:
+        week = [load for _, day in reversed(scenarios) for load in day]
+
         def limit_from(peak_kw: float, hours_left: int) -> float:
-            limit = _usual_limit(site, scenarios, peak_kw)
+            limit = _lowest_limit(site, week, site.usable_kwh, peak_kw)
             # A limit that the battery cannot keep would empty it before the peak, when the grid connection may need it.
             for day in [expected, *critical]:
                 limit = _lowest_limit(site, day, site.stored_kwh(soc), limit)
@@ -68,8 +70,7 @@ def shave(site: Site, scenarios: Scenarios, soc: float, billing: Billing | None,
         limits = [limit_from(billing.peak_kw, billing.hours_left)] * min(hours, billing.hours_left)
         if len(limits) < hours:
             limits += [limit_from(0.0, 30 * 24)] * (hours - len(limits))
-        stressed = [(weight * chance, [load + steps * deviation for load in day]) for steps, chance in STRESS for weight, day in scenarios]
-        values = _reserve_values(site, stressed, limits, parts, billing.charge_per_kw / PEAK_HOURS, SURPRISE * irregularity)
+        values = _reserve_values(site, scenarios, limits, parts, billing, SURPRISE * irregularity)
 
     if critical:
         needs = [max(of_hour) for of_hour in zip(*(_needs(site, day, limits) for day in critical))]
@@ -88,28 +89,20 @@ def _needs(site: Site, day: list[float], limits: list[float]) -> list[float]:
     return needs[::-1][:len(day)]
 
 
-def _reserve_values(site: Site, scenarios: Scenarios, limits: list[float], parts: int, value_per_kwh: float, surprise: float) -> list[list[float]]:
+def _reserve_values(site: Site, scenarios: Scenarios, limits: list[float], parts: int, billing: Billing, surprise: float) -> list[list[float]]:
     chances = [[0.0] * (parts + 1) for _ in limits]
     parts_per_kwh = parts / site.usable_kwh
     for weight, day in scenarios:
         if max(day) > min(limits):
             for of_hour, need in zip(chances, _needs(site, day, limits)):
                 of_hour[min(parts, math.ceil(need * parts_per_kwh - 1e-9))] += weight
-    values = []
-    for of_hour in chances:
-        chance = surprise
-        values.append([value_per_kwh * (chance := chance + more) for more in of_hour[:0:-1]])
-    return values
+    days = max(1.0, billing.hours_left / 24)
 
+    def value(chance: float) -> float:
+        # Only the highest peak is billed, so the remaining days share the risk that at least one of them needs the energy.
+        return billing.charge_per_kw / PEAK_HOURS * (1 - max(0.0, 1 - chance) ** days) / days
 
-def _usual_limit(site: Site, scenarios: Scenarios, least: float) -> float:
-    """Return the limit that a full battery can keep on most days, or ``least`` if that is higher."""
-    covered = 0.0
-    for limit, weight in sorted((_lowest_limit(site, day + day, site.usable_kwh, least), weight) for weight, day in scenarios):
-        covered += weight
-        if covered >= START_QUANTILE - 1e-9:
-            break
-    return limit
+    return [[value(chance + surprise * (part / parts) ** 2) for part, chance in enumerate(accumulate(of_hour[:0:-1]), 1)] for of_hour in chances]
 
 
 def _lowest_limit(site: Site, loads: list[float], stored: float, least: float) -> float:
