@@ -38,10 +38,7 @@ class Shaving(NamedTuple):
 
 
 def shave(site: Site, scenarios: Scenarios, soc: float, billing: Billing | None, buys: list[float], sells: list[float], parts: int) -> Shaving:
-    """Plan the peak shaving.
-
-    The scenarios are consecutive days, newest first. ``buys`` is the hourly cost of storing a kWh, and ``sells`` is the hourly saving of discharging it.
-    """
+    """Plan the peak shaving. ``buys`` is the hourly cost of storing a kWh, and ``sells`` is the hourly saving of discharging it."""
     hours = len(buys)
     limits = [site.grid_kw] * hours
     reserves = [site.soc_min] * hours
@@ -58,10 +55,9 @@ def shave(site: Site, scenarios: Scenarios, soc: float, billing: Billing | None,
     critical = [[load + margin for load in day] for _, day in scenarios if max(day) + margin > site.grid_kw]
 
     if billing is not None:
-        week = [load for _, day in reversed(scenarios) for load in day]
-
         def limit_from(peak_kw: float, hours_left: int) -> float:
-            limit = _lowest_limit(site, week, site.usable_kwh, peak_kw)
+            # A limit that is too low rises with the first peak. A limit that is too high, such as one from last week's peak, is billed for the whole period.
+            limit = _lowest_limit(site, expected + expected, site.usable_kwh, peak_kw)
             # A limit that the battery cannot keep would empty it before the peak, when the grid connection may need it.
             for day in [expected, *critical]:
                 limit = _lowest_limit(site, day, site.stored_kwh(soc), limit)

@@ -66,8 +66,12 @@ class GridLimitTest(unittest.TestCase):
     def test_the_battery_covers_the_load_above_the_limit(self) -> None:
         result = planned(station(NIGHT, 0, MORNING_PEAK, gridCapacity=20))
         self.assertEqual([8] * 3, result["batteryPowerKw"][5:8])
-        self.assertEqual([60, 40, 20, 0], result["reserveSocPercent"][4:8])
+        self.assertEqual(60, result["reserveSocPercent"][4])
         self.assertEqual(([20] * 24, 0, None), (result["gridImportLimitKw"], result["limitExceededKwh"], result["billedPeakKw"]))
+
+    def test_the_reserve_is_kept_although_the_price_is_high(self) -> None:
+        result = planned(station([0.4] * 5 + [0.3] * 3 + [0.1] * 16, 100, MORNING_PEAK, gridCapacity=20))
+        self.assertEqual([60, 40, 20, 0], result["socPercent"][4:8])
 
     def test_the_result_reports_what_the_battery_cannot_cover(self) -> None:
         too_weak = station(NIGHT, 100, MORNING_PEAK, gridCapacity=17)
