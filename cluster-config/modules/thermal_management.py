@@ -8,9 +8,8 @@ of them, the host's own thermostat helps out at full speed; the level is the one
 A host's controller follows two rules: the fan turns at ``coolingLevel`` of the hour (0 still, 1 full speed); from ``boostAtC`` on it turns
 at full speed until ``boostUntilC`` is reached. In hot air even full speed may not keep the limit: see ``sustainableLoadShare``.
 
-A host with the constants below, under the loads of Melbourne's 37 stations, last fifth of the hours: 21 % of the energy that the thermostat
-alone takes (``./analytics evaluate --data DIR --module thermal_management``). Fans that follow the temperature by themselves, close below the limit,
-need no plan.
+``./analytics evaluate --data DIR --module thermal_management`` simulates the gain. Fans that follow the temperature by themselves, close below the
+limit, need no plan.
 
 It reads ``device_host_dcdc``, ``outputPowerPerStationAvg`` or else ``outputPowerPerGunAvg``, ``stationTemp``, and ``loadMean`` (or else
 ``loadForecast``) and ``forecastTime`` of load_prediction.
