@@ -133,6 +133,8 @@ internal sealed class SampleWindow : TopicWindow
 
     public override WindowChange Fire(long clockMs)
     {
+        // The last period can be due after the ttl. A call for it would have no input.
+        if (Expire(clockMs)) return new WindowChange(true, []);
         var idleMs = clockMs - IdleSinceMs - WindowTimer.IdleDelayMs;
         CloseUntil(Math.Min(ClosableUntilMs, newestMs + idleMs));
         return new WindowChange(true, []) { Triggers = HasInput && (!isWarm || IsOnClock) };
