@@ -11,11 +11,11 @@ internal static class TableHeader
     public static (CsvRow Row, int Fields) MostNamed(List<CsvRow> rows, Func<string, bool> isField) =>
         rows.Select(row => (Row: row, Fields: row.Values.Select(OneLine).Count(isField))).MaxBy(row => row.Fields);
 
-    /// <summary>Returns the first row that fills as many cells as the rows of the table do. The header of an index column may be empty.</summary>
+    /// <summary>Returns the first row that fills about as many cells as the rows of the table do. An index or a remark may lack a header.</summary>
     public static CsvRow FirstFullRow(List<CsvRow> rows)
     {
         var usual = rows.Select(Filled).Order().ElementAt(rows.Count / 2);
-        return rows.First(row => Filled(row) >= usual || (Filled(row) == usual - 1 && row.Values[0].Length == 0));
+        return rows.First(row => Filled(row) * 5 >= usual * 4 || (Filled(row) == usual - 1 && row.Values[0].Length == 0));
 
         static int Filled(CsvRow row) => row.Values.Count(cell => cell.Length > 0);
     }

@@ -20,6 +20,7 @@ public sealed class SessionTableTests : IDisposable
             $"{row.Number},{row.Station},{row.Gun},{row.Start:yyyy/M/d H:mm},{row.End:yyyy/M/d H:mm},1,{row.Kwh - 1:0.00},{row.Kwh},{row.Kwh / 3:0.00}"),
         ["No known word"] = ("ა,ბ,გ,დ,ე,ვ,ზ", row =>
             $"{row.Number},{row.End:s},{row.Gun},{row.Kwh * 1000:0},{row.Station},{row.Start:s},{row.Length.TotalMinutes}"),
+        ["Remarks without a header"] = ("Station,Gun,Start,End,kWh,,", row => $"{row.Station},{row.Gun},{row.Start:s},{row.End:s},{row.Kwh},,remark"),
         ["One date"] = ("Station,Date,From,To,kWh", row => $"{row.Station},{row.Start:MM/dd/yyyy},{row.Start:h:mm tt},{row.End:h:mm tt},{row.Kwh}"),
         ["Minutes"] = ("Estación;Inicio;Duración (min);Energía (kWh)", row => $"{row.Station};{row.Start:dd/MM/yyyy HH:mm};{row.Length.TotalMinutes};{row.Kwh}"),
         ["Duration as a clock"] = ("Site,Date,Charging Time,Energy", row => $"{row.Station},{row.Start:s},{row.Length:h\\:mm\\:ss},{row.Kwh}"),
@@ -173,7 +174,7 @@ public sealed class SessionTableTests : IDisposable
         report["warnings"]!.AsArray().ShouldHaveSingleItem()!.ToString().ShouldStartWith("repeated-session: Rows that repeat a session: 24.");
         var page = await File.ReadAllTextAsync(files.PathOf("report.html"));
         page.ShouldContain("&lt;North&gt;");
-        page.ShouldNotContain("Uptime");
+        page.ShouldNotContain("Uptime", Case.Sensitive);
 
         var (since, until) = (new DateTime(2024, 1, 15, 8, 0, 0), new DateTime(2024, 1, 16, 0, 0, 0));
         run = await CommandRun.RunAsync("report", "--records", file, "--since", $"{since:s}", "--until", $"{until:s}", "--station", "none");

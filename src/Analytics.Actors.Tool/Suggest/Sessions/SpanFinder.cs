@@ -234,7 +234,7 @@ internal sealed class SpanFinder
         && (lengths.Count < 5 || lengths.Distinct().Count() > 2) && AreMostlyDistinct(start);
 
     private static bool AreMostlyDistinct(SessionTime time) =>
-        time.Values.OfType<long>().ToList() is var known && known.DistinctBy(ms => ms / MinuteMs).Count() * 2 > Math.Min(known.Count, 1_000);
+        time.Values.OfType<long>().ToList() is var known && known.DistinctBy(ms => ms / MinuteMs).Count() * 2 >= Math.Min(known.Count, 1_000);
 
     private static double MedianMs(SessionTime start, SessionTime end) => SessionRows.Median(start.LengthsTo(end).Select(ms => (double?)ms));
 }
