@@ -4,6 +4,7 @@ The state has these entries:
 
 - ``start``, ``soc``: the first hour of the latest plan, and the state of charge in the first call for that hour.
 - ``plan``, ``solar``: the rules and the solar forecast of that call. They exist only under a demand charge.
+- ``repeated``: the ``start`` that followed the latest hour that was repeated at the end of daylight saving time.
 - ``hours``: for the recent hours and the hour of the peak, the load and the power that the battery and the solar plant supplied.
 """
 
@@ -34,6 +35,12 @@ def billing_period(time: datetime, billing_day: int) -> tuple[datetime, datetime
     if time < start_in(months):
         months -= 1
     return start_in(months), start_in(months + 1)
+
+
+def restart_after_repeated_hour(state: dict[str, Any], start: datetime, times: Sequence[Any]) -> None:
+    """Discard the state of charge that was saved for ``start`` an hour too early, because the hour before ``start`` occurred twice."""
+    if len(times) > 1 and times[-1] == times[-2] and state.get("start") == str(start) and state.get("repeated") != str(start):
+        state.update(soc=None, repeated=str(start))
 
 
 def soc_at_start(state: dict[str, Any], start: datetime, soc: float | None) -> float | None:
@@ -92,4 +99,6 @@ def _supplied(state: dict[str, Any], site: Site, loads: list[float], soc: float 
     if soc is not None and abs(soc - socs[-1]) > SOC_TOLERANCE:
         correction = (soc - socs[-1]) / len(socs)
         powers = [site.power_between(before, after + correction) for before, after in zip([state["soc"], *socs], socs)]
+        # A recalibrated or delayed state of charge can jump further than the battery can charge in an hour.
+        powers = [max(-site.power_kw, min(site.power_kw, power)) for power in powers]
     return [power + sun for power, sun in zip(powers, solar)]

@@ -146,7 +146,8 @@ def plan(
     station_id: str, module_input: Dict[str, Any], settings: Settings = Settings(), state: Optional[State] = None,
 ) -> Union[Dict[str, Any], NoResult]:
     """The plan of one station: see the module's description."""
-    loads = _loads(hourly(module_input))
+    hours = hourly(module_input)
+    loads = _loads(hours)
     if loads is None:
         return NoResult("the input has neither a load forecast with its times nor an hour of measured load")
     loads = _without_solar(loads, module_input)
@@ -159,6 +160,7 @@ def plan(
     grid_kw = _positive(module_input.get("gridCapacityKw")) or _positive(module_input.get("gridCapacity")) or math.inf
     site = Site(storage.capacity_kwh, storage.power_kw, settings.efficiency, settings.socMinPercent, settings.socMaxPercent, grid_kw)
     state = {} if state is None else state
+    battery_history.restart_after_repeated_hour(state, loads.start, _list(hours.get("sendTime")))
     billing = _billing(state, site, loads, storage.soc_percent, settings, settings.batteries.get(station_id) or Battery())
     soc = battery_history.soc_at_start(state, loads.start, storage.soc_percent)
     soc = site.soc_min if soc is None else soc
@@ -391,10 +393,19 @@ def _history(module_input: Dict[str, Any]) -> Tuple[List[Optional[float]], Optio
         # Some stations send no totals.
         loads = [_sum(_list(row)) for row in _list(module_input.get("outputPowerPerGunAvg"))]
     times = _list(module_input.get("sendTime"))
-    newest, before = _time(times[-1:]), _time(times[-2:-1])
+    newest, before, third = _time(times[-1:]), _time(times[-2:-1]), _time(times[-3:-2])
     hour = timedelta(hours=1)
-    if newest is None or len(times) != len(loads) or (before is not None and newest - before != hour):
+    if newest is None or len(times) != len(loads):
         return [], None
+    if before is not None and newest - before != hour:
+        is_clock_change = abs(newest - before - hour) == hour and third is not None and before - third == hour
+        if not is_clock_change:
+            return [], None
+    oldest = _time(times[:1])
+    if oldest is not None and abs(_hours(oldest, newest) + 1 - len(times)) == 1:
+        # The window spans a change of daylight saving time. A skipped hour has no load, and a repeated hour keeps its first load.
+        by_time = {_time([time]): load for time, load in zip(times[::-1], loads[::-1])}
+        loads = [by_time.get(oldest + hour * at) for at in range(_hours(oldest, newest) + 1)]
     return loads, newest + hour
 
 

@@ -171,6 +171,24 @@ class DemandChargeTest(unittest.TestCase):
             later = planned(station(FLAT, soc, MORNING_PEAK, start + timedelta(hours=1)), DEMAND, state)
             self.assertAlmostEqual(peak, later["billedPeakKw"], 1, f"soc={soc}")
 
+    def test_a_jump_of_the_state_of_charge_adds_at_most_the_power_of_the_battery(self) -> None:
+        state: dict[str, Any] = {}
+        planned(station(FLAT, 0, start=FIRST), DEMAND, state)
+        self.assertEqual(20, planned(station(FLAT, 100, start=FIRST + timedelta(hours=1)), DEMAND, state)["billedPeakKw"])
+
+    def test_a_change_of_daylight_saving_time_does_not_raise_the_peak(self) -> None:
+        # The battery charges 8 kW from 01:00 to 05:00. The clock skips or repeats 02:00 on the second day.
+        for clock in ([0, 1, *range(3, 10)], [0, 1, 2, *range(2, 10)]):
+            times = [FIRST + timedelta(hours=hour) for hour in [*range(-168, 24), *(24 + hour for hour in clock)]]
+            soc, state = 100.0, {}
+            for at in range(168, len(times)):
+                past = times[at - 168:at]
+                module_input = station(FLAT, soc, MORNING_PEAK, past[-1] + timedelta(hours=1), sendTime=list(map(str, past)))
+                module_input["outputPowerPerStationAvg"] = [MORNING_PEAK[time.hour] for time in past]
+                result = planned(module_input, DEMAND, state)
+                soc += 2.5 * (-10 if 5 <= times[at].hour < 8 else min(8, (100 - soc) / 2.5) if 1 <= times[at].hour < 5 else 0)
+            self.assertAlmostEqual(18, result["billedPeakKw"], delta=0.5, msg=f"clock={clock}")
+
     def test_a_station_can_have_its_own_demand_charge(self) -> None:
         module_input = station(FLAT, 0, MORNING_PEAK)
         self.assertIsNone(planned(module_input, replace(DEMAND, batteries={"S1": Battery(demandChargePerKw=0)}))["billedPeakKw"])
