@@ -1,6 +1,5 @@
 using System.Globalization;
-using System.Text;
-using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Times;
 using DevLab.JmesPath.Functions;
 using Newtonsoft.Json.Linq;
@@ -29,14 +28,14 @@ internal static class TimeFunctions
     private static JValue Combine(string name, string expected, JmesPathFunctionArgument[] args, Func<string, string, ParsedTime?> combine)
     {
         var (time, other) = (TextOf(name, expected, args[0]), TextOf(name, expected, args[1]));
-        if (time is null || other is null || EventTime.IsNone(Encoding.UTF8.GetBytes($"\"{time}\""))) return JValue.CreateNull();
+        if (time is null || other is null || TimeParts.IsUnset(time)) return JValue.CreateNull();
         return combine(time, other) is { } result && TimeParts.Format(result) is { } text ? new JValue(text) : throw Invalid(name, expected, time, other);
     }
 
     private static string? TextOf(string name, string expected, JmesPathFunctionArgument argument) => argument.Token switch
     {
         { Type: JTokenType.Null } => null,
-        JValue { Value: string { Length: <= EventTime.TextMax } text } => TimeParts.IsMissing(text) ? null : text,
+        JValue { Value: string { Length: <= TimeText.LengthMax } text } => TimeParts.IsMissing(text) ? null : text,
         JValue { Value: long or double } number => number.ToString(CultureInfo.InvariantCulture),
         _ => throw new TransformException($"invalid-type, function {name} expects {expected}"),
     };

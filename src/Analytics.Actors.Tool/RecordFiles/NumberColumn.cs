@@ -1,5 +1,5 @@
 using System.Text;
-using Analytics.Actors.Core.Records.Lenient;
+using Analytics.Actors.Core.Literals;
 
 namespace Analytics.Actors.Tool.RecordFiles;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Records.Lenient;
-using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 

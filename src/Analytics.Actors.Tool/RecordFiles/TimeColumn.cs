@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 
@@ -9,7 +10,7 @@ namespace Analytics.Actors.Tool.RecordFiles;
 /// <param name="givenDayFirst">The order that the user has specified. A year with two digits is accepted only with it.</param>
 internal sealed partial class TimeColumn(bool? givenDayFirst)
 {
-    private const int CharsMax = EventTime.TextMax;
+    private const int CharsMax = TimeText.LengthMax;
 
     private (long Line, string Value)? dayFirst;
     private (long Line, string Value)? monthFirst;

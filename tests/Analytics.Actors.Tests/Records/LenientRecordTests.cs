@@ -1,8 +1,8 @@
 using System.Text;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Tests.Windows;
 
 namespace Analytics.Actors.Tests.Records;

@@ -174,7 +174,7 @@ public sealed class SessionTableTests : IDisposable
         report["warnings"]!.AsArray().ShouldHaveSingleItem()!.ToString().ShouldStartWith("repeated-session: Rows that repeat a session: 24.");
         var page = await File.ReadAllTextAsync(files.PathOf("report.html"));
         page.ShouldContain("&lt;North&gt;");
-        page.ShouldNotContain("Uptime", Case.Sensitive);
+        page.ShouldNotContain("Uptime", Shouldly.Case.Sensitive);
 
         var (since, until) = (new DateTime(2024, 1, 15, 8, 0, 0), new DateTime(2024, 1, 16, 0, 0, 0));
         run = await CommandRun.RunAsync("report", "--records", file, "--since", $"{since:s}", "--until", $"{until:s}", "--station", "none");

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Literals;
 
 namespace Analytics.Actors.Core.Records.Lenient;
 

@@ -1,8 +1,6 @@
-using System.Buffers.Text;
-using System.Globalization;
 using System.Text.Json;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
@@ -17,9 +15,6 @@ internal static class EventTime
 {
     /// <summary>A description of the accepted formats for messages.</summary>
     public const string Form = "yyyy-MM-dd HH:mm:ss, ISO 8601, yyyyMMddHHmmss, or Unix time in seconds, milliseconds, microseconds or nanoseconds";
-
-    /// <summary>The length limit of a time as text. JavaScript appends the full name of the zone.</summary>
-    public const int TextMax = 128;
 
     private static readonly long CalendarFromMs = (DateTime.MinValue - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
     private static readonly long CalendarToMs = (DateTime.MaxValue - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
@@ -80,7 +75,7 @@ internal static class EventTime
         json = TypedValue.Of(json);
         if (json.IsEmpty || JsonText.IsNull(json) || json.SequenceEqual("0"u8) || json[0] == '-' || (TryReadAny(json, out var time) && time.Ms < ValidFromMs))
             return true;
-        if (json[0] != '"' || json.Length > TextMax) return false;
+        if (json[0] != '"' || json.Length > TimeText.LengthMax) return false;
         var text = LenientText.Trim(json[1..^1]);
         return LenientText.IsPlaceholder(text) || text.IndexOfAnyExcept("0-/:. TZ"u8) < 0;
     }
@@ -95,7 +90,7 @@ internal static class EventTime
             (byte)'"' => TryReadText(json, null, out time),
             (byte)'[' => TryReadList(json, out time),
             (byte)'{' when TypedValue.Of(json) is var value && value[0] != '{' => TryReadAny(value, out time),
-            _ => TryReadNumber(json, out time),
+            _ => TimeNumber.TryReadNumber(json, out time),
         };
     }
 
@@ -131,54 +126,6 @@ internal static class EventTime
         WriteTwoDigits(seconds % 60, destination[17..]);
     }
 
-    /// <summary>
-    /// Interprets an integer by its magnitude: Unix seconds (9 or 10 digits), milliseconds (12, 13), microseconds (15, 16), nanoseconds (19), or a
-    /// date as yyyyMMdd, yyyyMMddHHmm, yyyyMMddHHmmss or yyyyMMddHHmmssfff. No accepted number has a second plausible interpretation.
-    /// </summary>
-    internal static bool TryReadInteger(long number, out ParsedTime time)
-    {
-        var isDate = TryReadDate(number, out time);
-        if (isDate) return true;
-        time = new ParsedTime(number switch
-        {
-            < 100_000_000 => 0,
-            < 10_000_000_000 => number * 1000,
-            < 100_000_000_000 => 0,
-            < 10_000_000_000_000 => number,
-            < 100_000_000_000_000 => 0,
-            < 10_000_000_000_000_000 => number / 1_000,
-            < 1_000_000_000_000_000_000 => 0,
-            _ => number / 1_000_000,
-        }, true, false);
-        return time.Ms > 0;
-    }
-
-    private static bool TryReadDate(long number, out ParsedTime time)
-    {
-        time = default;
-        var (date, timeOfDay) = number switch
-        {
-            >= 19_000_101 and <= 21_991_231 => (number, 0),
-            >= 190_001_010_000 and <= 219_912_312_359 => (number / 10_000, number % 10_000 * 100_000),
-            >= 19_000_101_000_000 and <= 21_991_231_235_959 => (number / 1_000_000, number % 1_000_000 * 1000),
-            >= 19_000_101_000_000_000 and <= 21_991_231_235_959_999 => (number / 1_000_000_000, number % 1_000_000_000),
-            _ => (0L, 0L),
-        };
-        if (date == 0 || !TryReadDay((int)(date / 10_000), (int)(date / 100 % 100), (int)(date % 100), out var dayMs)) return false;
-        var (hour, minute, second) = (timeOfDay / 10_000_000, timeOfDay / 100_000 % 100, timeOfDay / 1000 % 100);
-        time = new ParsedTime(dayMs + ((hour * 60 + minute) * 60 + second) * 1000 + timeOfDay % 1000, false, false);
-        return hour < 24 && minute < 60 && second < 60;
-    }
-
-    /// <summary>Converts a calendar date to its midnight, in milliseconds since 1970-01-01 00:00.</summary>
-    internal static bool TryReadDay(int year, int month, int day, out long dayMs)
-    {
-        dayMs = 0;
-        if (year is < 1 or > 9999 || month is < 1 or > 12 || day < 1 || day > DateTime.DaysInMonth(year, month)) return false;
-        dayMs = (new DateTime(year, month, day, 0, 0, 0, DateTimeKind.Utc) - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
-        return true;
-    }
-
     private static void WriteTwoDigits(int value, Span<byte> destination)
     {
         destination[1] = (byte)('0' + value % 10);
@@ -207,40 +154,16 @@ internal static class EventTime
         return tens <= 9 && ones <= 9 ? (int)(tens * 10 + ones) : -1;
     }
 
-    private static bool TryReadNumber(ReadOnlySpan<byte> json, out ParsedTime time)
-    {
-        if (Utf8Parser.TryParse(json, out long whole, out var length) && length == json.Length) return TryReadInteger(whole, out time);
-        time = default;
-        return decimal.TryParse(json, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && TryReadNumber(number, out time);
-    }
-
-    /// <summary>Reads a time from a number in a string. The number must have no sign or exponent.</summary>
-    internal static bool TryReadNumber(ReadOnlySpan<char> text, out ParsedTime time)
-    {
-        time = default;
-        return decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && TryReadNumber(number, out time);
-    }
-
-    // Python and JavaScript write fractional seconds, and spreadsheets write numbers with an exponent.
-    private static bool TryReadNumber(decimal number, out ParsedTime time)
-    {
-        time = default;
-        if (number <= 0 || number > long.MaxValue || !TryReadInteger((long)number, out time)) return false;
-        if (number == decimal.Truncate(number)) return true;
-        if (number < 10_000_000_000) time = time with { Ms = (long)(number * 1000) };
-        return time.IsUtc;
-    }
-
     private static bool TryReadText(ReadOnlySpan<byte> json, bool? isDayFirst, out ParsedTime time)
     {
         time = default;
-        if (json.Length is < 2 or > TextMax) return false;
+        if (json.Length is < 2 or > TimeText.LengthMax) return false;
         try
         {
             var reader = new Utf8JsonReader(json);
             if (!reader.Read() || reader.TokenType != JsonTokenType.String || (reader.ValueIsEscaped && JsonText.HasLoneSurrogate(reader.ValueSpan)))
                 return false;
-            Span<char> text = stackalloc char[TextMax];
+            Span<char> text = stackalloc char[TimeText.LengthMax];
             return TimeText.TryRead(text[..reader.CopyString(text)], isDayFirst, out time);
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
@@ -270,7 +193,7 @@ internal static class EventTime
             return false;
         }
 
-        if (count < 3 || parts[0] < 1900 || !TryReadDay(parts[0], parts[1], parts[2], out var dayMs)) return false;
+        if (count < 3 || parts[0] < 1900 || !TimeNumber.TryReadDay(parts[0], parts[1], parts[2], out var dayMs)) return false;
         if (parts[3] is < 0 or > 23 || parts[4] is < 0 or > 59 || parts[5] is < 0 or > 59 || parts[6] is < 0 or > 999_999_999) return false;
         time = new ParsedTime(dayMs + ((parts[3] * 60 + parts[4]) * 60 + parts[5]) * 1000L + parts[6] / 1_000_000, false, false);
         return true;

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Buffers.Text;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;

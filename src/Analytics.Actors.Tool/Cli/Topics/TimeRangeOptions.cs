@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;

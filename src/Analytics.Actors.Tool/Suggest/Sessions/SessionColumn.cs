@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Tool.RecordFiles;
 
 namespace Analytics.Actors.Tool.Suggest.Sessions;

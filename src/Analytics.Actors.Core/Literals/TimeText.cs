@@ -1,15 +1,18 @@
 using Analytics.Actors.Core.Times;
 
-namespace Analytics.Actors.Core.Records.Timestamps;
+namespace Analytics.Actors.Core.Literals;
 
 /// <summary>
 /// Parses a timestamp string: <c>2025-11-04 10:30:00</c>, <c>2025/11/4 9:05</c>, <c>2025年11月4日 10时30分</c>, ISO 8601 with or without a zone, <c>Nov 4,
 /// 2025 10:30:00 PM</c>, <c>Tue, 04 Nov 2025 10:30:00 GMT</c>, <c>Tue Nov 04 2025 10:30:00 GMT+0100 (CET)</c>, or a number that
-/// <see cref="EventTime"/> accepts. A numeric date that ends with the year is unambiguous only with dots (<c>4.11.2025</c>), where the day comes first.
+/// <see cref="TimeNumber"/> accepts. A numeric date that ends with the year is unambiguous only with dots (<c>4.11.2025</c>), where the day comes first.
 /// With other separators, the caller must supply the order of day and month. Zone abbreviations other than Z, UTC and GMT are ambiguous and are rejected.
 /// </summary>
 internal ref struct TimeText
 {
+    /// <summary>The length limit of a time as text. JavaScript appends the full name of the zone.</summary>
+    public const int LengthMax = 128;
+
     private static readonly string[] Months = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
     private static readonly string[] MonthsInFull =
         ["january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november", "december"];
@@ -47,7 +50,7 @@ internal ref struct TimeText
         ReadOnlySpan<char> trimmed = text.Trim(' ');
         return trimmed.ContainsAnyExcept("0123456789.") || trimmed.Count('.') > 1
             ? new TimeText(trimmed, isDayFirst).TryRead(out time, out zoneMs)
-            : EventTime.TryReadNumber(trimmed, out time);
+            : TimeNumber.TryReadNumber(trimmed, out time);
     }
 
     private bool TryRead(out ParsedTime time, out long zoneMs)
@@ -64,7 +67,7 @@ internal ref struct TimeText
             if (year == 0 && !(TakeBlanks() && TryReadNumber(4, 4, out year))) return false;
         }
 
-        if (!IsAtEnd || !EventTime.TryReadDay(year, month, day, out var dayMs)) return false;
+        if (!IsAtEnd || !TimeNumber.TryReadDay(year, month, day, out var dayMs)) return false;
         zoneMs = offsetMs ?? 0;
         time = new ParsedTime(dayMs + timeOfDayMs - zoneMs, offsetMs is not null, withT) { IsEndOfDay = timeOfDayMs == 24 * 3_600_000 };
         return true;

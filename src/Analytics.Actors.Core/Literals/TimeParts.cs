@@ -1,11 +1,10 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
-namespace Analytics.Actors.Core.Records.Timestamps;
+namespace Analytics.Actors.Core.Literals;
 
 /// <summary>Builds times from the parts in which tables store them: a date, a time of day and a duration. A method returns null for invalid text.</summary>
 internal static partial class TimeParts
@@ -17,12 +16,12 @@ internal static partial class TimeParts
     public static readonly IReadOnlyDictionary<string, double> Units =
         new Dictionary<string, double>(StringComparer.Ordinal) { ["ms"] = 0.001, ["s"] = 1, ["min"] = 60, ["h"] = 3_600, ["d"] = 86_400 };
 
-    /// <summary>Reads a time in a notation of <see cref="EventTime"/>, including a time before 1970.</summary>
+    /// <summary>Reads a time in a notation of <see cref="TimeText"/>, including a time before 1970.</summary>
     /// <param name="offsetMs">The UTC offset in the text, or 0 if the text has none.</param>
     public static ParsedTime? Read(ReadOnlySpan<char> text, out long offsetMs)
     {
         offsetMs = 0;
-        if (text.Length > EventTime.TextMax) return null;
+        if (text.Length > TimeText.LengthMax) return null;
         Span<char> copy = stackalloc char[text.Length];
         text.CopyTo(copy);
         return TimeText.TryRead(copy, null, out var time, out offsetMs) ? time : null;
@@ -30,6 +29,9 @@ internal static partial class TimeParts
 
     /// <summary>Returns true for a text that stands for a missing value, including those of pandas and MySQL.</summary>
     public static bool IsMissing(string text) => text is "NaT" or "\\N" || LenientText.IsPlaceholder(Encoding.UTF8.GetBytes(text.Trim()));
+
+    /// <summary>Returns true for a time that stands for a missing one: zeros, or the start of a clock or calendar.</summary>
+    public static bool IsUnset(string text) => !text.AsSpan().ContainsAnyExcept("0-/:. TZ") || Read(text, out _) is { Ms: < DayMs };
 
     /// <summary>Returns true for a text such as <c>08:30</c> or <c>8:30:15 PM</c>.</summary>
     public static bool IsTimeOfDay(string text) => text.AsSpan().ContainsAny(":：时時点") && TimeOfDay(text) is not null;
@@ -54,7 +56,7 @@ internal static partial class TimeParts
     /// <param name="unit">The unit of a plain number. With <c>min</c>, <c>1:30</c> has minutes and seconds. Otherwise it has hours and minutes.</param>
     public static double? Seconds(string text, string unit)
     {
-        if (text.Length > EventTime.TextMax) return null;
+        if (text.Length > TimeText.LengthMax) return null;
         if (ReadNumber(text) is { } number) return number * Units[unit];
         text = text.Trim();
         var clock = ClockDuration().Match(text);
@@ -74,14 +76,15 @@ internal static partial class TimeParts
         && double.IsFinite(number) ? number : null;
 
     /// <summary>Formats a time without the letter T, because a grid would repeat that notation in the module input. Null outside the years 1 to 9999.</summary>
-    public static string? Format(ParsedTime time) => time.Ms >= DateTimeOffset.MinValue.ToUnixTimeMilliseconds() && time.Ms <= RecordTimestamp.MaxMs
+    public static string? Format(ParsedTime time) =>
+        time.Ms >= DateTimeOffset.MinValue.ToUnixTimeMilliseconds() && time.Ms <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
         ? DateTimeOffset.FromUnixTimeMilliseconds(time.Ms)
             .ToString(time.IsUtc ? "yyyy-MM-dd HH:mm:ss.FFF'Z'" : "yyyy-MM-dd HH:mm:ss.FFF", CultureInfo.InvariantCulture)
         : null;
 
     // The result counts from midnight.
     private static ParsedTime? TimeOfDay(string text) =>
-        text.Length <= EventTime.TextMax && !string.IsNullOrWhiteSpace(text) ? Read($"1970-01-01 {text}", out _) : null;
+        text.Length <= TimeText.LengthMax && !string.IsNullOrWhiteSpace(text) ? Read($"1970-01-01 {text}", out _) : null;
 
     [GeneratedRegex(@"^(?:(?<d>[0-9]{1,5})(?:\.| ?(?:d|days?),? ))?(?<h>[0-9]{1,6}):(?<m>[0-5]?[0-9])(?::(?<s>[0-5]?[0-9](?:[.,][0-9]{1,9})?))?$")]
     private static partial Regex ClockDuration();

@@ -1,7 +1,6 @@
 using System.Text;
-using Analytics.Actors.Core.Records.Json;
 
-namespace Analytics.Actors.Core.Records.Lenient;
+namespace Analytics.Actors.Core.Literals;
 
 /// <summary>Helpers for strings that appear where another type is expected: trims padding, and recognizes placeholders for a missing value.</summary>
 internal static class LenientText
@@ -48,7 +47,7 @@ internal static class LenientText
 
     /// <summary>Converts an unquoted Python or JavaScript literal to JSON. Returns null if the literal is unknown.</summary>
     public static byte[]? ReadLiteral(ReadOnlySpan<byte> word) =>
-        IsNonFinite(word) || word.SequenceEqual("None"u8) || word.SequenceEqual("undefined"u8) ? JsonText.Null
+        IsNonFinite(word) || word.SequenceEqual("None"u8) || word.SequenceEqual("undefined"u8) ? "null"u8.ToArray()
         : word.SequenceEqual("True"u8) ? "true"u8.ToArray() : word.SequenceEqual("False"u8) ? "false"u8.ToArray() : null;
 
     /// <summary>Converts JSON from UTF-16 to UTF-8. Returns null if the first bytes do not indicate UTF-16.</summary>

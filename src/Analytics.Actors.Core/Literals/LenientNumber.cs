@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Analytics.Actors.Core.Records.Lenient;
+namespace Analytics.Actors.Core.Literals;
 
 /// <summary>
 /// Parses numbers in strings in the formats of many locales: 3.5, 3,5, 1,234.5, 1.234,5, 1 234, or full-width digits. Ambiguous strings are rejected:
