@@ -31,8 +31,9 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
         var firstLoad = Array.FindIndex(window, kw => kw != 0 && !double.IsNaN(kw));
         if (newest is null || Read(state) is not { } stored || Math.Abs(newestHour - stored.Newest) >= stored.Kw.Length + HoursMax)
         {
-            // "fill" supplies zeros for the time before a station's first record.
-            return new LoadHistory(newestHour, window[(firstLoad >= Day ? firstLoad : 0)..]);
+            // "fill" supplies zeros for the time before a station's first record. If that record is 0 too, the history begins with the newest zero.
+            var start = firstLoad >= 0 ? firstLoad : Array.FindLastIndex(window, value => value == 0);
+            return new LoadHistory(newestHour, window[(start >= Day ? start : 0)..]);
         }
 
         var storedHours = newestHour - stored.Newest + stored.Kw.Length;

@@ -82,6 +82,17 @@ public class DetailedScoreTests
     }
 
     [Fact]
+    public void A_quantile_is_shown_beside_its_baseline_only_for_the_same_periods()
+    {
+        var quantiles = new Dictionary<string, double> { ["0.5"] = 0 };
+        var rig = new BacktestRig(60, 24, [new TestForecast("m", 1, _ => new { next = 0, mean = 0, quantiles }) { Declared = Declared }]);
+        for (var hour = 0; hour < 200; hour++) rig.Send("S1", hour, hour < 100 ? 2 : 8);
+        var rows = SummaryTables.Of(rig.Finish()[0]).Last().Rows;
+        rows.Select(row => (row[0], row[5] == "-")).ShouldBe([("0.5", true), ("0.5, where 7 days are known", false)]);
+        rows[1][2].ShouldBe("4.00");
+    }
+
+    [Fact]
     public void Amounts_per_period_are_summed_and_every_keeps_one_forecast_per_day()
     {
         var module = new TestForecast("m", 48, _ => new { next = Enumerable.Repeat(3, 48), unit = "kWh" });

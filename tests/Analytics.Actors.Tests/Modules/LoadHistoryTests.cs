@@ -41,6 +41,10 @@ public class LoadHistoryTests
     }
 
     [Fact]
+    public void Filled_zeros_do_not_count_if_the_first_record_is_idle() =>
+        Add(Add(null, 0, 168, _ => 0), 2, 168, hour => hour == 2 ? 30 : 0).Kw.ShouldBe([0, 0, 30]);
+
+    [Fact]
     public void Corrections_replace_stored_hours_and_a_gap_is_missing()
     {
         var history = Add(Add(null, 2, 3, _ => 1), 3, 3, _ => 2);

@@ -77,12 +77,20 @@ internal static class SummaryTables
     {
         if (module.Scores.Details.Quantiles is not { Count: > 0 } levels) yield break;
         string[] columns = ["QUANTILE", ">PERIODS", ">PINBALL", ">BELOW", ">COVERAGE", ">7-DAY PINBALL", ">SKILL"];
-        yield return new ScoreTable(columns, [.. levels.Select(level => (string[])
-        [
-            level.Key.ToString(CultureInfo.InvariantCulture), Count(level.Value.All.Count), Number(level.Value.All.Pinball), Percent(level.Value.All.Below),
-            Percent(level.Value.All.Coverage), Number(level.Value.Empirical.Pinball), Percent(level.Value.Skill),
-        ])]);
+        yield return new ScoreTable(columns, [.. levels.SelectMany(level => QuantileRows(level.Key.ToString(CultureInfo.InvariantCulture), level.Value))]);
     }
+
+    // The two losses of a row must cover the same periods.
+    private static IEnumerable<string[]> QuantileRows(string level, QuantileScores scores)
+    {
+        var isPartial = scores.Compared.Count < scores.All.Count;
+        if (isPartial) yield return QuantileRow(level, scores.All, null, null);
+        if (scores.Compared.Count > 0)
+            yield return QuantileRow(isPartial ? $"{level}, where 7 days are known" : level, scores.Compared, scores.Empirical.Pinball, scores.Skill);
+    }
+
+    private static string[] QuantileRow(string name, QuantileSums own, double? baseline, double? skill) =>
+        [name, Count(own.Count), Number(own.Pinball), Percent(own.Below), Percent(own.Coverage), Number(baseline), Percent(skill)];
 
     private sealed record Row(string Name, ScoreBreakdown Scores, Func<BaselineScores, ErrorSums> Errors, bool HasSkill);
 }
