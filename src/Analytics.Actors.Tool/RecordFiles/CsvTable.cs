@@ -15,7 +15,7 @@ internal sealed class CsvTable : ITable
     private readonly int headerLine;
     private readonly string[] header;
     private readonly bool isRegular;
-    private bool hasWarned;
+    private bool hasWarned, hasWarnedOfUnnamed;
 
     /// <param name="isField">Returns true for a name that the pipeline reads. Such names identify the header.</param>
     public CsvTable(InputFile file, Func<string, bool> isField, FileSettings settings)
@@ -46,7 +46,7 @@ internal sealed class CsvTable : ITable
 
     public IEnumerable<TableRow> Rows()
     {
-        var width = Array.FindLastIndex(header, name => name.Length > 0) + 1;
+        var width = Width(header);
         foreach (var (line, _, values, _) in Parse())
         {
             // Concatenated files repeat their header.
@@ -59,11 +59,20 @@ internal sealed class CsvTable : ITable
                     + $" If the separator is not {(separator == '\t' ? "a tab" : $"\"{separator}\"")}, pass --separator.");
             }
 
+            if (!hasWarnedOfUnnamed && values.AsSpan(width).ContainsAnyExcept(""))
+            {
+                error.WriteLine($"{Name}:{line}: values in columns without a name are ignored. If they belong to the column before them, "
+                    + "put values that contain the separator in quotes.");
+                hasWarnedOfUnnamed = true;
+            }
+
             var cells = values;
             if (cells.Length < header.Length) cells = [.. values, .. Enumerable.Repeat("", header.Length - values.Length)];
             yield return new TableRow(line, cells);
         }
     }
+
+    private static int Width(string[] values) => Array.FindLastIndex(values, value => value.Length > 0) + 1;
 
     // A malformed line may be a title, or the separator may be wrong. Such a line is split without regard to quotes. It is an error only in the table.
     private static List<CsvRow> Sample(string text, string[] lines, char separator, int firstLine)
@@ -91,7 +100,7 @@ internal sealed class CsvTable : ITable
     private static Split Detect(List<Split> splits)
     {
         var plausible = splits.FindAll(split => 2 * split.Rows.Count(row => row.Values.Length > 1) > split.Rows.Count);
-        return plausible.Where(split => split.IsRegular).MinBy(split => split.Header.Line) ?? plausible.FirstOrDefault(splits[^1]);
+        return plausible.Where(split => split.FitsHeader).MinBy(split => split.Header.Line) ?? plausible.FirstOrDefault(splits[^1]);
     }
 
     private IEnumerable<CsvRow> Parse()
@@ -111,5 +120,9 @@ internal sealed class CsvTable : ITable
         public CsvRow Header => TableHeader.FirstFullRow(Rows);
 
         public bool IsRegular => Header is var header && Rows.TrueForAll(row => row.Line < header.Line || row.Values.Length == header.Values.Length);
+
+        /// <summary>True if the rows are as wide as the header, apart from separators at the end of a line.</summary>
+        public bool FitsHeader => Header is var header && Rows.TrueForAll(row => row.Line < header.Line || row.Values.Length == header.Values.Length
+            || (row.Values.Length >= Width(header.Values) && Width(row.Values) <= Width(header.Values)));
     }
 }

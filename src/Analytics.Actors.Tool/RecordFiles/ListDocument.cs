@@ -27,13 +27,15 @@ internal sealed class ListDocument
     public IEnumerable<JsonElement> Items => list.EnumerateArray();
 
     /// <summary>Finds the longest list of objects in the value of a line. Returns null if there is none.</summary>
-    public static ListDocument? Of(RecordedLine line)
+    /// <param name="path">The path of the list, if an earlier document has shown it. On a short page, another list may be longer.</param>
+    public static ListDocument? Of(RecordedLine line, IReadOnlyList<string>? path = null)
     {
         if (line.Value is null) return null;
         try
         {
             var root = JsonElement.Parse(line.Value);
-            return Lists(root, []).OrderByDescending(found => found.List.GetArrayLength()).Take(1)
+            return Lists(root, []).Where(found => path is null || path.SequenceEqual(found.Path, StringComparer.Ordinal))
+                .OrderByDescending(found => found.List.GetArrayLength()).Take(1)
                 .Where(found => (long)(line.Value.Length - JsonMarshal.GetRawUtf8Value(found.List).Length) * found.List.GetArrayLength() <= CopiedBytesMax)
                 .Select(found => new ListDocument(line, root, found.List, found.Path)).FirstOrDefault();
         }
@@ -60,7 +62,8 @@ internal sealed class ListDocument
         var (split, items) = (new SplitRecord(), new SourceItems(pipeline));
         // A list within one session, such as its tariff periods, gives the same time for each of its entries.
         if (document.Parts().Take(ProbedMax).Select(TimeOf).OfType<long>().Distinct().Count() < 2) return null;
-        return lines.SelectMany(line => Of(line)?.Parts() ?? [line]).Select(part => part with { Topic = topic.Name, TimestampMs = TimeOf(part) });
+        return lines.SelectMany(line => Of(line, document.Path)?.Parts() ?? [line])
+            .Select(part => part with { Topic = topic.Name, TimestampMs = TimeOf(part) });
 
         long? TimeOf(RecordedLine part) => RecordDefaults.OwnTime(pipeline, topic.Name, part, split, items);
     }

@@ -16,6 +16,8 @@ internal sealed class ParquetFolder : ITable
         files = all.FindAll(IsParquet);
         if (all.Except(files).ToList() is [var other, ..] others)
             error.WriteLine($"{Name}: files that are not Parquet files are skipped: {others.Count}, such as {Path.GetRelativePath(folder, other)}.");
+        HashSet<string>? firstNames = null;
+        string? different = null;
         foreach (var path in files)
         {
             using var file = InputFile.Open(path, null);
@@ -23,6 +25,15 @@ internal sealed class ParquetFolder : ITable
             var table = new ParquetTable(file, path == files[0] ? error : TextWriter.Null);
             foreach (var (name, type) in table.Columns) types[name] = types.GetValueOrDefault(name, type) == type ? type : CellType.Unknown;
             foreach (var (name, _) in Partitions(path)) types.TryAdd(name, CellType.Unknown);
+            var names = table.Columns.Select(column => column.Name).ToHashSet(StringComparer.Ordinal);
+            firstNames ??= names;
+            if (!firstNames.SetEquals(names)) different ??= path;
+        }
+
+        if (different is not null)
+        {
+            error.WriteLine($"{Name}: {Path.GetRelativePath(folder, different)} has other columns than {Path.GetRelativePath(folder, files[0])}. "
+                + "All files are read as one table. If they are different tables, pass each one with --records.");
         }
 
         Columns = [.. types.Select(column => (column.Key, column.Value))];
@@ -40,11 +51,7 @@ internal sealed class ParquetFolder : ITable
 
     /// <summary>Returns the first Parquet file below a folder, or null if there is none.</summary>
     /// <exception cref="BadArgumentsException">The files of the folder are not one table.</exception>
-    public static string? FirstFile(string folder) =>
-        Array.Exists(["_delta_log", ".hoodie"], log => Directory.Exists(Path.Combine(folder, log)))
-        || (Directory.Exists(Path.Combine(folder, "metadata")) && Directory.EnumerateFiles(Path.Combine(folder, "metadata"), "*.metadata.json").Any())
-            ? throw new BadArgumentsException($"{folder} is a Delta Lake, Hudi or Iceberg table, whose files include deleted rows. Export it as Parquet.")
-            : DataFiles(folder).FirstOrDefault(IsParquet);
+    public static string? FirstFile(string folder) => DataFiles(folder).FirstOrDefault(IsParquet);
 
     /// <summary>Returns the rows of the files in the order of their paths. The rows are numbered through all files.</summary>
     public IEnumerable<TableRow> Rows()
@@ -66,8 +73,14 @@ internal sealed class ParquetFolder : ITable
         }
     }
 
+    private static DirectoryInfo PlainFolder(string folder) =>
+        Array.Exists(["_delta_log", ".hoodie"], log => Directory.Exists(Path.Combine(folder, log)))
+        || (Directory.Exists(Path.Combine(folder, "metadata")) && Directory.EnumerateFiles(Path.Combine(folder, "metadata"), "*.metadata.json").Any())
+            ? throw new BadArgumentsException($"{folder} is a Delta Lake, Hudi or Iceberg table, whose files include deleted rows. Export it as Parquet.")
+            : new DirectoryInfo(folder);
+
     // Writers keep their markers, checksums and unfinished files under names that begin with an underscore or a point.
-    private static IEnumerable<string> DataFiles(string folder) => new DirectoryInfo(folder).EnumerateFileSystemInfos()
+    private static IEnumerable<string> DataFiles(string folder) => PlainFolder(folder).EnumerateFileSystemInfos()
         .Where(entry => entry.Name[0] != '.' && (entry.Name[0] != '_' || entry.Name.Contains('=', StringComparison.Ordinal)))
         .OrderBy(entry => entry.Name, StringComparer.Ordinal)
         .SelectMany(entry => entry is DirectoryInfo { LinkTarget: null } ? DataFiles(Path.Combine(folder, entry.Name)) : [Path.Combine(folder, entry.Name)]);
@@ -75,6 +88,8 @@ internal sealed class ParquetFolder : ITable
     // Hive and Athena write files without an extension.
     private static bool IsParquet(string path)
     {
+        // Links to folders are not followed, and Spark names its folders like files.
+        if (Directory.Exists(path)) return false;
         if (Path.GetExtension(path).ToUpperInvariant() is ".PARQUET" or ".PARQ" or ".PQ") return true;
         if (new FileInfo(path) is not { Exists: true, Length: >= 4 }) return false;
         using var file = File.OpenRead(path);

@@ -15,6 +15,8 @@ internal sealed class SendInput : IDisposable
     public SendInput(string path, string? encoding, bool detectsTables)
     {
         InputFiles.CheckEncoding(encoding);
+        if (!detectsTables && path != "-" && Directory.Exists(path))
+            throw new BadArgumentsException($"{path} is a directory, which can only be read as a Parquet table. Remove the option that sets the format.");
         if (path == "-")
         {
             var input = Console.OpenStandardInput();

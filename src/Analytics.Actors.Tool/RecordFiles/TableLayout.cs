@@ -72,7 +72,8 @@ internal sealed class TableLayout
 
     // A point does not always nest: it ends an abbreviation such as "No.", and R replaces spaces and brackets with it.
     private static string PathOf(string name, List<string> names) =>
-        name.Split('.').Contains("") || names.Exists(other => name.StartsWith($"{other}.", StringComparison.Ordinal)) ? name.Replace('.', '_') : name;
+        name.Contains('.', StringComparison.Ordinal)
+        && (name.Split('.').Contains("") || names.Exists(other => name.StartsWith($"{other}.", StringComparison.Ordinal))) ? name.Replace('.', '_') : name;
 
     private static string Describe(ITable table) =>
         $"the header has the columns {string.Join(", ", table.Columns.Take(NamedMax).Select(column => $"\"{column.Name}\""))}"

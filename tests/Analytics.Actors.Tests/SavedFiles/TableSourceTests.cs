@@ -98,9 +98,37 @@ public sealed class TableSourceTests : IDisposable
     [InlineData("a;b, c\n1;2,5\n3;4,5", null, "a|b, c")]
     [InlineData("a;b, c\n1;2,5\n3;4,5", ',', "a;b|c")]
     [InlineData("Export, January\na;b\n1;2,5\n3;4,5", null, "a|b")]
+    [InlineData("a;b\n1;2,5;\n3;4,5;", null, "a|b")]
+    [InlineData("a;b;\n1;2,5\n3;4,5", null, "a|b|")]
     [InlineData("a,b,,\n1,2,,note\n3,4,,", null, "a|b||")]
     public void The_separator_must_also_split_the_header(string text, char? separator, string header) =>
         Rows(files.Write("t.csv", [text]), new FileSettings { Separator = separator })[0].ShouldBe(header);
+
+    [Fact]
+    public void A_value_in_a_column_without_a_name_is_reported()
+    {
+        using var error = new StringWriter();
+        Rows(files.Write("t.csv", ["id,kw,", "A,1,", "B,2,5", "C,3,"]), new FileSettings { Error = error }).Count.ShouldBe(4);
+        error.ToString().ShouldContain("t.csv:3: values in columns without a name are ignored");
+    }
+
+    [Fact]
+    public void A_Delta_table_below_the_folder_is_rejected()
+    {
+        Directory.CreateDirectory(files.PathOf("lake/load/_delta_log"));
+        WriteZoned(files.PathOf("lake/load/part-0.parquet"));
+        Should.Throw<BadArgumentsException>(() => Rows(files.PathOf("lake"), new FileSettings())).Message.ShouldContain("include deleted rows");
+    }
+
+    [Fact]
+    public void A_short_page_is_divided_by_the_same_list_as_the_first_page()
+    {
+        const string Early = """{"stationId": "A", "start": "2024-01-13 08:00", "end": "2024-01-13 09:00", "kwh": 1}""";
+        const string Late = """{"stationId": "A", "start": "2024-01-13 10:00", "end": "2024-01-13 11:00", "kwh": 2}""";
+        var file = files.Write("pages.json",
+            ["""{"data": {"rows": [""" + Early + "," + Late + "]}}", """{"links": [{}, {}, {}], "data": {"rows": [""" + Late + "]}}"]);
+        Read(Sessions, file).Count.ShouldBe(3);
+    }
 
     [Theory]
     [InlineData("A 00:00,A 01:00,A 02:00,A 02:00,A 03:00,A 04:00", "[1,2,3,4,5,6]")]
