@@ -3,17 +3,20 @@ namespace Analytics.Actors.Samples;
 /// <summary>Finds the hours in which a station's data collector was down. Such an outage arrives as a run of zeros.</summary>
 internal static class CollectorOutages
 {
-    private const int Day = 24, HoursMin = 3, HoursMax = 3 * Day;
+    /// <summary>A longer run of measured zeros is kept, because the station may be out of service.</summary>
+    public const int HoursMax = 3 * Day;
+
+    private const int Day = 24, HoursMin = 3;
 
     // The limit per hour keeps the long pauses of a rarely used charger.
     private const double LogProbabilityMax = -20, LogProbabilityPerHourMax = -0.3;
 
     /// <summary>
     /// Replaces improbable runs of zeros by NaN. The probability of a run is estimated from how often the same hours are zero on other days. A run
-    /// that has not ended or that lasts for more than three days is kept, because the station may be out of service.
+    /// that has not ended or that lasts for more than <paramref name="hoursMax"/> is kept.
     /// </summary>
     /// <param name="kw">Hourly values, oldest first.</param>
-    public static void Remove(Span<double> kw)
+    public static void Remove(Span<double> kw, int hoursMax = HoursMax)
     {
         Span<int> known = stackalloc int[Day], zeros = stackalloc int[Day];
         for (var hour = 0; hour < kw.Length; hour++)
@@ -33,7 +36,7 @@ internal static class CollectorOutages
                 logProbability += inRun * Math.Log((zeros[hour] - inRun + 0.5) / (known[hour] - inRun + 1));
             }
 
-            if (length is >= HoursMin and <= HoursMax && logProbability < Math.Min(LogProbabilityMax, LogProbabilityPerHourMax * length))
+            if (length >= HoursMin && length <= hoursMax && logProbability < Math.Min(LogProbabilityMax, LogProbabilityPerHourMax * length))
                 kw.Slice(start, length).Fill(double.NaN);
             start += length;
         }

@@ -66,8 +66,17 @@ internal static class ForecastReader
             var (horizon, periodMs) = (forecast.Horizon > 0 ? forecast.Horizon : periodsPerDay, grid.PeriodMs.Value);
             var identity = FormattableString.Invariant($"{grid.Name}\n{forecast.Of}\n{forecast.Values}\n{periodMs}\n{horizon}");
             if (forecast.Mean is { } mean) identity += $"\n{mean}";
+            var isSessions = SessionSeries.Is(grid, forecast.Of);
+            // Released versions scored sessions without the idle periods, so their totals must not continue.
+            if (isSessions) identity += "\nsessions";
+            if (isSessions && grid.TtlMs < grid.LatenessMs + 2 * periodMs)
+            {
+                draft.Section.Find("forecast")!.Warn($"loses the last labels of a silent station, because \"ttl\" of {grid.Name} removes sessions before their "
+                    + "periods are final. Set \"ttl\" to at least \"lateness\" plus two periods");
+            }
+
             var hash = BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(identity)));
-            var provisional = SessionSeries.Is(grid, forecast.Of) ? SessionSeries.ProvisionalPeriodsOf(grid) : 1;
+            var provisional = isSessions ? SessionSeries.ProvisionalPeriodsOf(grid) : 1;
             return forecast with { Topic = grid.Name, Horizon = horizon, PeriodMs = periodMs, ProvisionalPeriods = provisional, Hash = hash };
         }
 

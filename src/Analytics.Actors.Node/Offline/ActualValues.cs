@@ -48,14 +48,16 @@ internal sealed class ActualValues<T>(int horizon, Action<string, T, double[]> c
     }
 
     /// <summary>Completes all remaining forecasts, because the records have ended.</summary>
-    public void Finish()
+    /// <param name="isCutOff">True if later records exist. Running sessions are then missing, so their periods get no actual value.</param>
+    public void Finish(bool isCutOff = false)
     {
-        foreach (var (station, forecasts) in stations) CompleteAll(station, forecasts);
+        foreach (var (station, forecasts) in stations) CompleteAll(station, forecasts, isCutOff);
     }
 
-    private void CompleteAll(string station, StationForecasts forecasts)
+    private void CompleteAll(string station, StationForecasts forecasts, bool isCutOff = false)
     {
-        if (forecasts.Latest is { } latest) Record(forecasts, latest, latest, latest.NewestMs + latest.PeriodMs);
+        if (forecasts.Latest is { } latest && !(isCutOff && latest.FinalUntilMs < latest.NewestMs))
+            Record(forecasts, latest, latest, latest.NewestMs + latest.PeriodMs);
         while (forecasts.Pending.TryDequeue(out var pending)) completed(station, pending.Forecast, pending.Actual);
     }
 

@@ -20,6 +20,8 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
     private readonly OrderedDictionary<(string Module, string Kind), Tally> failures = [];
     private readonly HashSet<string> called = new(StringComparer.Ordinal), recorded = new(StringComparer.Ordinal), applied = new(StringComparer.Ordinal);
     private RecordAddress current;
+    private WarningsRaised? firstLate;
+    private long lateSessions;
 
     /// <summary>The file line of the record that is being applied. Set it before each record, so that examples name the line instead of the offset.</summary>
     public long Line { get; set; }
@@ -33,9 +35,16 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
     /// <summary>Returns an observer that counts for this summary and passes everything on.</summary>
     public IOfflineObserver Watch(IOfflineObserver observer) => new CountingObserver(this, observer);
 
-    /// <summary>Writes the failed calls and then the dead letters, by reason. Writes nothing if there are none.</summary>
+    /// <summary>Writes the late sessions, the failed calls and then the dead letters, by reason. Writes nothing if there are none.</summary>
     public void WriteTo(TextWriter error)
     {
+        if (firstLate is not null)
+        {
+            error.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"Warning late-session: labels and scores lack a part of {lateSessions:N0} sessions, first at station {OneLine(firstLate.Station)}. "
+                + $"Set \"lateness\" of {firstLate.Topic} to more than the longest session."));
+        }
+
         foreach (var ((module, _), tally) in failures)
             error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"Failed calls of {module}: {tally.Count:N0}, first {tally.Example}"));
         if (deadLetters.Count > 0) error.WriteLine(string.Create(CultureInfo.InvariantCulture, $"Dead letters: {DeadLetters:N0}"));
@@ -86,6 +95,10 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
                 if (!deadLetters.TryGetValue(deadLetter.Reason.Code, out var tally))
                     deadLetters.Add(deadLetter.Reason.Code, tally = new Tally($"{PlaceOf(deadLetter)}: {OneLine(deadLetter.Reason.Detail)}"));
                 tally.Count++;
+                break;
+            case WarningsRaised { Warnings.LateSessions: > 0 } raised:
+                firstLate ??= raised;
+                lateSessions += raised.Warnings.LateSessions;
                 break;
             case CallEnded { IsFinal: true, Outcome: CallOutcomeKind.Error or CallOutcomeKind.Timeout } ended:
                 CountFailure(ended);

@@ -43,9 +43,9 @@ internal sealed class ExampleCollector(
     }
 
     /// <summary>Writes the examples whose labels are still incomplete, because the records have ended.</summary>
-    public void Finish()
+    public void Finish(bool isCutOff = false)
     {
-        foreach (var station in stations.Values) station.Actuals?.Finish();
+        foreach (var station in stations.Values) station.Actuals?.Finish(isCutOff);
     }
 
     private void Collect(OfflineRunner runner, ModuleCall call)

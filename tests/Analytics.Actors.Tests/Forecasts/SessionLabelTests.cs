@@ -121,9 +121,29 @@ public sealed class SessionLabelTests
     public void A_session_that_adds_to_final_labels_raises_a_warning(int latenessHours, string expected)
     {
         var node = new Recorder(24);
-        new SessionTable([Session(0, 1, 5), Session(20.5, 30.5, 5)]) { LatenessHours = latenessHours }.Run(node);
+        var table = new SessionTable([Session(0, 1, 5), Session(20.5, 30.5, 5)]) { LatenessHours = latenessHours };
+        var summary = new OfflineSummary(table.Pipeline, null);
+        table.Run(summary.Watch(node));
         string.Concat(node.Warnings).ShouldBe(expected);
+        using var printed = new StringWriter();
+        summary.WriteTo(printed);
+        printed.ToString().Contains("late-session", StringComparison.Ordinal).ShouldBe(expected.Length > 0);
     }
+
+    [Fact]
+    public void Periods_that_a_running_session_can_change_have_no_label_if_the_records_are_cut_off()
+    {
+        var table = new SessionTable([Session(0.2, 0.5, 5), Session(30.2, 30.5, 5)]) { Window = 2, Horizon = 1, LatenessHours = 10 };
+        var labelled = Export(table, isCutOff: true).Where(example => !double.IsNaN(example.Label![0]));
+        labelled.Select(example => (example.OriginMs!.Value - StartMs) / HourMs + 1).ShouldBe(Enumerable.Range(1, 20).Select(hour => (long)hour));
+    }
+
+    [Theory]
+    [InlineData(11, 1)]
+    [InlineData(12, 0)]
+    public void A_ttl_that_removes_sessions_before_they_are_final_gets_a_warning(int ttlHours, int warnings) =>
+        new SessionTable([]) { LatenessHours = 10, Options = $"\"ttl\": \"{ttlHours}h\"," }.Reading.Problems
+            .Count(problem => problem.ToString().Contains("loses the last labels", StringComparison.Ordinal)).ShouldBe(warnings);
 
     // Sessions overlap, end on the hour or not, can be longer than the window, and have gaps that are longer than the window and the lateness.
     private static SessionTable Draw(Random random)
@@ -143,12 +163,12 @@ public sealed class SessionLabelTests
         return new SessionTable(sessions) { Window = random.Next(2, 30), Horizon = random.Next(1, 30), LatenessHours = latenessHours };
     }
 
-    private static List<Example> Export(SessionTable table)
+    private static List<Example> Export(SessionTable table, bool isCutOff = false)
     {
         List<Example> examples = [];
         var collector = new ExampleCollector(table.Pipeline, Module, new Dictionary<string, IModule>(), examples.Add, CancellationToken.None);
         table.Run(collector);
-        collector.Finish();
+        collector.Finish(isCutOff);
         return examples;
     }
 

@@ -32,6 +32,23 @@ public class LoadHistoryTests
     }
 
     [Fact]
+    public void A_filled_gap_of_a_week_does_not_lower_the_forecast()
+    {
+        const int GapFrom = 21 * 24, GapUntil = 28 * 24;
+        static bool IsGap(int hour) => hour is >= GapFrom and < GapUntil;
+        var (module, result) = (new LoadPrediction(), default(ModuleResult));
+        for (var hours = 168; hours <= GapUntil + 240; hours += 24)
+        {
+            if (IsGap(hours - 1)) continue;
+            var window = Enumerable.Range(hours - 168, 168).ToList();
+            var input = Input(window, hour => IsGap(hour) ? 0 : 10, result.State);
+            var quality = input.Quality with { FilledPeriods = [KeyValuePair.Create("POWER", window.Count(IsGap))] };
+            result = module.Call(new ModuleInput(input.Station, input.TimeMs, input.Fragments, quality) { State = input.State }, default);
+            result.Element()!.Value.GetProperty("forecastEnergyKwh").GetDouble().ShouldBe(240, 1, $"after {hours} hours");
+        }
+    }
+
+    [Fact]
     public void Filled_zeros_before_the_first_record_never_count_but_later_idle_hours_do()
     {
         static double Load(int hour) => hour == 0 ? 30 : 0;

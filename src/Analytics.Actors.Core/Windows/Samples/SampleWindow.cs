@@ -280,11 +280,7 @@ internal sealed class SampleWindow : TopicWindow
     private bool ChangesFinalLabels(in Sample sample, ReadOnlySpan<double> values)
     {
         foreach (var column in Layout.SessionColumns)
-        {
-            if (values[column] is not (0 or double.NaN) && sample.TimeMs < FinalUntilMs)
-                return Array.Exists(Context.ExecutionPlan.Steps, step => step.Module.Forecast?.Topic == Topic.Name);
-        }
-
+            if (values[column] is not (0 or double.NaN)) return sample.TimeMs < FinalUntilMs;
         return false;
     }
 

@@ -64,7 +64,7 @@ internal sealed class Backtest : IOfflineObserver
     public int OpenCount => scorers.Sum(scorer => scorer.OpenCount);
 
     /// <summary>Scores the remaining forecasts, because the records have ended.</summary>
-    public void Finish() => scorers.ForEach(scorer => scorer.Finish());
+    public void Finish(bool isCutOff = false) => scorers.ForEach(scorer => scorer.Finish(isCutOff));
 
     public void OnEvent(OfflineRunner runner, ShardEvent happened)
     {

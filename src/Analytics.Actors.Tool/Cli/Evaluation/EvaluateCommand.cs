@@ -116,7 +116,7 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
                 file = createWriter is null ? null : new ForecastFile(createWriter(pending!.TemporaryPath));
                 return new Backtest(past.Pipeline, code.ByName, options with { File = file }, cancellation);
             }).ConfigureAwait(false);
-            backtest.Finish();
+            backtest.Finish(past.IsCutOff);
             results = backtest.Modules;
             if (file is { Rows: > 0 }) file.Complete(cancellation);
         }

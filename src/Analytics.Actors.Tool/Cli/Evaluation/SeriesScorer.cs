@@ -60,7 +60,7 @@ internal sealed class SeriesScorer
             new BaselineForecasts(basis, values.Length, periodMs => week?.At(periodMs) ?? double.NaN));
     }
 
-    public void Finish() => actuals.Finish();
+    public void Finish(bool isCutOff) => actuals.Finish(isCutOff);
 
     private void Complete(string station, Origin origin, double[] actual)
     {

@@ -37,10 +37,10 @@ internal sealed partial record SeriesUnit(string Series, string? Name, bool IsAm
                 : this;
     }
 
-    [GeneratedRegex(@"(K|(^|[^A-Za-z])k)[wW][hH]\)?\z")]
+    [GeneratedRegex(@"((?<!Per)K|(^|(?<!(^|[^A-Za-z])[pP]er)[^A-Za-z/])k)[wW][hH]\)?\z")]
     private static partial Regex EnergyName();
 
     // The series of the shipped pipelines are in kW.
-    [GeneratedRegex(@"(K|(^|[^A-Za-z])k)[wW]\)?\z|^outputPowerPer(Station|Gun)(Avg|Max)\z")]
+    [GeneratedRegex(@"((?<!Per)K|(^|(?<!(^|[^A-Za-z])[pP]er)[^A-Za-z/])k)[wW]\)?\z|^outputPowerPer(Station|Gun)(Avg|Max)\z")]
     private static partial Regex PowerName();
 }

@@ -58,7 +58,7 @@ internal sealed class ExportCommand
         try
         {
             var run = new StatefulRun(past, error, cancellation) { CanRepeat = () => file is not null || count == 0 };
-            (await run.RunAsync(Start).ConfigureAwait(false)).Finish();
+            (await run.RunAsync(Start).ConfigureAwait(false)).Finish(past.IsCutOff);
             if (count == 0) throw new InvalidDataException($"Nothing was exported, because these records produce no input for module {name}.");
             writer!.Complete();
             if (writer is ParquetExamples parquet) note = $" Columns with JSON text: {Rendering.Tables.Visible(string.Join(", ", parquet.JsonColumns))}.";

@@ -43,8 +43,9 @@ internal sealed class PastRecordOptions
         using var target = await kafka.FindAsync(parse, "analytics-history", cancellation).ConfigureAwait(false);
         var range = times.Read(parse, target.Pipeline.TimeZone, nowMs);
         var source = new KafkaRecordSource(target, nowMs, parse.InvocationConfiguration.Error);
-        return await source.OpenAsync(source.Select(modules), range.SinceMs!.Value, range.UntilMs, FrozenSet<string>.Empty, cancellation)
+        var past = await source.OpenAsync(source.Select(modules), range.SinceMs!.Value, range.UntilMs, FrozenSet<string>.Empty, cancellation)
             .ConfigureAwait(false);
+        return past with { IsCutOff = true };
     }
 
     /// <exception cref="BadArgumentsException">The pipeline lacks one of the modules.</exception>
@@ -64,6 +65,7 @@ internal sealed class PastRecordOptions
         return past with
         {
             FromMs = range.SinceMs ?? past.FromMs,
+            IsCutOff = range.UntilMs is not null,
             Lines = range.UntilMs is { } untilMs ? Before(past.Lines, untilMs) : past.Lines,
         };
     }

@@ -9,6 +9,9 @@ namespace Analytics.Actors.Tool.Cli.Offline;
 /// <param name="Lines">The records and time steps in processing order. They are read while they are enumerated.</param>
 internal sealed record PastRecords(PipelineConfiguration Pipeline, CodeOptions Code, IEnumerable<RecordedLine> Lines)
 {
+    /// <summary>True if the source has or will have later records.</summary>
+    public bool IsCutOff { get; init; }
+
     /// <summary>The name of the records' file, for messages. Null if the records come from Kafka.</summary>
     public string? File { get; init; }
 
