@@ -56,6 +56,7 @@ internal sealed class TableLayout
         var known = topics.SelectMany(topic => topic.All).SelectMany(field => new[] { field.Path, field.Path.Split('.')[^1] }).Select(TopicFields.Simplify)
             .Where(name => name.Length > 0).ToHashSet(StringComparer.Ordinal);
         var table = file.Table(format, name => known.Contains(TopicFields.Simplify(name)), settings);
+        TableHeader.Require(table);
         var names = table.Columns.Select(column => column.Name).ToList();
         // With several files, --wide applies to those that have no station column.
         var wide = topics.Exists(topic => names.Exists(name => topic.Find(name) is { } field && topic.IsStation(field.Path))) ? null : settings.WideField;

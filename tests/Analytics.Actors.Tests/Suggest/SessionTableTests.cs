@@ -29,6 +29,8 @@ public sealed class SessionTableTests : IDisposable
         ["Names of R"] = ("Station.Name,Port.No.,Start,Start.Zone,End,Energy..kWh.", row => $"{row.Station},{row.Gun},{row.Start:s},x,{row.End:s},{row.Kwh}"),
         ["Unix time and meters"] = ("station,t0,t1,meter_start,meter_stop", row =>
             $"{row.Station},{Unix(row.Start)},{Unix(row.End)},{row.Number * 50_000},{row.Number * 50_000 + row.Kwh * 1000:0}"),
+        ["SteVe"] = ("station,start_timestamp,start_value,stop_timestamp,stop_value", row =>
+            $"{row.Station},{row.Start:s},{row.Number * 50_000},{row.End:s},{row.Number * 50_000 + row.Kwh * 1000:0}"),
         ["Repeated ids and missing guns"] = ("Transaction id,Station,Connector,Start,End,kWh", row =>
             $"{row.Number % 14},{row.Station},{(row.Number == 1_005 ? "" : row.Gun)},{row.Start:s},{row.End:s},{row.Kwh}"),
     };
@@ -101,6 +103,8 @@ public sealed class SessionTableTests : IDisposable
     [InlineData("station,a,b,c,kwh", "#station,#start,#end,#later,#kwh", "The candidates are \"b\", \"c\". Pass --end", "--start a --end b")]
     [InlineData("station,start,end,kwh", "#station,#short,#short,#kwh", "Its year has two digits. Pass --date-order", null)]
     [InlineData("station,start,end,energy", "#station,#start,#end,#kwh kWh", "\"3 kWh\" is not a number", null)]
+    [InlineData("a,b,c,d", "#station,#start,#cost,#kwh", "For sessions, name the columns with --start, --end or --duration", null)]
+    [InlineData("North,2024-01-14T08:00:00,2024-01-14T09:00:00,5", "#station,#start,#end,#kwh", "the table has no header", null)]
     public async Task An_open_choice_names_the_candidates_and_an_option_settles_it(string header, string format, string message, string? options)
     {
         var file = files.Write("t.csv", header, row => Fill(format, row));
@@ -111,6 +115,13 @@ public sealed class SessionTableTests : IDisposable
         var chosen = await files.SuggestAsync(file, options.Split(' '));
         chosen.ShouldContain("(2 stations)");
         chosen.ShouldContain($"--{options.Split(' ')[^2][2..],-8} \"{options.Split(' ')[^1]}\"");
+    }
+
+    [Fact]
+    public async Task An_option_names_two_meter_readings()
+    {
+        var file = files.Write("t.csv", "Station,Start,End,a,b", row => $"{row.Station},{row.Start:s},{row.End:s},500,{500 + row.Kwh:0.00}");
+        (await files.SuggestAsync(file, "--energy", "b-a")).ShouldContain("--energy   \"b\" - \"a\" in kWh");
     }
 
     [Theory]

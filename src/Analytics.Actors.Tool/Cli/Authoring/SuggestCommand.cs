@@ -156,7 +156,7 @@ internal sealed class SuggestCommand
             return new Sampled(pipeline, settings.Topic ?? SessionFile.DefaultTopic, sessions.Records, sessions.Zone) { Sessions = sessions };
         if (format != FileFormat.Json)
         {
-            if (settings.Topic is null) throw new BadArgumentsException($"{file} does not specify a topic. Use --topic NAME.");
+            if (settings.Topic is null) throw new BadArgumentsException(NoTopic(file));
             return new Sampled(pipeline, settings.Topic, [.. rows.Records.TakeLast(SampleSize(parse))], rows.Zone);
         }
 
@@ -166,9 +166,13 @@ internal sealed class SuggestCommand
         var name = parse.GetValue(topic) ?? (topics is [var only] ? only : null)
             ?? throw new BadArgumentsException(topics.Count > 1
                 ? $"{file} contains records of several topics: {string.Join(", ", topics.Select(other => other ?? "no topic"))}. Select one with --topic."
-                : $"{file} does not specify a topic. Use --topic NAME.");
+                : records.Count == 0 ? $"{file} contains no records to sample." : NoTopic(file));
         return new Sampled(pipeline, name, [.. records.Where(record => record.Topic == name).TakeLast(SampleSize(parse))]);
     }
+
+    private static string NoTopic(string file) =>
+        $"{file} does not specify a topic, and its rows were not recognized as sessions, which need a start, an end or a duration, and an energy. "
+        + "For sessions, name the columns with --start, --end or --duration, and --energy. For other records, use --topic NAME.";
 
     private async Task<Sampled> OfKafkaAsync(ParseResult parse, KafkaTarget.Options options, string name, CancellationToken cancellation)
     {

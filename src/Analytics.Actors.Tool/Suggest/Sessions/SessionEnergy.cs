@@ -36,12 +36,31 @@ internal sealed record SessionEnergy(SessionColumn Column, SessionColumn? First 
     public static SessionEnergy? Find(SessionRows rows, SessionSpan span)
     {
         var free = rows.Columns.Except(span.Columns).ToList();
-        var found = rows.Choices.Energy is { } name ? Chosen(rows, name) : ByName(rows, free) ?? ByValues(rows, span, free);
+        var found = rows.Choices.Energy is { } name ? Chosen(rows, name) : ByName(rows, free) ?? ByReadings(rows, free) ?? ByValues(rows, span, free);
         return found is null ? null : found with { Scale = found.FindScale(rows) };
     }
 
-    private static SessionEnergy Chosen(SessionRows rows, string name) =>
-        rows.Named("--energy", name) is var column && column.IsNumeric ? new SessionEnergy(column) : throw NoNumbers(rows, column);
+    // Two meter readings are joined by a minus sign.
+    private static SessionEnergy Chosen(SessionRows rows, string name)
+    {
+        var pairs = Enumerable.Range(0, name.Length).Where(index => name[index] == '-')
+            .Select(index => (Last: rows.Find(name[..index].Trim()), First: rows.Find(name[(index + 1)..].Trim())));
+        var energy = rows.Find(name) is null && pairs.FirstOrDefault(pair => pair is (not null, not null)) is ({ } last, { } first)
+            ? new SessionEnergy(last, first)
+            : new SessionEnergy(rows.Named("--energy", name));
+        return energy.Columns.FirstOrDefault(column => !column.IsNumeric) is { } text ? throw NoNumbers(rows, text) : energy;
+    }
+
+    // SteVe names the meter readings start_value and stop_value.
+    private static SessionEnergy? ByReadings(SessionRows rows, List<SessionColumn> free)
+    {
+        var readings = free.FindAll(column => column.IsNumeric && !column.Has(Hint.NotDelivered | Hint.Time | Hint.Calendar | Hint.Id)
+            && ChargingHints.Has(column.Name, "value", "reading"));
+        var (first, last) = (readings.Find(column => column.Role == Hint.Start), readings.Find(column => column.Role == Hint.Stop));
+        if (!rows.IsTable || first is null || last is null) return null;
+        rows.Doubts.Add($"No name suggests an energy. {first.Label} and {last.Label} are read as meter readings.");
+        return new SessionEnergy(last, first);
+    }
 
     private static SessionEnergy? ByName(SessionRows rows, List<SessionColumn> free)
     {
@@ -72,7 +91,7 @@ internal sealed record SessionEnergy(SessionColumn Column, SessionColumn? First 
         if (!rows.IsTable) return null;
         double?[] hours = [.. span.Start.Values.Zip(span.End.Values, (start, end) => (double?)(end - start) / HourMs)];
         const Hint Others = Hint.NotDelivered | Hint.Property | Hint.Unrelated | Hint.Calendar | Hint.Id | Hint.Station | Hint.Site | Hint.Charger | Hint.Gun
-            | Hint.Session | Hint.Time | Hint.Duration | Hint.Meter;
+            | Hint.Session | Hint.Time | Hint.Duration | Hint.Meter | Hint.Start | Hint.Stop;
         var candidates = free.FindAll(column => !column.Has(Others) && column.IsNumeric && MayBeEnergy(column, hours));
         // An energy in kWh has decimal places, and an energy in Wh is large.
         if (candidates.FindAll(column => column.HasFractions || SessionRows.Median(column.Numbers) > TypicalKwhMax) is [_, ..] likely) candidates = likely;

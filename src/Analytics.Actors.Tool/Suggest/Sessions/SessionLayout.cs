@@ -55,7 +55,8 @@ internal sealed class SessionLayout
         if (choices.Energy is SessionChoices.None || (!rows.IsTable && choices.Energy is null && !rows.Columns.Exists(SessionEnergy.IsNamed))) return null;
         if (new SpanFinder(rows).Find() is not { } span) return null;
         if (SessionEnergy.Find(rows, span) is { } energy) return new SessionLayout(rows, span, energy, new PlaceFinder(rows, span, energy).Find(known));
-        rows.Doubts.Add($"The rows last from {span.Start.Label} to {span.End.Label}, but no column looks like an energy. For sessions, pass --energy COLUMN.");
+        rows.Doubts.Add($"The rows last from {span.Start.Label} to {span.End.Label}, but no column looks like an energy. "
+            + "For sessions, pass --energy COLUMN, or --energy STOP-START with the columns of two meter readings.");
         return null;
     }
 
