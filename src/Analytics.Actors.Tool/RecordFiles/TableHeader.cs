@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 

@@ -78,7 +78,9 @@ internal sealed class SpanFinder
         if (possible.Exists(time => time.Role == Hint.Start)) possible.RemoveAll(time => time.Role != Hint.Start);
         else if (!rows.IsTable && !HasId && !Choices.AreSessions) return [];
         if (possible.Exists(time => !time.IsDate)) possible.RemoveAll(time => time.IsDate);
-        return [.. possible.OrderByDescending(time => time.Role == Hint.Start && time.Has(Hint.Charging))];
+        // In SteVe, start_event_timestamp is the time at which the backend received the start.
+        return [.. possible.OrderByDescending(time => time.Role == Hint.Start && time.Has(Hint.Charging))
+            .ThenBy(time => ChargingHints.Has(time.Columns[0].Name, "event"))];
     }
 
     private SessionSpan? From(SessionTime start)
