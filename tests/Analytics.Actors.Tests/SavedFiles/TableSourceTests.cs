@@ -7,7 +7,6 @@ using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.OcppLogs;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tests.Tidy;
 using Analytics.Actors.Tool.RecordFiles;
 using Apache.Arrow;
 using Apache.Arrow.Types;

@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tests.Tidy;
 using Analytics.Actors.Tool.Suggest;
 using static Analytics.Actors.Tests.Suggest.SessionTableFiles;
 
