@@ -53,6 +53,13 @@ class ThermalManagementTest(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "a host reaches 60 degrees at full load and fan speed; limitC must be at least 5 degrees higher"):
             Settings(airC=40)
 
+    def test_invalid_settings_are_rejected(self) -> None:
+        invalid = {"stillAir": (1, 1.5, -0.1), "moduleKw": (-40, 0, float("inf")), "fullLoadRiseC": (-1,), "limitC": (), "airC": ()}
+        for name, values in invalid.items():
+            for value in (*values, float("nan")):
+                with self.assertRaisesRegex(ValueError, f"{name} is {value}; it must be"):
+                    Settings(**{name: value})
+
 
 if __name__ == "__main__":
     unittest.main()

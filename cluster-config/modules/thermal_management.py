@@ -17,6 +17,7 @@ It reads ``device_host_dcdc``, ``outputPowerPerStationAvg`` or else ``outputPowe
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from typing import Any, Dict, List, Optional, Union
 
@@ -48,6 +49,15 @@ class Settings:
     stillAir: float = 0.1
 
     def __post_init__(self) -> None:
+        for name in ("moduleKw", "limitC", "airC", "fullLoadRiseC"):
+            if not math.isfinite(getattr(self, name)):
+                raise ValueError(f"{name} is {getattr(self, name)}; it must be a finite number")
+        if self.moduleKw <= 0:
+            raise ValueError(f"moduleKw is {self.moduleKw}; it must be above 0")
+        if self.fullLoadRiseC < 0:
+            raise ValueError(f"fullLoadRiseC is {self.fullLoadRiseC}; it must be at least 0")
+        if not 0 <= self.stillAir < 1:
+            raise ValueError(f"stillAir is {self.stillAir}; it must be at least 0 and below 1")
         hottest = self.airC + self.fullLoadRiseC
         if hottest > self.limitC:
             raise ValueError(f"a host reaches {hottest:g} degrees at full load and fan speed; limitC must be at least {hottest - self.limitC:g} degrees higher")
