@@ -1,28 +1,43 @@
-"""Keeps the private state of operation_optimization: the first plan of the current hour, and the grid import of the billing period.
+"""Keeps the private state of operation_optimization: the recent plans and states of charge, and the grid import of the billing period.
 
 The state has these entries:
 
-- ``start``, ``soc``: the first hour of the latest plan, and the state of charge in the first call for that hour.
-- ``plan``, ``solar``: the rules and the solar forecast of that call. They exist only under a demand charge.
-- ``repeated``: the ``start`` that followed the latest hour that was repeated at the end of daylight saving time.
+- ``steps``: a ``Step`` for each recent hour in which a plan started, oldest first. Without a demand charge, it holds only the latest step.
+- ``repeated``: the start that followed the latest hour that was repeated at the end of daylight saving time.
 - ``hours``: for the recent hours and the hour of the peak, the load and the power that the battery and the solar plant supplied.
+- ``until``: the end of the hours that ``hours`` has recorded.
 """
 
 from __future__ import annotations
 
+import math
 from calendar import monthrange
 from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import Any
+from typing import Any, TypedDict
 
-from battery_controller import Rules, Site, follow
+from battery_controller import Rules, Scenarios, Site, follow
+from battery_reading import Reading, soc_range
 
 HOUR = timedelta(hours=1)
 #: Late records can still correct the load of this many hours.
 OPEN_HOURS = 48
-#: A state of charge is rounded, and it is not measured exactly on the hour. Smaller deviations from the plan are ignored, because every error
-#: would raise the peak, and with it the next import limit.
+#: A state of charge is rounded. Smaller deviations from the plan are ignored, because every error would raise the peak, and with it the next import limit.
 SOC_TOLERANCE = 2.5
+#: The battery was idle if three consecutive readings differ by no more than this.
+IDLE_TOLERANCE = 1.0
+
+
+class Step(TypedDict):
+    """The first ``Reading`` and the latest plan of the calls whose plans have the same start. ``rules`` and ``solar`` are empty without a demand charge."""
+
+    start: str
+    reading: list[Any]
+    #: The estimated state of charge at ``start``, and its bounds. The bounds are empty if no earlier plan leads to this step.
+    soc: float | None
+    bounds: list[float]
+    rules: list[list[float]]
+    solar: list[float]
 
 
 def billing_period(time: datetime, billing_day: int) -> tuple[datetime, datetime]:
@@ -37,68 +52,103 @@ def billing_period(time: datetime, billing_day: int) -> tuple[datetime, datetime
     return start_in(months), start_in(months + 1)
 
 
-def restart_after_repeated_hour(state: dict[str, Any], start: datetime, times: Sequence[Any]) -> None:
-    """Discard the state of charge that was saved for ``start`` an hour too early, because the hour before ``start`` occurred twice."""
-    if len(times) > 1 and times[-1] == times[-2] and state.get("start") == str(start) and state.get("repeated") != str(start):
-        state.update(soc=None, repeated=str(start))
+def record_reading(state: dict[str, Any], start: datetime, reading: Reading, times: Sequence[Any]) -> None:
+    """Save the first reading for ``start``. Levels that were relative to the current state of charge would move with every call."""
+    steps = state["steps"] = [step for step in state.get("steps", []) if step["start"] <= str(start)]
+    is_new = not steps or steps[-1]["start"] != str(start)
+    # If the hour before the start occurred twice, the saved reading is an hour too early.
+    if len(times) > 1 and times[-1] == times[-2] and state.get("repeated") != str(start):
+        is_new, state["repeated"] = True, str(start)
+    if is_new:
+        steps.append(Step(start=str(start), reading=list(reading), soc=reading.soc, bounds=[], rules=[], solar=[]))
+    elif steps[-1]["soc"] is None:
+        steps[-1].update(reading=list(reading), soc=reading.soc)
 
 
-def soc_at_start(state: dict[str, Any], start: datetime, soc: float | None) -> float | None:
-    """Return the state of charge at the start of the hour. Levels that were relative to the current value would move with every call."""
-    first: float | None = state.get("soc") if state.get("start") == str(start) else None
-    return soc if first is None else first
+def soc_at_start(state: dict[str, Any]) -> float | None:
+    """Return the estimated state of charge at the start of the current plan."""
+    step: Step = state["steps"][-1]
+    return step["soc"]
 
 
 def update_peak(
-    state: dict[str, Any], site: Site, start: datetime, soc: float | None, loads: Sequence[float | None], solar: Sequence[float], since: datetime,
-) -> float:
-    """Record the hours before ``start``, and return the highest hourly import from ``since`` on.
+    state: dict[str, Any], site: Site, loads: Sequence[float | None], solar: Sequence[float], scenarios: Scenarios, since: datetime,
+) -> float | None:
+    """Record the hours before the current plan. Return the highest hourly import from ``since`` on, or None if no load was measured.
 
-    ``loads`` are the measured loads up to ``start``, and ``solar`` is the forecast from ``start`` on. For an hour that no plan covered, the battery
-    counts as idle, and the solar power as equal to the forecast for that time of day.
+    ``loads`` are the measured loads up to the plan's start, and ``solar`` is the forecast from that start on. For an hour that no plan covered,
+    the battery counts as idle, and the solar power as equal to the forecast for that time of day.
     """
-    measured = {str(start - HOUR * age): load for age, load in enumerate(reversed(loads), 1)}
+    steps: list[Step] = state["steps"]
+    start = datetime.fromisoformat(steps[-1]["start"])
     hours: dict[str, list[Any]] = state.get("hours", {})
-    previous = datetime.fromisoformat(state["start"]) if "plan" in state else datetime.min
-    for age in range(1, min(len(loads), (start - previous) // HOUR) + 1):
-        hours[str(start - HOUR * age)] = [None, solar[-age % len(solar)]]
-    if "plan" in state and start > previous:
-        times = [str(previous + HOUR * hour) for hour in range(min(len(state["plan"]), (start - previous) // HOUR))]
-        is_complete = len(times) == (start - previous) // HOUR
-        for time, supplied in zip(times, _supplied(state, site, [measured.get(time) or 0.0 for time in times], soc if is_complete else None)):
-            hours[time] = [None, supplied]
-    for time, entry in hours.items():
-        if measured.get(time) is not None:
-            entry[0] = measured[time]
+    for age, load in enumerate(reversed(loads), 1):
+        time = str(start - HOUR * age)
+        if time >= state.get("until", ""):
+            hours[time] = [load, solar[-age % len(solar)]]
+        elif time in hours and load is not None:
+            hours[time][0] = load
+    # Every call replays the open hours, because the battery's power depends on loads that a later row can correct.
+    for at in range(1, len(steps)):
+        socs = [step["reading"][0] for step in steps[at - 1:at + 2] if step["reading"][0] is not None]
+        was_idle = len(socs) == 3 and max(socs) - min(socs) <= IDLE_TOLERANCE
+        _replay(site, steps[at - 1], steps[at], hours, start, scenarios, was_idle)
 
-    imports = {time: load - supplied for time, (load, supplied) in hours.items() if load is not None and str(since) <= time < str(start)}
+    imports: dict[str, float] = {time: load - supplied for time, (load, supplied) in hours.items() if load is not None and str(since) <= time < str(start)}
     first_open = str(start - HOUR * OPEN_HOURS)
     closed_peak = max((time for time in imports if time < first_open), key=imports.__getitem__, default=None)
-    state["hours"] = {time: entry for time, entry in hours.items() if first_open <= time < str(start) or time == closed_peak}
-    return max([0.0, *imports.values()])
+    state.update(
+        hours={time: entry for time, entry in hours.items() if first_open <= time < str(start) or time == closed_peak},
+        steps=[step for step in steps if step["start"] >= first_open], until=str(start))
+    is_first_hour = start - HOUR < since and any(load is not None for load in loads)
+    return max([0.0, *imports.values()]) if imports or is_first_hour else None
 
 
-def remember(state: dict[str, Any], start: datetime, soc: float | None, plan: Sequence[Rules] | None, solar: Sequence[float]) -> None:
-    """Save the first plan of an hour. ``plan`` is None without a demand charge."""
-    is_new = state.get("start") != str(start) or state.get("soc") is None
-    if is_new:
-        state.update(start=str(start), soc=soc)
+def remember(state: dict[str, Any], plan: Sequence[Rules] | None, solar: Sequence[float]) -> None:
+    """Save the current plan. ``plan`` is None without a demand charge."""
+    step = state["steps"][-1]
     if plan is None:
-        for name in ("plan", "solar", "hours"):
+        step.update(rules=[], solar=[])
+        state["steps"] = [step]
+        for name in ("hours", "until"):
             state.pop(name, None)
-    elif is_new or "plan" not in state:
-        state.update(plan=[[round(value, 3) for value in rules] for rules in plan], solar=list(solar))
+    else:
+        step.update(rules=[[round(value, 3) for value in rules] for rules in plan], solar=list(solar))
 
 
-def _supplied(state: dict[str, Any], site: Site, loads: list[float], soc: float | None) -> list[float]:
-    """Return the power of the battery and the solar plant in the first hours of the saved plan. ``soc`` was measured at the end of these hours."""
-    solar: list[float] = state["solar"]
-    if state["soc"] is None or not loads:
-        return solar
-    powers, socs = follow(site, [Rules(*rules) for rules in state["plan"]], state["soc"], [load - sun for load, sun in zip(loads, solar)])
-    if soc is not None and abs(soc - socs[-1]) > SOC_TOLERANCE:
-        correction = (soc - socs[-1]) / len(socs)
-        powers = [site.power_between(before, after + correction) for before, after in zip([state["soc"], *socs], socs)]
-        # A recalibrated or delayed state of charge can jump further than the battery can charge in an hour.
-        powers = [max(-site.power_kw, min(site.power_kw, power)) for power in powers]
-    return [power + sun for power, sun in zip(powers, solar)]
+def _replay(site: Site, before: Step, after: Step, hours: dict[str, list[Any]], start: datetime, scenarios: Scenarios, was_idle: bool) -> None:
+    """Apply the plan of ``before`` to the measured loads. Set the supplied power of its hours, and the state of charge of ``after``."""
+    first, reading = datetime.fromisoformat(before["start"]), Reading(*after["reading"])
+    count = (datetime.fromisoformat(after["start"]) - first) // HOUR
+    # A plan stays in force until the late reading arrives.
+    end = count + math.ceil(reading.hours_late)
+    del before["rules"][end:], before["solar"][end:]
+    plan, solar = [Rules(*rules) for rules in before["rules"]], before["solar"]
+    entries = [hours.get(str(first + HOUR * hour), [None, 0.0]) for hour in range(min(len(plan), (start - first) // HOUR))]
+    loads = [(load or 0.0) - sun for (load, _), sun in zip(entries, solar)]
+    powers = [0.0] * min(count, len(plan))
+
+    if before["soc"] is not None and powers:
+        powers, socs = follow(site, plan[:count], before["soc"], loads)
+        if reading.soc is not None and len(socs) == count:
+            past = [before["soc"], *socs]
+            if was_idle:
+                # The time of the reading does not matter.
+                after["bounds"] = [reading.soc] * 2
+            else:
+                last_hour = follow(site, plan[count - 1:count], reading.soc, loads[count - 1:])[1][0] - reading.soc
+                coming = {tuple((loads + day)[count:end]) for _, day in scenarios}
+                next_hours = [soc - past[-1] for day in coming for soc in follow(site, plan[count:], past[-1], day)[1]]
+                after["bounds"] = soc_range(site, reading, [last_hour], next_hours)
+            low, high = after["bounds"]
+            after["soc"] = max(low, min(high, round(past[-1], 3)))
+            # Only a deviation that remains for every possible time of the two readings corrects the battery's power.
+            low_before, high_before = before["bounds"] or soc_range(site, Reading(*before["reading"]), [-100, 100], [-100, 100])
+            change = past[-1] - past[0]
+            deviation = max(low - high_before, min(high - low_before, change)) - change
+            if abs(deviation) > SOC_TOLERANCE:
+                powers = [site.power_between(soc, next_soc + deviation / count) for soc, next_soc in zip(past, socs)]
+                # A recalibrated state of charge can jump further than the battery can charge in an hour.
+                powers = [max(-site.power_kw, min(site.power_kw, power)) for power in powers]
+    for entry, power, sun in zip(entries, powers, solar):
+        entry[1] = round(power + sun, 3)

@@ -35,6 +35,7 @@ import battery_history
 from analytics_actors import NoResult, State
 from analytics_actors.grids import hourly
 from battery_controller import Rules, Site, expected_flows, for_basic_controllers
+from battery_reading import timed_reading
 from expected_load import expected_load
 from peak_shaving import Billing, Shaving, shave
 
@@ -160,25 +161,26 @@ def plan(
     grid_kw = _positive(module_input.get("gridCapacityKw")) or _positive(module_input.get("gridCapacity")) or math.inf
     site = Site(storage.capacity_kwh, storage.power_kw, settings.efficiency, settings.socMinPercent, settings.socMaxPercent, grid_kw)
     state = {} if state is None else state
-    battery_history.restart_after_repeated_hour(state, loads.start, _list(hours.get("sendTime")))
-    billing = _billing(state, site, loads, storage.soc_percent, settings, settings.batteries.get(station_id) or Battery())
-    soc = battery_history.soc_at_start(state, loads.start, storage.soc_percent)
+    reading = timed_reading(storage.soc_percent, module_input, _time(_list(module_input.get("sendTime"))[-1:]), loads.start)
+    battery_history.record_reading(state, loads.start, reading, _list(hours.get("sendTime")))
+    billing = _billing(state, site, loads, settings, settings.batteries.get(station_id) or Battery())
+    soc = battery_history.soc_at_start(state)
     soc = site.soc_min if soc is None else soc
     # What a stored kWh costs; where the price is below 0, losing energy earns nothing.
     buys = [max(price, price / settings.efficiency) for price in prices]
     shaving = shave(site, loads.days, soc, billing, buys, [price - settings.wearPerKwh for price in prices], PARTS)
     limits = for_basic_controllers(site, _limits(loads, prices, buys, storage, shaving, settings), soc, loads.days)
-    battery_history.remember(state, loads.start, storage.soc_percent, limits if billing else None, loads.solar)
+    battery_history.remember(state, limits if billing else None, loads.solar)
     return _result(loads, prices, min(buys), storage, site, limits, billing, settings)
 
 
-def _billing(state: Dict[str, Any], site: Site, loads: Loads, soc: Optional[float], settings: Settings, own: Battery) -> Optional[Billing]:
+def _billing(state: Dict[str, Any], site: Site, loads: Loads, settings: Settings, own: Battery) -> Optional[Billing]:
     """Return None if the station pays no demand charge."""
     charge = settings.demandChargePerKw if own.demandChargePerKw is None else own.demandChargePerKw
     if charge == 0:
         return None
     since, until = battery_history.billing_period(loads.start, own.billingDay or settings.billingDay)
-    peak = battery_history.update_peak(state, site, loads.start, soc, loads.history, loads.solar, since)
+    peak = battery_history.update_peak(state, site, loads.history, loads.solar, loads.days, since)
     return Billing(charge, peak, math.ceil((until - loads.start) / battery_history.HOUR))
 
 
@@ -311,7 +313,7 @@ def _result(
         "storeSolarToSocPercent": [round(hour.store_solar_to, 2) for hour in limits],
         "reserveSocPercent": [round(hour.reserve, 2) for hour in limits],
         "gridImportLimitKw": [min(site.grid_kw, round(hour.import_limit_kw, 3)) for hour in limits] if has_limit else None,
-        "billedPeakKw": None if billing is None else round(billing.peak_kw, 3),
+        "billedPeakKw": None if billing is None or billing.peak_kw is None else round(billing.peak_kw, 3),
         "limitExceededKwh": round(sum(flows.exceeded_kw), 3),
         "solarStoredKw": [round(kw, 3) for kw in flows.solar_stored_kw],
         "batteryPowerKw": [round(b - a, 3) for a, b in zip(charged, given)],

@@ -23,7 +23,8 @@ class Billing(NamedTuple):
     """The demand charge per kW, the peak of the current billing period, and the hours until that period ends."""
 
     charge_per_kw: float
-    peak_kw: float
+    #: None if no load of the period was measured.
+    peak_kw: float | None
     hours_left: int
 
 
@@ -48,22 +49,24 @@ def shave(site: Site, scenarios: Scenarios, soc: float, billing: Billing | None,
 
     total = sum(weight for weight, _ in scenarios)
     scenarios = [(weight / total, day) for weight, day in scenarios]
-    expected = [sum(weight * day[hour] for weight, day in scenarios) for hour in range(hours)]
+    expected: list[float] = [sum(weight * day[hour] for weight, day in scenarios) for hour in range(hours)]
     deviation = math.sqrt(sum(weight * (load - mean) ** 2 for weight, day in scenarios for load, mean in zip(day, expected)) / hours)
-    irregularity = min(1.0, deviation / max(1e-9, IRREGULAR * sum(map(abs, expected)) / hours))
+    irregularity = min(1.0, deviation / max(1e-9, IRREGULAR * sum(abs(load) for load in expected) / hours))
     margin = min(deviation, GRID_MARGIN * site.grid_kw)
     critical = [[load + margin for load in day] for _, day in scenarios if max(day) + margin > site.grid_kw]
 
     if billing is not None:
+        daily_charge_per_kw = 24 * billing.charge_per_kw
+
         def limit_from(peak_kw: float, hours_left: int) -> float:
             # A limit that is too low rises with the first peak. A limit that is too high, such as one from last week's peak, is billed for the whole period.
             limit = _lowest_limit(site, expected + expected, site.usable_kwh, peak_kw)
             # A limit that the battery cannot keep would empty it before the peak, when the grid connection may need it.
             for day in [expected, *critical]:
                 limit = _lowest_limit(site, day, site.stored_kwh(soc), limit)
-            return min(site.grid_kw, _profitable_limit(site, scenarios, buys, sells, limit, billing.charge_per_kw * 24 / hours_left))
+            return min(site.grid_kw, _profitable_limit(site, scenarios, buys, sells, limit, daily_charge_per_kw / hours_left))
 
-        limits = [limit_from(billing.peak_kw, billing.hours_left)] * min(hours, billing.hours_left)
+        limits = [limit_from(billing.peak_kw or 0.0, billing.hours_left)] * min(hours, billing.hours_left)
         if len(limits) < hours:
             limits += [limit_from(0.0, 30 * 24)] * (hours - len(limits))
         values = _reserve_values(site, scenarios, limits, parts, billing, SURPRISE * irregularity)
@@ -96,7 +99,7 @@ def _reserve_values(site: Site, scenarios: Scenarios, limits: list[float], parts
 
     def value(chance: float) -> float:
         # Only the highest peak is billed, so the remaining days share the risk that at least one of them needs the energy.
-        return billing.charge_per_kw / PEAK_HOURS * (1 - max(0.0, 1 - chance) ** days) / days
+        return billing.charge_per_kw / PEAK_HOURS * (1 - math.pow(max(0.0, 1 - chance), days)) / days
 
     return [[value(chance + surprise * (part / parts) ** 2) for part, chance in enumerate(accumulate(of_hour[:0:-1]), 1)] for of_hour in chances]
 

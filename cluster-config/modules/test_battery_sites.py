@@ -164,12 +164,12 @@ class DemandChargeTest(unittest.TestCase):
         self.assertEqual(10, planned(station(FLAT, None, start=datetime(2025, 11, 20, 3)), settings, state)["billedPeakKw"])
         self.assertLessEqual(len(state["hours"]), 49)
 
-    def test_the_peak_follows_the_measured_state_of_charge_if_the_controller_ignores_the_plan(self) -> None:
-        for soc, peak in ((75, 18), (74, 18), (100, 28)):
-            start, state = FIRST.replace(hour=5), {}
-            planned(station(FLAT, 100, MORNING_PEAK, start), DEMAND, state)
-            later = planned(station(FLAT, soc, MORNING_PEAK, start + timedelta(hours=1)), DEMAND, state)
-            self.assertAlmostEqual(peak, later["billedPeakKw"], 1, f"soc={soc}")
+    def test_the_peak_is_unknown_without_measured_load(self) -> None:
+        for start in (FIRST, MIDNIGHT):
+            for history in ({"sendTime": [], "outputPowerPerStationAvg": []}, {"outputPowerPerStationAvg": [None] * 168}):
+                result = planned(station(FLAT, 100, MORNING_PEAK, start, **history), DEMAND)
+                self.assertIsNone(result["billedPeakKw"])
+                self.assertEqual(24, len(result["gridImportLimitKw"]))
 
     def test_a_jump_of_the_state_of_charge_adds_at_most_the_power_of_the_battery(self) -> None:
         state: dict[str, Any] = {}
