@@ -142,7 +142,7 @@ public sealed class SessionLabelTests
     [InlineData(11, 1)]
     [InlineData(12, 0)]
     public void A_ttl_that_removes_sessions_before_they_are_final_gets_a_warning(int ttlHours, int warnings) =>
-        new SessionTable([]) { LatenessHours = 10, Options = $"\"ttl\": \"{ttlHours}h\"," }.Reading.Problems
+        new SessionTable([]) { LatenessHours = 10, Options = $"\"ttl\": \"{ttlHours}h\"," }.Pipeline.Warnings
             .Count(problem => problem.ToString().Contains("loses the last labels", StringComparison.Ordinal)).ShouldBe(warnings);
 
     // Sessions overlap, end on the hour or not, can be longer than the window, and have gaps that are longer than the window and the lateness.

@@ -27,15 +27,20 @@ internal sealed record SessionTable(IReadOnlyList<TableSession> Sessions)
     /// <summary>More keys of the topic, each with a comma after it.</summary>
     public string Options { get; init; } = "";
 
-    public PipelineReadResult Reading => PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
-        { "timeZone": "Europe/Berlin",
-          "topics": { "SESSIONS": { {{Options}} "time": "start", "id": "id", "period": "1h", "window": {{Window}}, "fill": "zero",
-            "lateness": "{{LatenessHours}}h", "triggers": "{{Triggers}}", "shape": { "kind": "grid", "times": "hour",
-            {{(IsKeyed ? "\"keys\": \"gun\", \"series\"" : "\"rowSeries\"")}}: [{ "from": "kwh", "kind": "delta", "until": "end" }] } } },
-          "modules": { "{{Module}}": { "topics": ["SESSIONS"], "forecast": { "values": "next", "of": "kwh", "horizon": {{Horizon}} } } } }
-        """), "pipeline.json");
-
-    public PipelineConfiguration Pipeline => Reading.Configuration.ShouldNotBeNull(string.Join('\n', Reading.Problems));
+    public PipelineConfiguration Pipeline
+    {
+        get
+        {
+            var reading = PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
+                { "timeZone": "Europe/Berlin",
+                  "topics": { "SESSIONS": { {{Options}} "time": "start", "id": "id", "period": "1h", "window": {{Window}}, "fill": "zero",
+                    "lateness": "{{LatenessHours}}h", "triggers": "{{Triggers}}", "shape": { "kind": "grid", "times": "hour",
+                    {{(IsKeyed ? "\"keys\": \"gun\", \"series\"" : "\"rowSeries\"")}}: [{ "from": "kwh", "kind": "delta", "until": "end" }] } } },
+                  "modules": { "{{Module}}": { "topics": ["SESSIONS"], "forecast": { "values": "next", "of": "kwh", "horizon": {{Horizon}} } } } }
+                """), "pipeline.json");
+            return reading.Configuration.ShouldNotBeNull(string.Join('\n', reading.Problems));
+        }
+    }
 
     /// <summary>Returns a session of station S, with its times in hours since <see cref="StartMs"/>.</summary>
     public static TableSession Session(double from, double until, double kwh, string station = "S") =>

@@ -163,7 +163,7 @@ internal record struct WindowWarnings
             yield return ("stale-counter", $"showed a counter that is updated less often than it is reported, so its growth counts too late ({station}). "
                 + "Use power samples with \"kind\": \"gauge\" if the records have them", StaleCounter);
         if (LateSessions > 0)
-            yield return ("late-session", $"had a session that began more than \"lateness\" ago, so any forecast labels and scores lack a part of it ({station}). "
+            yield return ("late-session", $"had a session that began more than \"lateness\" ago, so any forecast scores and labels lack a part ({station}). "
                 + "Set \"lateness\" to more than the longest session", LateSessions);
         if (UnknownZone > 0)
             yield return ("unknown-time-zone", "had a time zone that is not in the IANA database. The topic's time zone was used", UnknownZone);
