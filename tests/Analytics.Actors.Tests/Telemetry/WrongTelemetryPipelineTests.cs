@@ -33,7 +33,7 @@ public class WrongTelemetryPipelineTests
     [InlineData(""" "lateness": "-1h" """, "lateness", "duration")]
     [InlineData(""" "openPeriod": "yes" """, "openPeriod", "true or false")]
     [InlineData(""" "id": "a..b" """, "id", "path")]
-    [InlineData(""" "triggers": "hour" """, "triggers", "\"period\", true or false")]
+    [InlineData(""" "triggers": "hour" """, "triggers", "\"period\", \"clock\", true or false")]
     [InlineData(""" "mode": "replace" """, "mode", "must be \"merge\"")]
     [InlineData(""" "align": "newest" """, "align", "must be \"period\"")]
     [InlineData(""" "scope": "global" """, "scope", "must be \"station\"")]
