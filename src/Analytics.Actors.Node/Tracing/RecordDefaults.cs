@@ -81,17 +81,18 @@ internal static partial class RecordDefaults
     }
 
     /// <summary>Returns the newest event time in a record of the Kafka topic <paramref name="name"/>.</summary>
-    public static long? OwnTime(PipelineConfiguration pipeline, string name, RecordedLine line, SplitRecord split, SourceItems derived)
+    public static long? OwnTime(PipelineConfiguration pipeline, string name, RecordedLine line, SplitRecord split, SourceItems derived) =>
+        ItemTimes(pipeline, name, line, split, derived).Max();
+
+    /// <summary>Returns the event time of each item in a record. The result is valid until the next use of <paramref name="split"/>.</summary>
+    public static IEnumerable<long?> ItemTimes(PipelineConfiguration pipeline, string name, RecordedLine line, SplitRecord split, SourceItems derived)
     {
-        if (line.Value is null) return null;
+        if (line.Value is null) return [];
         if (pipeline.Sources.ContainsKey(name))
-            return derived.Of(name, line).Max(item => item.Reader.OcppViews.Count > 0 ? FrameTime(item.Json) : ItemTime(pipeline, item.Reader, item.Json));
-        if (pipeline.FindKafkaTopic(name) is not { TimeField: not null } topic) return null;
+            return derived.Of(name, line).Select(item => item.Reader.OcppViews.Count > 0 ? FrameTime(item.Json) : ItemTime(pipeline, item.Reader, item.Json));
+        if (pipeline.FindKafkaTopic(name) is not { TimeField: not null } topic) return [];
         RecordSplitter.Split(topic, line.Value, split);
-        long? newestMs = null;
-        foreach (var item in split.Items)
-            if (ItemTime(pipeline, topic, item) is { } timeMs) newestMs = Math.Max(newestMs ?? timeMs, timeMs);
-        return newestMs;
+        return split.Items.Select(item => ItemTime(pipeline, topic, item));
     }
 
     // An amount for a time span is known only at the end of the span.

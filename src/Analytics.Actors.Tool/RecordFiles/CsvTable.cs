@@ -100,7 +100,7 @@ internal sealed class CsvTable : ITable
     private static Split Detect(List<Split> splits)
     {
         var plausible = splits.FindAll(split => 2 * split.Rows.Count(row => row.Values.Length > 1) > split.Rows.Count);
-        return plausible.Where(split => split.FitsHeader).MinBy(split => split.Header.Line) ?? plausible.FirstOrDefault(splits[^1]);
+        return plausible.Where(split => split.Misfits is not null).MinBy(split => (split.Header.Line, split.Misfits)) ?? plausible.FirstOrDefault(splits[^1]);
     }
 
     private IEnumerable<CsvRow> Parse()
@@ -121,8 +121,19 @@ internal sealed class CsvTable : ITable
 
         public bool IsRegular => Header is var header && Rows.TrueForAll(row => row.Line < header.Line || row.Values.Length == header.Values.Length);
 
-        /// <summary>True if the rows are as wide as the header, apart from separators at the end of a line.</summary>
-        public bool FitsHeader => Header is var header && Rows.TrueForAll(row => row.Line < header.Line || row.Values.Length == header.Values.Length
-            || (row.Values.Length >= Width(header.Values) && Width(row.Values) <= Width(header.Values)));
+        /// <summary>
+        /// The number of short rows at the end, such as a sum. Null if another row is not as wide as the header, apart from separators at its end.
+        /// </summary>
+        public int? Misfits
+        {
+            get
+            {
+                var header = Header;
+                var rows = Rows.FindAll(row => row.Line > header.Line);
+                var fitting = rows.TakeWhile(row => row.Values.Length == header.Values.Length
+                    || (row.Values.Length >= Width(header.Values) && Width(row.Values) <= Width(header.Values))).Count();
+                return fitting * 2 >= rows.Count && rows.Skip(fitting).All(row => row.Values.Length < Width(header.Values)) ? rows.Count - fitting : null;
+            }
+        }
     }
 }

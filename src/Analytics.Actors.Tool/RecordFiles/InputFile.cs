@@ -58,9 +58,10 @@ internal sealed partial class InputFile : IDisposable
     }
 
     /// <summary>Detects the format from the content. The extension decides only whether a text that is not JSON is a table.</summary>
-    public FileFormat Format()
+    /// <param name="separator">The separator that the user has specified. It makes such a text a table, whatever its extension is.</param>
+    public FileFormat Format(char? separator = null)
     {
-        var format = IsFolder(path) ? FileFormat.Parquet : FormatOf(path, Beginning());
+        var format = IsFolder(path) ? FileFormat.Parquet : FormatOf(path, Beginning(), separator);
         if (format is FileFormat.Parquet or FileFormat.Workbook) return format;
         // The first frame of a log may follow any number of other lines.
         return format != FileFormat.OcppLog && IsPlainText() && Lines().Any(line => IsLogLine(Encoding.UTF8.GetString(line.Bytes)))
@@ -86,7 +87,7 @@ internal sealed partial class InputFile : IDisposable
 
     public static bool IsGzip(ReadOnlySpan<byte> beginning) => beginning is [0x1F, 0x8B, ..];
 
-    public static FileFormat FormatOf(string path, ReadOnlySpan<byte> beginning)
+    public static FileFormat FormatOf(string path, ReadOnlySpan<byte> beginning, char? separator)
     {
         if (IsParquet(beginning)) return FileFormat.Parquet;
         if (IsWorkbook(beginning)) return FileFormat.Workbook;
@@ -100,7 +101,8 @@ internal sealed partial class InputFile : IDisposable
         var isTable = extension is ".CSV" or ".TSV";
         if ((isTable ? whole.Take(1) : whole).Any(IsLogLine)) return FileFormat.OcppLog;
         if (lines[0][0] is '{' or '[') return FileFormat.Json;
-        if (isTable) return FileFormat.Csv;
+        if (isTable || (separator is { } sign && lines[0][0] != '/' && lines.Any(line => line.Contains(sign, StringComparison.Ordinal))))
+            return FileFormat.Csv;
         var isJson = lines[0][0] == '/' || IsJsonSequence(lines[0]) || lines.Any(line => line[0] is '{' or '[' or '｛' or '［');
         return !isJson && lines.Any(line => line.AsSpan().ContainsAny(CsvTable.Separators)) ? FileFormat.Csv : FileFormat.Json;
     }

@@ -91,7 +91,7 @@ internal sealed class RecordInput : IDisposable
     {
         using var file = opened ?? InputFile.Open(path, settings.Encoding);
         Name = sources.Count == 0 ? file.Name : null;
-        var format = file.Format();
+        var format = file.Format(settings.Separator);
         if (format != FileFormat.Json && settings.Topic is { } topic && !pipeline.Topics.ContainsKey(topic) && !pipeline.Sources.ContainsKey(topic))
             throw new BadArgumentsException($"{file.Name}: the pipeline has no topic {topic}. Its topics are {string.Join(", ", pipeline.Topics.Keys)}.");
         if (FileRecords.Read(pipeline, file, format, settings) is not { } records)
@@ -101,6 +101,7 @@ internal sealed class RecordInput : IDisposable
             Copy(new RecordedLines(path, settings.Topic).Read(text), parsed, $"{file.Name}: reading", settings);
             if (ListDocument.SplitSessions(pipeline, parsed.Read()) is not { } sessions)
             {
+                ListDocument.WarnOfUndivided(pipeline, parsed.Read(), file.Name, settings.Error);
                 AddWithDefaults(parsed.Read());
                 return;
             }
@@ -108,6 +109,7 @@ internal sealed class RecordInput : IDisposable
             var sorted = new RecordSorter();
             owned.Add(sorted);
             Copy(sessions, sorted, $"{file.Name}: sorting", settings, sorts: true);
+            ListDocument.WarnOfUndivided(pipeline, sessions, file.Name, settings.Error);
             AddSorted(sorted.Read(), sorted.Count);
             return;
         }

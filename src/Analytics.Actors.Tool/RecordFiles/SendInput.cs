@@ -12,7 +12,7 @@ internal sealed class SendInput : IDisposable
     private readonly bool isDecoded;
 
     /// <param name="detectsTables">False if the user has specified the format.</param>
-    public SendInput(string path, string? encoding, bool detectsTables)
+    public SendInput(string path, string? encoding, bool detectsTables, char? separator)
     {
         InputFiles.CheckEncoding(encoding);
         if (!detectsTables && path != "-" && Directory.Exists(path))
@@ -21,8 +21,8 @@ internal sealed class SendInput : IDisposable
         {
             var input = Console.OpenStandardInput();
             var first = ReadSome(input);
-            var isFile = encoding is not null
-                || (detectsTables && (InputFile.IsGzip(first) || InputFile.FormatOf(path, first) != FileFormat.Json || InputFile.IsPlainText(path, first)));
+            var isFile = encoding is not null || (detectsTables
+                && (InputFile.IsGzip(first) || InputFile.FormatOf(path, first, separator) != FileFormat.Json || InputFile.IsPlainText(path, first)));
             var whole = new ChunkStream(Chunks(first, input));
             if (isFile) File = InputFile.Open(path, encoding, whole);
             else pipe = whole;
@@ -35,7 +35,7 @@ internal sealed class SendInput : IDisposable
         beginning = beginning[..File.Content.ReadAtLeast(beginning, 2, throwOnEndOfStream: false)];
         isDecoded = encoding is not null || JsonValues.IsWide(beginning) || InputFile.IsGzip(beginning);
         if (!detectsTables) return;
-        Format = File.Format();
+        Format = File.Format(separator);
         IsJson = Format == FileFormat.Json && !File.IsPlainText();
     }
 

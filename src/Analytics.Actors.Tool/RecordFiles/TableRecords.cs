@@ -45,6 +45,9 @@ internal sealed class TableRecords : IFileRecords
 
     public string Topic => layout.Topic.Name;
 
+    /// <summary>The path of each column in a record.</summary>
+    public IEnumerable<string> Paths => layout.Columns.Select(column => column.Field.Path);
+
     /// <summary>The number of rows. It is an upper bound for the number of records.</summary>
     public long Count => sorter.Count;
 
@@ -83,7 +86,7 @@ internal sealed class TableRecords : IFileRecords
             return;
         }
 
-        var zone = declared?.TimeZone ?? pipeline.TimeZone;
+        var zone = layout.Topic.TimeZone;
         var isTimedByRecord = layout.Topic.IsSource || declared is { Grid.IsSampled: true };
         var (split, items) = (new SplitRecord(), new SourceItems(pipeline));
         using var repeated = new RepeatedHour(zone, layout.Topic.HasGrid);

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.RecordFiles;
@@ -27,6 +28,8 @@ internal sealed partial class TopicFields
         IsOfSpans = readers.Any(HasSpans);
         HasGrid = readers.Any(reader => reader.Grid is not null);
         Declaration = direct.FirstOrDefault();
+        TimeZone = (Declaration is { TimeField: not null } ? Declaration
+            : readers.FirstOrDefault(reader => reader.TimeField is not null) ?? Declaration)?.TimeZone ?? pipeline.TimeZone;
         ReadsOtherFields = readers.Count == 0 || direct.Count < readers.Count || direct.Exists(reader => reader is { Fields: [], Grid: null, Aligned: null });
         foreach (var reader in direct) Add(reader);
         if (direct.Count < readers.Count)
@@ -41,6 +44,9 @@ internal sealed partial class TopicFields
 
     /// <summary>The declaration that reads the records without a transform, or null if there is none.</summary>
     public TopicConfiguration? Declaration { get; }
+
+    /// <summary>The zone in which the declarations read times without an offset.</summary>
+    public LocalClock TimeZone { get; }
 
     /// <summary>True if fields that are not declared can reach a module.</summary>
     public bool ReadsOtherFields { get; }

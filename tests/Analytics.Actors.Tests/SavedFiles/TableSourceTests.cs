@@ -104,6 +104,42 @@ public sealed class TableSourceTests : IDisposable
         Rows(files.Write("t.csv", [text]), new FileSettings { Separator = separator })[0].ShouldBe(header);
 
     [Fact]
+    public void A_sum_below_the_table_does_not_change_the_separator() =>
+        Should.Throw<BadArgumentsException>(() => Rows(files.Write("t.csv", ["a;b;c", "1;x;2,5", "3;y;10,0", "Summe;12,5"]), new FileSettings()))
+            .Message.ShouldContain("t.csv:4: the row has 2 values, but the header in line 1 has 3");
+
+    [Fact]
+    public void A_given_separator_makes_a_text_file_a_table()
+    {
+        var file = files.Write("t.txt", ["\"stationId\"~time~kw", "A~2025-01-01~1"]);
+        using var input = RecordInput.Open(PipelineFiles.Valid(File.ReadAllText(Hourly)), [file], new FileSettings { Separator = '~' });
+        input.Lines.ShouldHaveSingleItem().Key.ShouldBe("A"u8.ToArray());
+    }
+
+    [Fact]
+    public void The_repeated_hour_is_that_of_the_declaration()
+    {
+        var pipeline = File.ReadAllText(Hourly).Replace("Europe/Berlin", "Z", StringComparison.Ordinal)
+            .Replace("\"time\": \"time\",", "\"time\": \"time\", \"transform\": \"value\", \"timeZone\": \"Europe/Berlin\",", StringComparison.Ordinal);
+        Read(pipeline, Autumn("A 01:00,A 02:00,A 02:00,A 03:00")).Select(record => record.TimestampMs % 86_400_000 / 3_600_000).ShouldBe([23, 0, 1, 2]);
+    }
+
+    [Fact]
+    public void A_document_is_divided_by_its_list_of_sessions_or_reported()
+    {
+        const string Early = """{"stationId": "A", "start": "2024-01-13 08:00", "end": "2024-01-13 09:00", "kwh": 1}""";
+        const string Late = """{"stationId": "A", "start": "2024-01-15 10:00", "end": "2024-01-15 11:00", "kwh": 2}""";
+        using var error = new StringWriter();
+        Read(Sessions, files.Write("a.json", [Page(Early), Page($"{Early},{Late}")]), error).Count.ShouldBe(3);
+        error.ToString().ShouldBeEmpty();
+        var nested = Sessions.Replace("value.data.rows[]", "value.sites[].data.rows[]", StringComparison.Ordinal);
+        Read(nested, files.Write("b.json", ["""{"sites": [""" + Page($"{Early},{Late}") + "]}"]), error).Count.ShouldBe(1);
+        error.ToString().ShouldContain("b.json:1: one record holds the sessions of more than a day");
+
+        static string Page(string rows) => """{"links": [{}, {}, {}], "data": {"rows": [""" + rows + "]}}";
+    }
+
+    [Fact]
     public void A_value_in_a_column_without_a_name_is_reported()
     {
         using var error = new StringWriter();
@@ -187,7 +223,7 @@ public sealed class TableSourceTests : IDisposable
     private static List<string> Rows(string path, FileSettings settings)
     {
         using var file = InputFile.Open(path, null);
-        var table = file.Table(file.Format(), _ => false, settings);
+        var table = file.Table(file.Format(settings.Separator), _ => false, settings);
         return [string.Join('|', table.Columns.Select(column => column.Name)), .. table.Rows().Select(row => $"{row.Line}: {string.Join('|', row.Cells)}")];
     }
 

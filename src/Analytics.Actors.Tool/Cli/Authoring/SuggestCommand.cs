@@ -134,8 +134,8 @@ internal sealed class SuggestCommand
     private Sampled OfFile(ParseResult parse, PipelineConfiguration pipeline, string file, SuggestedPipeline? target)
     {
         using var opened = InputFile.Open(file, parse.GetValue(encoding));
-        var format = opened.Format();
         var settings = TableOptions.Read(parse, null, parse.GetValue(topic), CancellationToken.None);
+        var format = opened.Format(settings.Separator);
         // An existing declaration must not shape the sample from which a new declaration is generated.
         var undeclared = pipeline with
         {

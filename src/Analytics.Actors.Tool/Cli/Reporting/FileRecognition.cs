@@ -19,7 +19,7 @@ internal static class FileRecognition
     public static ReportViews? Recognize(InputFile file, FileSettings settings)
     {
         var quiet = settings with { Error = TextWriter.Null };
-        var format = file.Format();
+        var format = file.Format(settings.Separator);
         var topic = settings.Topic ?? ReportViews.DefaultTopic;
         var frames = new ReportViews(topic, [], []);
         if (FileRecords.FramesOf(file, format, quiet) is not null) return frames;

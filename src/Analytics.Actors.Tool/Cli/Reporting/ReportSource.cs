@@ -109,8 +109,9 @@ internal sealed class ReportSource
     // All files are read with the columns of the first file, so that their stations agree.
     private FleetReport ReadSessions(ParseResult parse, InputFile first, FileSettings settings, Action<ReportedSession>? takeSession, string[] others)
     {
-        if (first.Format() == FileFormat.OcppLog) throw new BadArgumentsException($"{first.Name} is an OCPP log. Remove the options that name columns.");
-        using var rows = new SessionFile(first, first.Format(), settings);
+        var format = first.Format(settings.Separator);
+        if (format == FileFormat.OcppLog) throw new BadArgumentsException($"{first.Name} is an OCPP log. Remove the options that name columns.");
+        using var rows = new SessionFile(first, format, settings);
         var found = rows.Find(columns.Read(parse), null, settings.Error) ?? throw FileRecognition.NotRecognized(first, settings.Topic);
         if (found.Layout.AreIntervals && found.Layout.Rows.Count > 2 && !columns.Read(parse).AreSessions)
             throw FileRecognition.NotRecognized(first, settings.Topic);
@@ -122,7 +123,7 @@ internal sealed class ReportSource
         foreach (var path in others)
         {
             using var file = InputFile.Open(path, settings.Encoding);
-            using var more = new SessionFile(file, file.Format(), settings);
+            using var more = new SessionFile(file, file.Format(settings.Separator), settings);
             report.Add(more, settings.Cancellation);
         }
 

@@ -20,10 +20,16 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
     public void Add(SessionFile file, CancellationToken cancellation)
     {
         if (!file.Records.Any()) throw new BadArgumentsException($"{file.Name} has no rows of sessions. Pass only tables with the same columns.");
+        if (layout.Required.Where(column => !file.Has(column)).ToList() is [_, ..] missing)
+        {
+            throw new BadArgumentsException($"{file.Name} lacks columns of {layout.Rows.Name}: {SessionRows.List(missing)}. "
+                + "Give the columns the same names in all files, or report each file separately.");
+        }
+
         foreach (var record in file.Records)
         {
             cancellation.ThrowIfCancellationRequested();
-            var session = TableSession.Of(layout, file.RowOf(record), rowZone);
+            var session = SessionCells.Of(layout, file.RowOf(record), record.Line).In(rowZone);
             if (session.Fault is not SessionFault.None and var fault)
             {
                 var (count, kwh, place) = faults.GetValueOrDefault(fault, (0, 0, Invariant($"{file.Name}:{record.Line}")));
@@ -31,7 +37,7 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
             }
 
             if (IsSkipped(session.Fault)) continue;
-            var identity = session.Id is null ? session : session with { EndMs = null, ChargedMs = null, Kwh = null };
+            var identity = session.Id is null ? session : session with { EndMs = null, ChargedMs = null, Kwh = null, HasInvalidEnergy = false };
             if (sessions.TryGetValue(identity, out var known)) repeats++;
             if (known is null || ChargedMs(session) >= ChargedMs(known)) sessions[identity] = session;
         }
@@ -73,16 +79,19 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
         };
     }
 
-    private static long ChargedMs(TableSession session) => session.ChargedMs ?? session.StartMs!.Value;
+    private static long ChargedMs(TableSession session) => Plausible(session, session.ChargedMs);
 
-    private static long EndMs(TableSession session) => Math.Max(session.EndMs ?? 0, ChargedMs(session));
+    private static long EndMs(TableSession session) => Math.Max(Plausible(session, session.EndMs), ChargedMs(session));
 
-    // Returns the energy within the range. A wrong year must not create millions of hours, so such a session counts at its start.
+    // A wrong year must not stretch the report or create millions of hours, so such a session counts at its start.
+    private static long Plausible(TableSession session, long? endMs) =>
+        endMs - session.StartMs <= SessionLayout.PlausibleMs ? endMs!.Value : session.StartMs!.Value;
+
+    // Returns the energy within the range.
     private static double Spread(TableSession session, long fromMs, long toMs, FleetHours hours)
     {
         var (startMs, kwh) = (session.StartMs!.Value, session.Kwh ?? 0);
-        var lengthMs = ChargedMs(session) - startMs;
-        var endMs = lengthMs is > 0 and <= SessionLayout.PlausibleMs ? startMs + lengthMs : startMs + 1;
+        var endMs = Math.Max(ChargedMs(session), startMs + 1);
         var within = 0.0;
         for (var atMs = Math.Max(startMs, fromMs); atMs < Math.Min(endMs, toMs);)
         {
@@ -104,9 +113,10 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
         foreach (var (fault, (count, kwh, place)) in faults.OrderBy(entry => entry.Key))
         {
             var effect = IsSkipped(fault) ? "They were skipped."
-                : fault is SessionFault.NoEnd or SessionFault.TooLong ? "Their energy counts in the hour of their start."
+                : fault is SessionFault.NoEnd or SessionFault.TooLong ? "They count in the hour of their start."
+                : fault is SessionFault.NoEnergy or SessionFault.InvalidEnergy ? "They count as sessions without energy."
                 : "They count as they are.";
-            yield return Invariant($"{KindOf(fault)}: Rows {SessionChecks.Describe(fault)}: {count:N0}, with {kwh:#,0.#} kWh, first at {place}. {effect}");
+            yield return Invariant($"{KindOf(fault)}: Rows {SessionChecks.Describe(fault)}: {count:N0}, {SessionChecks.Energy(kwh)}first at {place}. {effect}");
         }
 
         if (repeats > 0) yield return Invariant($"repeated-session: Rows that repeat a session: {repeats:N0}. Each session counts once.");

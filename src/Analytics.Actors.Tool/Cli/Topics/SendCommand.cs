@@ -64,8 +64,10 @@ internal sealed class SendCommand
                 throw new BadArgumentsException($"--create {parse.GetValue(create)}: The number of partitions must be between 1 and 10000.");
             var request = new SendRequest(topic, file, FormOf(parse.GetValue(form)), parse.GetValue(key), parse.GetValue(create), parse.GetValue(now),
                 parse.GetValue(warm));
+            var settings = TableOptions.Read(parse, null, topic, cancellation);
             // Waiting for standard input must not delay an interruption.
-            using var input = await Task.Run(() => new SendInput(file, parse.GetValue(encoding), request.Form == RecordedForm.ByForm), cancellation)
+            using var input = await Task
+                .Run(() => new SendInput(file, parse.GetValue(encoding), request.Form == RecordedForm.ByForm, settings.Separator), cancellation)
                 .WaitAsync(cancellation).ConfigureAwait(false);
             var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
             var values = () => new RecordedLines(request.Name, topic, request.Form, isSent: true).Read(input.Open());
@@ -74,7 +76,7 @@ internal sealed class SendCommand
             using var found = await kafka.FindAsync(parse, "analytics-send", cancellation).ConfigureAwait(false);
             using var table = input.IsJson
                 ? null
-                : FileRecords.Read(found.Pipeline, input.File!, input.Format, TableOptions.Read(parse, null, topic, cancellation));
+                : FileRecords.Read(found.Pipeline, input.File!, input.Format, settings);
             if (table is FrameRecords && request.Key is not null)
                 throw new BadArgumentsException(
                     $"--record-key {request.Key}: {request.Name} is a log of OCPP frames, and the key of each frame is its charger id. Remove the option.");

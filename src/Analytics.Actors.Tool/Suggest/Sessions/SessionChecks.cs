@@ -13,6 +13,7 @@ internal static class SessionChecks
         SessionFault.NoStation => "without a station",
         SessionFault.NoStart => "without a valid start",
         SessionFault.EndBeforeStart => "that end before they start",
+        SessionFault.InvalidEnergy => "with an energy of more than one billion kWh",
         SessionFault.NoEnergy => "without an energy",
         SessionFault.NoEnd => "without a valid end",
         SessionFault.NegativeEnergy => "with a negative energy",
@@ -20,11 +21,13 @@ internal static class SessionChecks
         _ => "with a mean power that no charger delivers",
     };
 
+    /// <summary>Returns the part of a sentence that gives the energy of faulty rows. It is empty if they have none.</summary>
+    public static string Energy(double kwh) => kwh == 0 ? "" : Invariant($"with {kwh:#,0.#} kWh, ");
+
     /// <summary>Returns sentences about the faults of the rows, and about their effect in a pipeline.</summary>
-    /// <param name="lines">The line of each row in its file.</param>
-    public static IEnumerable<string> Faults(SessionLayout layout, IReadOnlyList<long> lines, LocalClock zone)
+    public static IEnumerable<string> Faults(SessionLayout layout, LocalClock zone)
     {
-        var sessions = layout.Rows.Items.Zip(lines, (item, line) => (Session: TableSession.Of(layout, item, zone), Line: line)).ToList();
+        var sessions = layout.Sessions.Select(cells => (Session: cells.In(zone), cells.Line)).ToList();
         foreach (var rows in sessions.GroupBy(row => row.Session.Fault).Where(rows => rows.Key != SessionFault.None).OrderBy(rows => rows.Key))
             yield return Tally($"Rows {Describe(rows.Key)}", [.. rows], EffectOf(rows.Key));
         var repeats = sessions.Where(row => row.Session is { Fault: SessionFault.None, Kwh: > 0 }).GroupBy(row => row.Session with { Id = null })
@@ -36,7 +39,7 @@ internal static class SessionChecks
         }
 
         static string Tally(string what, List<(TableSession Session, long Line)> rows, string effect) =>
-            Invariant($"{what}: {rows.Count:N0}, with {rows.Sum(row => row.Session.Kwh):#,0.#} kWh, first in line {rows.Min(row => row.Line)}. {effect}");
+            Invariant($"{what}: {rows.Count:N0}, {Energy(rows.Sum(row => row.Session.Kwh ?? 0))}first in line {rows.Min(row => row.Line)}. {effect}");
     }
 
     /// <summary>Returns sentences about times that may mean something else than they seem to.</summary>
@@ -61,6 +64,7 @@ internal static class SessionChecks
     {
         SessionFault.NoStation or SessionFault.EndBeforeStart => "They become dead letters.",
         SessionFault.NoStart => "Their energy counts at their end, or they become dead letters.",
+        SessionFault.InvalidEnergy => "They make the load wrong. To ignore them, add \"min\": 0 and a \"max\" in kWh to the series.",
         SessionFault.NoEnergy => "They add no load.",
         SessionFault.NoEnd => "Their energy counts in the hour of their start.",
         SessionFault.NegativeEnergy => "They lower the load. To ignore them, add \"min\": 0 to the series.",

@@ -140,9 +140,11 @@ internal sealed record SessionEnergy(SessionColumn Column, SessionColumn? First 
         if (SessionWords.EnergyScale(Column.Name) is { } named) return named;
         var units = rows.Columns.Find(column => ChargingHints.Has(column.Path, "unit", "units", "uom") && column.Distinct.Any(ChargingHints.IsEnergy));
         if (units?.Distinct.ToList() is [var only] && ChargingHints.ScaleOf(only) is { } stated) return stated;
-        if (units is { Distinct.Count: > 1 }) rows.Doubts.Add($"{units.Label} has several units. Convert them in a \"transform\".");
+        if (units is { Distinct.Count: > 1 })
+            rows.Doubts.Add($"{units.Label} has several units. Convert them {(rows.IsTable ? "to one unit in the file" : "in a \"transform\"")}.");
         var isLarge = SessionRows.Median(rows.Items.Select(KwhOf).Where(amount => amount > 0)) > TypicalKwhMax;
-        rows.Doubts.Add($"{Label} is read as {(isLarge ? "Wh" : "kWh")} because of its size. Check \"scale\".");
+        rows.Doubts.Add($"{Label} is read as {(isLarge ? "Wh" : "kWh")} because of its size. "
+            + (rows.IsTable ? "Add the unit to its name if that is wrong." : "Check \"scale\"."));
         return isLarge ? 0.001 : 1;
     }
 }

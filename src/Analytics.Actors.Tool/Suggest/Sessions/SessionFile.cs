@@ -77,7 +77,11 @@ internal sealed class SessionFile : IDisposable
         return row.ValueKind == JsonValueKind.Array && row.GetArrayLength() > 0 ? row[0] : default;
     }
 
-    /// <summary>Finds the sessions in the last rows. Returns null if the rows are not sessions.</summary>
+    /// <summary>Returns true if the header has a column. Without a header, a row must have a value in that column.</summary>
+    public bool Has(SessionColumn column) => table?.Paths.Any(path => $"{column.Path}.".StartsWith($"{path}.", StringComparison.Ordinal))
+        ?? Records.Any(record => column.TextOf(RowOf(record)) is not null);
+
+    /// <summary>Chooses the columns from the last rows, and reads the sessions of all rows. Returns null if the rows are not sessions.</summary>
     /// <param name="error">Receives the reason why rows with a start and an end are not read as sessions.</param>
     /// <exception cref="BadArgumentsException">A choice is open or wrong.</exception>
     public FoundSessions? Find(SessionChoices choices, int? limit, TextWriter error)
@@ -91,7 +95,7 @@ internal sealed class SessionFile : IDisposable
             while (last.Count > (limit ?? RowsMax) || (bytes > BytesMax && last.Count > 1)) bytes -= last.Dequeue().Value!.Length;
         }
 
-        var rows = new SessionRows(Name, [.. last.Select(RowOf)], choices, isTable: true);
+        var rows = new SessionRows(Name, [.. last.Select(RowOf)], choices, isTable: true) { All = Records.Select(record => (RowOf(record), record.Line)) };
         if (SessionLayout.Find(rows) is not { } layout)
         {
             foreach (var doubt in rows.Doubts) error.WriteLine($"{Name}: {doubt}");
@@ -119,6 +123,8 @@ internal sealed record FoundSessions(SessionLayout Layout, IReadOnlyList<Recorde
     /// <summary>Returns the records as a topic would receive them: each one at the end of its session.</summary>
     public IEnumerable<RecordedLine> InOrder(LocalClock zone) => Records.Zip(Layout.Rows.Items, (record, item) => record with
     {
-        TimestampMs = TableSession.Of(Layout, item, zone) is var session ? new[] { session.StartMs, session.EndMs, session.ChargedMs }.Max() : null,
+        TimestampMs = SessionCells.Of(Layout, item, record.Line).In(zone) is var session
+            ? new[] { session.StartMs, session.EndMs, session.ChargedMs }.Max()
+            : null,
     }).Where(record => record.TimestampMs is not null).OrderBy(record => record.TimestampMs);
 }

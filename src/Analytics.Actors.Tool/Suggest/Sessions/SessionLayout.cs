@@ -1,4 +1,4 @@
-using System.Text.Json;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using static System.FormattableString;
@@ -18,12 +18,20 @@ internal sealed class SessionLayout
     private SessionLayout(SessionRows rows, SessionSpan span, SessionEnergy energy, SessionPlace place)
     {
         (Rows, Span, Energy, Place) = (rows, span, energy, place);
-        Lengths = span.Start.LengthsTo(span.End);
-        var id = rows.Columns.Except([.. span.Columns, .. energy.Columns, .. place.Keys]).Where(column => column != place.Station && MayBeId(column))
+        Id = rows.Columns.Except([.. span.Columns, .. energy.Columns, .. place.Keys]).Where(column => column != place.Station && MayBeId(column))
             .OrderByDescending(column => column.Has(Hint.Session)).ThenBy(column => column.Path == "id").FirstOrDefault();
+        Sessions = [.. rows.All.Select(row => SessionCells.Of(this, row.Item, row.Line))];
+        if (Id is not null && Sessions.Count > rows.Count && FirstUnidentified() is { } line)
+        {
+            rows.Doubts.Add(Invariant($"{Id.Label} is not used as the id of a session, because it is missing or reused in line {line}."));
+            Id = null;
+        }
+
+        Lengths = [.. Sessions.Select(session => session.LengthMs).OfType<long>()];
+        Stations = [.. Sessions.Where(session => session.HasStation).Select(session => session.Station!)];
         AreIntervals = Lengths.Distinct().ToList() is [> 0 and <= HourMs and var length] && HourMs % length == 0
-            && (id is null || !id.Has(Hint.Session) || id.Distinct.Count < id.Values.Count);
-        Id = AreIntervals ? null : id;
+            && (Id is null || !Id.Has(Hint.Session) || Id.Distinct.Count < Id.Values.Count) && AreContiguous(length);
+        if (AreIntervals) Id = null;
     }
 
     public SessionRows Rows { get; }
@@ -34,10 +42,19 @@ internal sealed class SessionLayout
     /// <summary>Null if no column identifies a session.</summary>
     public SessionColumn? Id { get; }
 
+    /// <summary>All rows, including those before the rows from which the columns were chosen.</summary>
+    public List<SessionCells> Sessions { get; }
+
+    public HashSet<string> Stations { get; }
+
+    /// <summary>The columns that a further file must have. A missing end of charging is replaced by the end.</summary>
+    public IEnumerable<SessionColumn> Required =>
+        new[] { Place.Station, Id }.OfType<SessionColumn>().Concat([.. Place.Keys, .. Span.Start.Columns, .. Span.End.Columns, .. Energy.Columns]).Distinct();
+
     /// <summary>The lengths of the sessions in milliseconds.</summary>
     public List<long> Lengths { get; }
 
-    /// <summary>True if all rows have the same length, as the intervals of a meter do.</summary>
+    /// <summary>True if all rows have the same length and mostly follow each other without a gap, as the intervals of a meter do.</summary>
     public bool AreIntervals { get; }
 
     /// <summary>The zone that a column names for all rows, or null.</summary>
@@ -60,13 +77,11 @@ internal sealed class SessionLayout
         return null;
     }
 
-    public string? StationOf(JsonElement item) => Place.Station is null ? OnlyStation : Place.Station.TextOf(item);
-
     /// <summary>Describes the chosen columns, one per line, with the options that override them.</summary>
     public IEnumerable<string> Describe()
     {
-        var stations = Place.Station?.Distinct.Count ?? 1;
-        yield return Invariant($"Read {Rows.Count:N0} {(AreIntervals ? "interval" : "session")}{(Rows.Count == 1 ? "" : "s")}")
+        var stations = Stations.Count;
+        yield return Invariant($"Read {Sessions.Count:N0} {(AreIntervals ? "interval" : "session")}{(Sessions.Count == 1 ? "" : "s")}")
             + $" of {Rows.Name} with these columns:";
         yield return Invariant($"  --station  {Place.Station?.Label ?? SessionChoices.None} ({stations:N0} station{(stations == 1 ? "" : "s")})")
             + (Place.Others.Count > 0 ? $". Other candidates: {SessionRows.List(Place.Others)}" : "");
@@ -79,6 +94,26 @@ internal sealed class SessionLayout
     /// <summary>Returns true for a column of zones such as MST, which do not say when daylight saving time applies.</summary>
     public static bool IsAbbreviation(SessionColumn column) =>
         column.Distinct.All(zone => zone is { Length: 3 or 4 } and [.., 'T'] and not "GMT" && zone.All(char.IsAsciiLetterUpper));
+
+    private bool AreContiguous(long lengthMs)
+    {
+        var steps = Sessions.GroupBy(session => (session.Station, session.Gun), session => session.Start?.Ms)
+            .Select(gun => gun.OfType<long>().Distinct().Order().ToList()).SelectMany(starts => starts.Zip(starts.Skip(1), (one, next) => next - one)).ToList();
+        var gaps = steps.Count(stepMs => stepMs != lengthMs);
+        var areContiguous = gaps == 0 || gaps * 2 < steps.Count;
+        if (!areContiguous) Rows.Doubts.Add("All rows have the same length, but most are not contiguous. They are read as sessions, so a gap has no load.");
+        else if (gaps * 10 > steps.Count)
+            Rows.Doubts.Add(Invariant($"The rows are read as the intervals of a meter, so their {gaps:N0} gaps are missing values, not idle time."));
+        return areContiguous;
+    }
+
+    // Returns the first line whose id is missing or belongs to another session.
+    private long? FirstUnidentified()
+    {
+        Dictionary<(string? Station, string Id), SessionCells> known = [];
+        return Sessions.Find(session => session.Id is null || TimeParts.IsMissing(session.Id) || (!known.TryAdd((session.Station, session.Id), session)
+            && known[(session.Station, session.Id)] is var first && (first.Start?.Ms != session.Start?.Ms || first.Gun != session.Gun)))?.Line;
+    }
 
     // In a table, an id that two different sessions share would make one replace the other.
     private bool MayBeId(SessionColumn column)

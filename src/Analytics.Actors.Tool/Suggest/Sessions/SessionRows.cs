@@ -32,6 +32,7 @@ internal sealed class SessionRows
     public SessionRows(string name, IReadOnlyList<JsonElement> items, SessionChoices choices, bool isTable)
     {
         (Name, Items, Choices, IsTable) = (name, items, choices, isTable);
+        All = items.Select((item, index) => (item, index + 1L));
         Columns = [.. FieldProfile.Of(items).Where(found => found.IsScalar && found.Booleans == 0).Take(ColumnsMax)
             .Select(found => new SessionColumn(found.Path, isTable ? found.Path.Replace('.', '_') : FieldNameHints.Last(found.Path), items))
             .Where(column => column.Values.Count > 0)];
@@ -41,6 +42,10 @@ internal sealed class SessionRows
     public string Name { get; }
 
     public IReadOnlyList<JsonElement> Items { get; }
+
+    /// <summary>All rows with their lines. For a long file, <see cref="Items"/> has only the last ones, and the file must still be open.</summary>
+    public IEnumerable<(JsonElement Item, long Line)> All { get; init; }
+
     public SessionChoices Choices { get; }
     public bool IsTable { get; }
     public List<SessionColumn> Columns { get; }

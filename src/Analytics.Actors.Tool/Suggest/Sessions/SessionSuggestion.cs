@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
@@ -21,10 +22,11 @@ internal sealed class SessionSuggestion
     {
         (this.topic, this.layout, this.sample, this.zone) = (topic, layout, sample, zone);
         var (span, place, energy) = (layout.Span, layout.Place, layout.Energy);
-        parts.Add(("station", place.Station?.Expression ?? $"'{SessionLayout.OnlyStation}'", place.Station?.Path));
+        parts.Add(StationPart(layout));
+        var lacksGuns = layout.Sessions.Exists(session => session.Gun?.Split('/').Contains(TableSession.UnknownGun) == true);
         foreach (var (name, key) in KeyNames.Zip(place.Keys))
         {
-            var isComplete = !key.Cells.Contains(null);
+            var isComplete = !key.Cells.Contains(null) && !(lacksGuns && layout.Sessions.Count > layout.Rows.Count);
             parts.Add((name, isComplete ? key.Expression : $"not_null({key.Expression}, '{TableSession.UnknownGun}')", isComplete ? key.Path : null));
         }
 
@@ -66,8 +68,17 @@ internal sealed class SessionSuggestion
 
     public static List<Declaration> Of(string topic, FoundSessions sessions, Sample sample, LocalClock clock)
     {
-        var faults = SessionChecks.Faults(sessions.Layout, [.. sessions.Records.Select(record => record.Line)], sessions.Layout.NamedZone?.Zone ?? clock);
+        var faults = SessionChecks.Faults(sessions.Layout, sessions.Layout.NamedZone?.Zone ?? clock);
         return new SessionSuggestion(topic, sessions.Layout, sample, sessions.Selection, null, null).Declare([.. faults]);
+    }
+
+    // A node would accept a placeholder such as N/A as the id of a station.
+    private static (string Name, string Expression, string? Path) StationPart(SessionLayout layout)
+    {
+        if (layout.Place.Station is not { } station) return ("station", $"'{SessionLayout.OnlyStation}'", null);
+        var tests = layout.Sessions.Where(session => !session.HasStation).Select(session => session.Station).OfType<string>().Distinct()
+            .Select(cell => $"{station.Expression} != {JmesText.Literal(JsonSerializer.SerializeToElement(cell))} && ").ToList();
+        return tests.Count == 0 ? ("station", station.Expression, station.Path) : ("station", $"{string.Concat(tests)}{station.Expression} || `null`", null);
     }
 
     private List<Declaration> Declare(List<string> faults)
@@ -131,9 +142,9 @@ internal sealed class SessionSuggestion
         selection.Declare(declaration);
         var (station, others) = (layout.Place.Station, layout.Place.Others);
         declaration.Set("station", PathOf("station")!, station is null ? "No field names a station, so all sessions belong to one station."
-            : FormattableString.Invariant($"{station.Distinct.Count:N0} {(station.Distinct.Count == 1 ? "station" : "stations")}.")
+            : FormattableString.Invariant($"{layout.Stations.Count:N0} {(layout.Stations.Count == 1 ? "station" : "stations")}.")
                 + (others.Count > 0 ? $" Uncertain: the station id could also be {SessionRows.List(others)}." : ""));
-        if (layout.Rows.IsTable && station?.Distinct.Any(id => id is "0" or "0.0") == true) declaration.Set("allowZeroId", DeclaredValue.True);
+        if (layout.Rows.IsTable && layout.Stations.Overlaps(["0", "0.0"])) declaration.Set("allowZeroId", DeclaredValue.True);
         return declaration;
     }
 

@@ -20,6 +20,9 @@ internal sealed class SessionTime
 
     public IReadOnlyList<SessionColumn> Columns { get; }
 
+    /// <summary>A sentence about a guess on which this time depends, or null.</summary>
+    public string? Doubt { get; private init; }
+
     /// <summary>The path of the time in an item, or null if it is computed.</summary>
     public string? Path => Columns is [var only] ? only.Path : null;
 
@@ -44,17 +47,19 @@ internal sealed class SessionTime
             item => textOf(item) is { } from && clock.TextOf(item) is { } time ? Format(TimeParts.Next(from, time)) : null);
 
     /// <summary>Returns this time plus or minus the duration in a column.</summary>
-    public SessionTime Shift(SessionColumn duration, string unit, bool isForward) => new(
+    public SessionTime Shift(SessionColumn duration, string unit, bool isForward, string? doubt = null) => new(
         rows, $"{Label} {(isForward ? '+' : '-')} {duration.Label}{(duration.IsNumeric ? $" in {unit}" : "")}",
         $"add_seconds({Expression}, {(isForward ? "" : "`0` - ")}to_seconds({duration.Expression}, '{unit}'))", [.. Columns, duration],
         item => Read(item) is { } from && duration.TextOf(item) is { } text && TimeParts.Seconds(text, unit) is { } seconds
             ? Format(TimeParts.Add(from, isForward ? seconds : -seconds))
-            : null);
+            : null) { Doubt = doubt };
 
     /// <summary>Returns this time, or another time in the rows that lack this time.</summary>
+    /// <remarks>The time functions return null for a placeholder such as NA or 0000-00-00, which the operator || would keep.</remarks>
     public SessionTime Or(SessionTime other) => new(
-        rows, $"{Label}, else {other.Label}", $"{Expression} || {other.Expression}", [.. Columns, .. other.Columns],
-        item => textOf(item) ?? other.textOf(item));
+        rows, $"{Label}, else {other.Label}", $"{(Path is null ? Expression : $"add_seconds({Expression}, `0`)")} || {other.Expression}",
+        [.. Columns, .. other.Columns],
+        item => textOf(item) is { } text && !TimeParts.IsMissing(text) && !TimeParts.IsUnset(text) ? text : other.textOf(item)) { Doubt = Doubt };
 
     public bool Has(Hint any) => Columns.Any(column => column.Has(any));
 

@@ -103,18 +103,22 @@ internal static partial class SessionWords
 
     /// <summary>Returns the factor from the unit in a name to kWh, or null if the name has no unit.</summary>
     public static double? EnergyScale(string name) =>
-        Matches(WordsOf(name), ["kwh", "度", "千瓦"]) ? 1 : ChargingHints.ScaleOf(name);
+        Matches(WordsOf(name), ["kwh", "度", "千瓦"]) ? 1 : ChargingHints.ScaleOf(JoinUnit(name));
 
     /// <summary>Returns the name without the words for start and end, so that the two times of a pair give the same text.</summary>
     public static string WithoutRole(string name) => string.Concat(WordsOf(name).Where(word => (Of(word) & (Hint.Start | Hint.Stop)) == 0));
 
-    private static List<string> WordsOf(string name) => FieldNameHints.Words(SplitUnit().Replace(name, " kwh ")).ConvertAll(word =>
+    private static List<string> WordsOf(string name) => FieldNameHints.Words(JoinUnit(name)).ConvertAll(word =>
         string.Concat(word.Select(sign => Accented.IndexOf(sign, StringComparison.Ordinal) is >= 0 and var index ? Plain[index] : sign)));
+
+    private static string JoinUnit(string name) =>
+        SplitUnit().Replace(name, unit => unit.Groups["mega"].Success ? " mwh " : unit.Groups["plain"].Success ? " wh " : " kwh ");
 
     private static bool Matches(List<string> words, string[] stems) => Array.Exists(stems, stem => stem[0] == '='
         ? words.Concat(words.Zip(words.Skip(1), string.Concat)).Any(word => stem.AsSpan(1).SequenceEqual(word))
         : words.Exists(word => word.Contains(stem, StringComparison.Ordinal)));
 
-    [GeneratedRegex(@"(?:kW[·.* -]|кВт[·.* -]?)(?:h|ч)\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(@"(?:(?:kW|(?<!\p{L})(?:(?<mega>MW)|(?<plain>W)))[·⋅._* -]|кВт[·⋅._* -]?)(?:h|ч)(?![\p{L}\p{N}])",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex SplitUnit();
 }

@@ -59,6 +59,7 @@ internal sealed class SpanFinder
             return null;
         }
 
+        rows.Doubts.AddRange(new[] { span.Start.Doubt, span.End.Doubt, span.Charged.Doubt }.OfType<string>());
         if (spans.Count > 1) rows.Doubts.Add($"The start could also be {string.Join(" or ", spans.Skip(1).Select(other => other.Start.Label))}.");
         if (span.Start.IsDate && rows.Count > 2) rows.Doubts.Add($"{span.Start.Label} has no time of day, so the load is not in the right hours.");
         return span;
@@ -107,12 +108,15 @@ internal sealed class SpanFinder
     private static SessionSpan Span(SessionTime start, SessionTime end) => new(start, end, end);
 
     // A table may have each time twice, in UTC and in local time. The names show which end belongs to the start.
-    private static SessionSpan WithNamedEnds(SessionTime start, List<SessionTime> ends)
+    private SessionSpan WithNamedEnds(SessionTime start, List<SessionTime> ends)
     {
         var end = ends.OrderBy(time => time.Has(Hint.Charging)).ThenByDescending(time => StemOf(time) == StemOf(start))
             .ThenByDescending(time => MedianMs(start, time)).First();
         var charged = end.Has(Hint.Charging) ? null : ends.Find(time => time.Has(Hint.Charging));
-        return new SessionSpan(start, end, charged is null ? end : charged.Columns[0].Values.Count < end.Columns[0].Values.Count ? charged.Or(end) : charged);
+        if (charged is null) return Span(start, end);
+        // The rows before the examined rows of a table may lack the end of charging too.
+        var mayLack = rows.IsTable || charged.Values.Zip(end.Values).Any(row => row is (null, not null));
+        return new SessionSpan(start, end, mayLack ? charged.Or(end) : charged);
 
         static string StemOf(SessionTime time) => SessionWords.WithoutRole(time.Columns[0].Name);
     }
@@ -127,8 +131,8 @@ internal sealed class SpanFinder
         if (!IsAfter(start, start.Shift(whole, UnitOf(whole), isForward: true))) return null;
         var end = Shifted(start, whole, isForward: true);
         if (start.Role == Hint.None) rows.Doubts.Add($"{start.Label} is read as the start of a session. If it is the end, pass --end with this column.");
-        var charging = durations.Find(column => column != whole && column.Has(Hint.Charging) && column.Values.Count >= whole.Values.Count);
-        return new SessionSpan(start, end, charging is null ? end : Shifted(start, charging, isForward: true));
+        var charging = durations.Find(column => column != whole && column.Has(Hint.Charging));
+        return new SessionSpan(start, end, charging is null ? end : Shifted(start, charging, isForward: true).Or(end));
     }
 
     // The rows have an end and a duration, but no start.
@@ -144,17 +148,31 @@ internal sealed class SpanFinder
     private List<SessionColumn> Durations() => rows.Columns.FindAll(column => IsDuration(column) && !column.Has(Hint.Idle | Hint.OtherTime | Hint.NotDelivered)
         && !IsTime(column) && column.Mostly(cell => TimeParts.Seconds(cell, "s") >= 0));
 
-    private SessionTime Shifted(SessionTime time, SessionColumn duration, bool isForward)
+    private static SessionTime Shifted(SessionTime time, SessionColumn duration, bool isForward)
     {
         var unit = UnitOf(duration);
-        if (SessionWords.DurationUnit(duration.Name) is null && duration.IsNumeric)
-            rows.Doubts.Add($"{duration.Label} is read in the unit \"{unit}\" because of its size. Add the unit to the column's name if that is wrong.");
-        return time.Shift(duration, unit, isForward);
+        var guess = duration.IsNumeric ? $"in the unit \"{unit}\". Add the unit"
+            : duration.Values.Exists(cell => Colons(cell) == 1) ? unit == "h" ? "as hours and minutes. Add (mm:ss)" : "as minutes and seconds. Add (hh:mm)"
+            : null;
+        return time.Shift(duration, unit, isForward,
+            guess is null || NamedUnit(duration) is not null ? null : $"Because of its values, {duration.Label} is read {guess} to its name if that is wrong.");
     }
 
-    // A typical session takes between 15 minutes and 15 hours.
-    private static string UnitOf(SessionColumn duration) => SessionWords.DurationUnit(duration.Name)
-        ?? (!duration.IsNumeric ? "h" : SessionRows.Median(duration.Numbers) switch { < 15 => "h", < 900 => "min", < 54_000 => "s", _ => "ms" });
+    // A typical session takes between 15 minutes and 15 hours. Beside 1:05:30, a cell such as 45:12 has minutes and seconds.
+    private static string UnitOf(SessionColumn duration) => NamedUnit(duration) ?? (duration.IsNumeric
+        ? SessionRows.Median(duration.Numbers) switch { < 15 => "h", < 900 => "min", < 54_000 => "s", _ => "ms" }
+        : SessionRows.Median(duration.Values.Where(cell => Colons(cell) == 1).Select(cell => TimeParts.Seconds(cell, "h") / 3_600)) switch
+        {
+            >= 15 => "min",
+            > 0 when duration.Values.Count(cell => Colons(cell) == 2) * 10 > duration.Values.Count => "min",
+            _ => "h",
+        });
+
+    // Only hours and minutes say what the first part of 45:12 is.
+    private static string? NamedUnit(SessionColumn duration) =>
+        SessionWords.DurationUnit(duration.Name) is var unit && (duration.IsNumeric || unit is "h" or "min") ? unit : null;
+
+    private static int Colons(string cell) => cell.AsSpan().Count(':');
 
     private static bool IsUnnamedClock(SessionTime start, SessionColumn column) => !start.Columns.Contains(column) && column.Role == Hint.None
         && !column.Has(Hint.Idle | Hint.OtherTime) && !column.IsNumeric && column.Mostly(cell => TimeParts.Seconds(cell, "h") is not null);
@@ -162,7 +180,7 @@ internal sealed class SpanFinder
     // A cell such as 01:30 is a time of day or a duration. The wrong reading gives far longer sessions.
     private SessionTime ClockOrDuration(SessionTime start, SessionColumn column)
     {
-        var (asClock, asDuration) = (start.Next(column), start.Shift(column, "h", isForward: true));
+        var (asClock, asDuration) = (start.Next(column), Shifted(start, column, isForward: true));
         if (!column.Mostly(TimeParts.IsTimeOfDay)) return asDuration;
         var (clockMs, durationMs) = (MedianMs(start, asClock), MedianMs(start, asDuration));
         if (clockMs * 2 < durationMs) return asClock;
