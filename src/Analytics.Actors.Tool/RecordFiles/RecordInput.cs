@@ -157,7 +157,7 @@ internal sealed class RecordInput : IDisposable
     }
 
     // Sorting puts a mistyped year last, where no later record can show that it is wrong. It must not fire the timers of all the years between.
-    private static IEnumerable<RecordedLine> HoldClock(IEnumerable<RecordedLine> rows)
+    public static IEnumerable<RecordedLine> HoldClock(IEnumerable<RecordedLine> rows)
     {
         var (nowMs, clockMs) = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), RecordTimestamp.None);
         foreach (var row in rows)

@@ -92,6 +92,13 @@ public sealed class SessionFaultTests : IDisposable
     }
 
     [Fact]
+    public async Task The_preview_does_not_run_until_an_end_in_the_year_9999()
+    {
+        var file = files.Write("t.csv", Header, "A,2024-01-03 08:00,9999-12-31 23:59:59,3", "A,2024-01-04 08:00,2024-01-04 09:20,4");
+        (await files.SuggestAsync(file)).ShouldContain("that last more than 45 days: 1");
+    }
+
+    [Fact]
     public async Task Absurd_values_change_neither_the_energy_nor_the_period_of_a_report()
     {
         var run = await CommandRun.RunAsync("report", "--json", "--records", files.Write("t.csv", Header, "A,2024-01-01 08:00,2024-01-01 09:10,1e308",

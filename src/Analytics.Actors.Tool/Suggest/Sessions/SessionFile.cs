@@ -121,10 +121,10 @@ internal sealed class SessionFile : IDisposable
 internal sealed record FoundSessions(SessionLayout Layout, IReadOnlyList<RecordedLine> Records, Selection Selection, PipelineZone? Zone)
 {
     /// <summary>Returns the records as a topic would receive them: each one at the end of its session.</summary>
-    public IEnumerable<RecordedLine> InOrder(LocalClock zone) => Records.Zip(Layout.Rows.Items, (record, item) => record with
+    public IEnumerable<RecordedLine> InOrder(LocalClock zone) => RecordInput.HoldClock(Records.Zip(Layout.Rows.Items, (record, item) => record with
     {
         TimestampMs = SessionCells.Of(Layout, item, record.Line).In(zone) is var session
             ? new[] { session.StartMs, session.EndMs, session.ChargedMs }.Max()
             : null,
-    }).Where(record => record.TimestampMs is not null).OrderBy(record => record.TimestampMs);
+    }).Where(record => record.TimestampMs is not null).OrderBy(record => record.TimestampMs));
 }
