@@ -81,6 +81,18 @@ public class SampleVersionTests
     }
 
     [Fact]
+    public void An_enlarged_window_does_not_report_discarded_sessions_as_idle_hours()
+    {
+        const string Options = """ "id": "id", "lateness": "2h", "fill": "zero" """;
+        var stored = new StoredSampleWindow(PipelineOf(Span, Options, window: 4));
+        for (var hour = 0; hour < 200; hour++) stored.Apply(At(hour * 60 + 30), Session($"s{hour}", hour * 60, hour * 60 + 30, 5));
+        stored.Reconfigure(PipelineOf(Span, Options, window: 150));
+        var measured = stored.Window.FindMeasured("v")!;
+        var values = Enumerable.Range(49, 150).Select(hour => measured.At(At(hour * 60))).ToList();
+        values.Distinct().ShouldBe([double.NaN, 5]);
+    }
+
+    [Fact]
     [Trait("Tier", "Full")]
     public void A_full_window_rejects_samples_until_old_samples_leave_the_lateness()
     {

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Tests.Telemetry;
 /// <summary>One sampled window with its checkpointed rows, without a station around it.</summary>
 internal sealed class StoredSampleWindow
 {
-    private readonly PipelineConfiguration pipeline;
+    private PipelineConfiguration pipeline;
 
     public StoredSampleWindow(string pipelineText)
     {
@@ -48,6 +48,14 @@ internal sealed class StoredSampleWindow
         }
 
         return bytes;
+    }
+
+    /// <summary>Checkpoints the window, and loads it with another pipeline.</summary>
+    public void Reconfigure(string pipelineText)
+    {
+        Checkpoint();
+        pipeline = PipelineFiles.Valid(pipelineText);
+        Load();
     }
 
     /// <summary>Replaces the window with the one in <see cref="Rows"/>.</summary>

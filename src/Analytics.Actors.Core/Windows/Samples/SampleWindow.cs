@@ -347,6 +347,9 @@ internal sealed class SampleWindow : TopicWindow
     private void Settle(long finalUntilMs)
     {
         if (samples.Settle(Math.Min(newestMs - Topic.LatenessMs, finalUntilMs), Shown)) journal.RequireSnapshot();
+        // Earlier periods are no longer stored. If the window is enlarged, they must be missing values and not idle periods.
+        if (Array.Exists(Layout.Series, series => series.IsZeroWhenIdle) && finalUntilMs != Never)
+            oldestMs = Math.Max(oldestMs, Math.Min(finalUntilMs, periods.StartOf(Shown.First)));
     }
 
     private void ReportAnomalies()

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Core.Windows.Samples;
 internal static class SampledGrid
 {
     /// <summary>Aggregates all tracks from the first of <paramref name="periods"/> on, until the last one or for the length of the window.</summary>
-    /// <param name="oldestMs">The time of the station's oldest sample. The station was not observed in earlier periods.</param>
+    /// <param name="oldestMs">The time of the station's oldest known sample. Earlier periods were not observed or are no longer stored.</param>
     /// <param name="untilMs">The time until which gauges and states hold at most.</param>
     /// <param name="anomalies">Receives the total number of each <see cref="CounterAnomaly"/>.</param>
     public static GridColumns Compute(TopicConfiguration topic, SampleSet samples, Periods periods, long oldestMs, long untilMs, long[] anomalies)

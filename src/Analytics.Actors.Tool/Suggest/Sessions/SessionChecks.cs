@@ -68,7 +68,7 @@ internal static class SessionChecks
         SessionFault.NoEnergy => "They add no load.",
         SessionFault.NoEnd => "Their energy counts in the hour of their start.",
         SessionFault.NegativeEnergy => "They lower the load. To ignore them, add \"min\": 0 to the series.",
-        SessionFault.TooLong => "Their energy is missing from the hours before \"lateness\".",
+        SessionFault.TooLong => "Their energy is missing from the hours before \"lateness\". A row that ends in the future becomes a dead letter.",
         _ => "They count as they are. To ignore them, add a \"max\" in kWh to the series.",
     };
 }
