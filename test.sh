@@ -36,8 +36,9 @@ fi
 [ "$tier" != full ] || (require_command ip iproute2) || echo "The tests with network namespaces will be skipped." >&2
 python3 -c 'import numpy' 2>/dev/null || /usr/bin/python3 -c 'import numpy' 2>/dev/null || (install_packages python3-numpy) \
   || echo "The NumPy tests will be skipped." >&2
-# The model tutorial uses Debian's interpreter, whichever Python is first on the PATH.
+# The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
 [ "$tier" != full ] || /usr/bin/python3 -c 'import sklearn' 2>/dev/null || install_packages python3-sklearn
+[ "$tier" != full ] || /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
 [ "$tier" != full ] || [ -x /usr/sbin/pgbouncer ] || require_command pgbouncer pgbouncer
 
 # Each step leaves its output, its exit code and its test results in this folder. tests/summarize.py reads them.
@@ -83,7 +84,9 @@ publish() { step publish "self-contained build" deploy/scripts/build.sh && expor
 
 packaging() {
   publish
-  step packages "packages and a fresh clone" deploy/check-packages.sh
+  step packages "packages and a fresh clone" deploy/check-packages.sh --venv "$results/venv"
+  # The tests of the manual then follow it with only the wheel.
+  [ ! -x "$results/venv/bin/analytics" ] || export ANALYTICS_TEST_VENV=$results/venv
 }
 
 # These checks compile nothing and run at a low priority, so they can run beside tests.
@@ -101,6 +104,7 @@ simulator_and_python() {
 
 static_checks() {
   step deploy "deployment files and shell scripts" deploy/check.sh
+  step wheel "tests of the wheel's tags" python3 -B -m unittest discover -q deploy/wheel
   step lint "linters for Python and JavaScript" .ci/lint/run.sh
 }
 

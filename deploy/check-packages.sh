@@ -4,10 +4,15 @@ set -uo pipefail
 root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
 case ${1-} in
   "") ;;
+  --venv) venv=$(readlink -f "${2:?--venv requires a folder}") ;;
   -h | --help)
     cat <<END
 Build the packages for this platform and install the tool. Generate a Python module and a C# module, and run both with their tests.
-Then run the demo from a clone of the last commit. All files are in a temporary directory, which is deleted afterwards.
+Then run the demo from a clone of the last commit, and run check-wheel.sh. All files are in a temporary directory, which is deleted afterwards.
+
+Usage: check-packages.sh [--venv FOLDER]
+
+  --venv  Install the wheel in this virtual environment, and keep it.
 END
     exit
     ;;
@@ -15,40 +20,17 @@ END
 esac
 # shellcheck source=deploy/scripts/requirements.sh
 . "$root/deploy/scripts/requirements.sh"
+# shellcheck source=deploy/checks.sh
+. "$root/deploy/checks.sh"
 require_dotnet
 require_command python3 python3
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-failed=0
-
-check() { # check WHAT COMMAND...: prints the command's output only if it fails
-  local what=$1 said begun=$SECONDS
-  shift
-  if said=$("$@" 2>&1); then
-    echo "ok       $what ($((SECONDS - begun)) s)"
-  else
-    echo "FAILED   $what"
-    printf '%s\n' "$said" | sed 's/^/         /'
-    failed=1
-  fi
-}
 
 runtime=linux-x64
 [ "$(uname -m)" = aarch64 ] && runtime=linux-arm64
 demo=(demo --duration 3s --stations 20)
-
-has() { # has TEXT COMMAND...: the command must succeed and print TEXT
-  local text=$1 said code=0
-  shift
-  said=$("$@" 2>&1) || code=$?
-  printf '%s\n' "$said"
-  [[ $said == *"$text"* ]] || {
-    echo "Expected output: $text"
-    return 1
-  }
-  return "$code"
-}
 
 # Use a separate package cache, because previously cached packages may have the same version as the new ones.
 prepare() {
@@ -105,11 +87,12 @@ check "run both modules in the demo" has "ok     top_power was called" has "ok  
 check "shell completion" complete_by "$work/tools/analytics"
 check "install the workshop tool" install_workshop
 check "forward a benchmark to the workshop tool" has "records" analytics bench decode --runs 1
+unset NUGET_PACKAGES
 if [ -e "$root/.git" ]; then
-  unset NUGET_PACKAGES
   check "run the demo and list the benchmarks of a clone through a symbolic link" cloned
   check "shell completion in the clone" complete_by "$work/path/analytics"
 else
   echo "skipped  fresh clone: this folder is not a git checkout"
 fi
+"$root/deploy/check-wheel.sh" "$work/packages" "${venv:-$work/venv}" || failed=1
 exit "$failed"

@@ -13,7 +13,7 @@ usage() {
   cat <<END
 Build a self-contained program for one platform.
 
-Usage: build.sh [--output FOLDER] [--runtime linux-x64|linux-arm64]
+Usage: build.sh [--output FOLDER] [--runtime linux-x64|linux-arm64|osx-x64|osx-arm64]
 
   --output   Output directory [default: .run/build in the checkout]
   --runtime  Target platform [default: the platform of this machine]
@@ -29,7 +29,7 @@ while [ $# -gt 0 ]; do
   shift
 done
 
-case $runtime in linux-x64 | linux-arm64) ;; *) refuse "--runtime $runtime" ;; esac
+case $runtime in linux-x64 | linux-arm64 | osx-x64 | osx-arm64) ;; *) refuse "--runtime $runtime" ;; esac
 require_dotnet
 say "Building for $runtime..."
 # Delete the output directory only if it contains an earlier build.

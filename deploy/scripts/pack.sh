@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Builds the NuGet packages: the program as a .NET tool, and the libraries for modules, module tests and embedded nodes.
+# Also builds the Python wheels that contain the program.
 set -euo pipefail
 root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 # shellcheck source=deploy/scripts/requirements.sh
@@ -13,13 +14,15 @@ output=$root/.run/packages runtimes=$all
 usage() {
   cat <<END
 Build the NuGet packages: the tool and the workshop tool (one package per platform each), and the libraries.
+Also build a Python wheel with the program for each platform except Windows.
 
 Usage: pack.sh [--output FOLDER] [--runtime RUNTIME]
 
   --output   Output directory [default: .run/packages in the checkout]
-  --runtime  Build the tools for one platform only [default: all of $all]
+  --runtime  Build the tools and the wheel for one platform only [default: all of $all]
 
-The version comes from the latest tag, such as v1.2.3. Set MinVerVersionOverride=1.2.3 to override it. To install the tool from the directory:
+The version comes from the latest tag, such as v1.2.3. Set MinVerVersionOverride=1.2.3 to override it. To install the program, run one of:
+  pip install --no-index --pre --find-links FOLDER analytics-actors
   dotnet tool install -g Analytics.Actors.Tool --prerelease --source FOLDER
 END
 }
@@ -35,6 +38,7 @@ done
 
 case ";$all;" in *";$runtimes;"*) ;; *) refuse "--runtime $runtimes" ;; esac
 require_dotnet
+require_command python3 python3
 mkdir -p "$output"
 output=$(cd "$output" && pwd)
 cd "$root"
@@ -53,4 +57,9 @@ else
   pack "the tool" "$tool" -p:CreateRidSpecificToolPackages=false
   pack "the workshop tool" "$root/src/Analytics.Actors.Workshop" -p:CreateRidSpecificToolPackages=false
 fi
+for runtime in ${runtimes//;/ }; do
+  [[ $runtime != win-* ]] || continue
+  say "Packing the wheel for $runtime..."
+  log=$(python3 -B deploy/wheel/wheel_builder.py "$runtime" "$output" 2>&1) || fail "$log"
+done
 say "Packages written to $output"

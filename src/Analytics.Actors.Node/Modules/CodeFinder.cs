@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Workers;
 
 namespace Analytics.Actors.Node.Modules;
 
@@ -92,6 +93,7 @@ internal static partial class CodeFinder
             ?? throw new ModuleLoadException(
                 $"python \"{wanted}\" is neither an allowed interpreter (code.pythons: {string.Join(", ", options.Pythons)}) nor a virtual environment "
                 + "in one of code.folders");
+        allowed = InterpreterOf(allowed);
         IEnumerable<string> candidates = Directory.Exists(allowed) ? [Path.Combine(allowed, "bin", "python3"), Path.Combine(allowed, "bin", "python")]
             : allowed.Contains('/', StringComparison.Ordinal) ? [allowed]
             : (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries)
@@ -100,6 +102,10 @@ internal static partial class CodeFinder
             ?? throw new ModuleLoadException(
                 $"Python was not found at \"{allowed}\". Install Python 3.9 or later, or set code.pythons in the node configuration");
     }
+
+    /// <summary>Returns the program that an interpreter's name stands for. In a wheel, <c>python3</c> is the interpreter of the wheel's environment.</summary>
+    public static string InterpreterOf(string name) =>
+        name == CodeOptions.DefaultPython && Environment.GetEnvironmentVariable(NodeVariables.Python) is { Length: > 0 } own ? own : name;
 
     /// <summary>Replaces each <c>${NAME}</c> value in the settings with that environment variable.</summary>
     /// <exception cref="ModuleLoadException">The variable is not allowed or not set.</exception>

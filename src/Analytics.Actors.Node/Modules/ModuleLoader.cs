@@ -18,11 +18,17 @@ namespace Analytics.Actors.Node.Modules;
 internal sealed class ModuleLoader(
     CodeOptions code, Func<string, WorkerLimits> limitsOf, ILogger logger, Action<string> warn, TimeProvider time) : IAsyncDisposable
 {
+    public const string WindowsAdvice =
+        "Python modules do not run on Windows. Install WSL 2 with \"wsl --install\", and run analytics in its Linux distribution";
+
     private readonly Lock gate = new();
     private readonly List<PythonModule> retired = [];
     private readonly Dictionary<string, PreparedModule> prepared = new(StringComparer.Ordinal);
     private Dictionary<string, (ModuleConfiguration Made, IModule Module)> modules = new(StringComparer.Ordinal);
     private IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> codeTables = new Dictionary<string, IReadOnlyDictionary<string, string>>();
+
+    /// <summary>Tests on another system set this property.</summary>
+    internal bool IsWindows { get; init; } = OperatingSystem.IsWindows();
 
     /// <summary>Loads and returns the pipeline's enabled modules that have code. A module that cannot be loaded fails every call with the reason.</summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration pipeline)
@@ -239,6 +245,7 @@ internal sealed class ModuleLoader(
         var settings = CodeFinder.FillIn(module.Settings, code);
         if (module.Code!.Language == ModuleLanguage.Python)
         {
+            if (IsWindows) throw new ModuleLoadException(WindowsAdvice);
             var python = new PythonCode(CodeFinder.FindPython(module.Python, code), folder, settings, tables)
             {
                 Files = files, Declaration = ModuleVersions.Declaration(module),

@@ -26,6 +26,15 @@ internal static class OfflineModules
         return WithoutHandlers(pipeline with { Modules = selected }, modules);
     }
 
+    /// <summary>Returns the pipeline with one module disabled, so that its code is not loaded.</summary>
+    public static PipelineConfiguration Without(PipelineConfiguration pipeline, string name) => pipeline with
+    {
+        Modules = new OrderedDictionary<string, ModuleConfiguration>(pipeline.Modules, StringComparer.Ordinal)
+        {
+            [name] = pipeline.Modules[name] with { Enabled = false },
+        },
+    };
+
     /// <summary>
     /// Removes the batch handlers, which may have side effects. A dependency keeps its handler if its uploads are read back as inputs of other modules.
     /// </summary>

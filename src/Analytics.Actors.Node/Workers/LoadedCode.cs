@@ -13,6 +13,9 @@ internal sealed record LoadedCode(string Version, string? Python, string? Label,
     /// <summary>The keys of the settings that the code does not declare.</summary>
     public IReadOnlyList<string> UnusedSettings { get; private init; } = [];
 
+    /// <summary>True if the function receives the private state.</summary>
+    public bool TakesState { get; private init; }
+
     public static LoadedCode Parse(byte[] payload)
     {
         using var document = JsonDocument.Parse(payload);
@@ -26,6 +29,7 @@ internal sealed record LoadedCode(string Version, string? Python, string? Label,
             report.TryGetProperty("hints", out var hints) ? [.. hints.EnumerateArray().Select(hint => hint.GetString()!)] : null)
         {
             UnusedSettings = report.TryGetProperty("unusedSettings", out var unused) ? [.. unused.EnumerateArray().Select(key => key.GetString()!)] : [],
+            TakesState = report.TryGetProperty("takesState", out var takesState) && takesState.GetBoolean(),
         };
     }
 }

@@ -6,11 +6,14 @@ namespace Analytics.Actors.Node.Workers;
 /// <summary>Removes the node's configuration variables from the environment of the processes that it starts.</summary>
 internal static class NodeVariables
 {
+    /// <summary>Names the interpreter that <c>python3</c> stands for. The command of a wheel sets it to the interpreter of its environment.</summary>
+    public const string Python = "ANALYTICS_PYTHON";
+
     private static readonly string[] Names = ["LOG_LEVEL", "DATA_ANALYSIS_LOG", "DATA_ANALYSIS_CONFIG", "DATABASE_URL", "KAFKA_BOOTSTRAP_SERVERS"];
 
-    // The variable that locates librdkafka is kept, because it describes the machine and not the node.
-    private static bool IsNodeVariable(string variable) =>
-        Names.Contains(variable) || (variable.StartsWith("ANALYTICS_", StringComparison.OrdinalIgnoreCase) && variable != KafkaNative.FileVariable);
+    // The variables that locate librdkafka and Python are kept, because they describe the installation and not the node.
+    private static bool IsNodeVariable(string variable) => Names.Contains(variable)
+        || (variable.StartsWith("ANALYTICS_", StringComparison.OrdinalIgnoreCase) && variable is not (KafkaNative.FileVariable or Python));
 
     /// <summary>Removes the node's variables, which may contain passwords, from a process's environment.</summary>
     public static ProcessStartInfo WithoutNodeVariables(ProcessStartInfo start)

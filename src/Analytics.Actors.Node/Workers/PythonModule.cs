@@ -29,8 +29,8 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
     {
         this.module = module;
         Workers = new WorkerGroup(
-            limits, listener => new WorkerProcess(Start(code.Interpreter), Define(code, limits.Threads), listener, module.Arrays), log, time,
-            () => WorkerProcess.MemoryShare, isVectorized: module.MaxStations > 0);
+            limits, listener => new WorkerProcess(Start(code.Interpreter, limits.Terminal), Define(code, limits.Threads), listener, module.Arrays),
+            log, time, () => WorkerProcess.MemoryShare, isVectorized: module.MaxStations > 0);
     }
 
     public string Name => module.Name;
@@ -87,10 +87,11 @@ internal sealed class PythonModule : IExecutorModule, IAsyncDisposable
         ["stateBytesMax"] = ModuleResult.StateBytesMax,
     }.ToJsonString());
 
-    private ProcessStartInfo Start(string interpreter)
+    private ProcessStartInfo Start(string interpreter, WorkerTerminal? terminal)
     {
-        // The module name is passed only so that it appears in process listings.
-        var start = new ProcessStartInfo(interpreter, [Path.Combine(AppContext.BaseDirectory, "python", "analytics_worker.py"), Name])
+        string[] descriptors = terminal is null ? [] : [$"{terminal.Input}", $"{terminal.Output}"];
+        // As an argument, the module name appears in process listings.
+        var start = new ProcessStartInfo(interpreter, [Path.Combine(AppContext.BaseDirectory, "python", "analytics_worker.py"), Name, .. descriptors])
         {
             RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
         };

@@ -6,7 +6,14 @@ namespace Analytics.Actors.Node.Workers;
 /// <param name="Threads">The number of concurrent calls per process.</param>
 /// <param name="MemoryBytes">The memory usage above which a process is replaced. If null, processes are replaced only when the machine is low on
 /// memory.</param>
-internal sealed record WorkerLimits(int Processes, int Threads, long? MemoryBytes = null);
+internal sealed record WorkerLimits(int Processes, int Threads, long? MemoryBytes = null)
+{
+    /// <summary>Set if the process runs under an interactive debugger. It then has no limits on time and memory.</summary>
+    public WorkerTerminal? Terminal { get; init; }
+}
+
+/// <summary>The file descriptors with which a debugger reads and writes. The worker process must be able to inherit them.</summary>
+internal sealed record WorkerTerminal(int Input, int Output);
 
 /// <summary>The status of a module's worker processes.</summary>
 /// <param name="Failure">The reason why no worker can run, or null if workers can run.</param>
@@ -125,10 +132,10 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
     }
 
-    /// <summary>The keys of the settings that the loaded code does not declare.</summary>
-    public IReadOnlyList<string> UnusedSettings
+    /// <summary>The code that the newest process has loaded, or null if no process has loaded it.</summary>
+    public LoadedCode? Code
     {
-        get { lock (gate) return code?.UnusedSettings ?? []; }
+        get { lock (gate) return code; }
     }
 
     private int Backlog => waiting.Count + suspects.Count + (groups?.ReadyGroups ?? 0);
@@ -451,7 +458,7 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
 
     private void StartTimer()
     {
-        if (isTimerRunning || isClosed) return;
+        if (isTimerRunning || isClosed || limits.Terminal is not null) return;
         isTimerRunning = true;
         timer.Change(CheckEvery, CheckEvery);
     }

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core.Modules;
@@ -60,10 +59,10 @@ internal sealed partial class WorkerProcess : IWorker
         {
             try
             {
-                var pages = File.ReadAllText(string.Create(CultureInfo.InvariantCulture, $"/proc/{ProcessId}/statm")).Split(' ');
-                return long.Parse(pages[1], CultureInfo.InvariantCulture) * Environment.SystemPageSize;
+                using var current = Process.GetProcessById(ProcessId);
+                return current.WorkingSet64;
             }
-            catch (Exception gone) when (gone is IOException or UnauthorizedAccessException or IndexOutOfRangeException or FormatException)
+            catch (Exception gone) when (gone is ArgumentException or InvalidOperationException or Win32Exception)
             {
                 return 0;
             }

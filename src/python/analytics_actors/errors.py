@@ -7,11 +7,13 @@ import sys
 import traceback
 from typing import List
 
+from . import debugging
+
 TRACEBACK_MAX = 16_000
 
 
 def describe(failure: BaseException, folders: List[str]) -> bytes:
-    """Return one line with the error and its place in the module's code, followed by the traceback."""
+    """Return one line with the error and its place in the module's code, followed by the traceback. A debugger first stops at the error."""
     own = os.path.dirname(os.path.abspath(__file__))
 
     def is_ours(filename: str) -> bool:
@@ -21,7 +23,8 @@ def describe(failure: BaseException, folders: List[str]) -> bytes:
     while begin is not None and is_ours(begin.tb_frame.f_code.co_filename):
         begin = begin.tb_next
     frames = [frame for frame in traceback.extract_tb(begin) if not is_ours(frame.filename)]
-    theirs = [frame for frame in frames if any(os.path.abspath(frame.filename).startswith(folder) for folder in folders)] or frames
+    in_module = [frame for frame in frames if any(os.path.abspath(frame.filename).startswith(folder) for folder in folders)]
+    theirs = in_module or frames
     message = str(failure)
     if isinstance(failure, SyntaxError) and failure.filename:
         place = f" ({os.path.basename(failure.filename)}:{failure.lineno})"
@@ -31,6 +34,12 @@ def describe(failure: BaseException, folders: List[str]) -> bytes:
     if isinstance(failure, ModuleNotFoundError):
         place += f"; {_import_remedy(failure.name or '', folders)}"
     line = " ".join(f"{type(failure).__name__}: {message}".split()) if message else type(failure).__name__
+    if debugging.is_quit(failure):
+        remedy = "the debugger was quit" if debugging.is_attached() else "the debugger has no terminal. Run analytics modules try with --debug"
+        return f"{line}{place}: {remedy}".encode("utf-8", "replace")
+    if debugging.is_attached() and in_module and not isinstance(failure, SystemExit):
+        debugging.post_mortem(failure, begin)
+        return f"{line}{place}".encode("utf-8", "replace")
     tail = "".join(traceback.format_exception(type(failure), failure, begin))[-TRACEBACK_MAX:]
     return f"{line}{place}\n{tail}".encode("utf-8", "replace")
 

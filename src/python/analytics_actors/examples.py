@@ -16,8 +16,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import IO, Any, Deque, Dict, Generator, List, Optional, Union
 
+from . import program
 from .arrays import restore_arrays
-from .testing import _program
 
 __all__ = ["Example", "ExportError", "examples"]
 
@@ -83,7 +83,7 @@ def examples(
         "encoding": encoding, "address": address, "bootstrap": bootstrap, "out": "-",
     }
     arguments = [f"--{name}={os.fspath(value)}" for name, value in options.items() if value is not None]
-    return _read([_program(Path(pipeline or "cluster-config/pipeline.json")), "export", *arguments], quiet)
+    return _read([*program.command(Path(pipeline or "cluster-config/pipeline.json")), "export", *arguments], quiet)
 
 
 def _read(command: List[str], quiet: bool) -> Generator[Example, None, None]:

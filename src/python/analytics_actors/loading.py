@@ -96,6 +96,7 @@ def load_module(definition: Mapping[str, Any], folder: str) -> LoadedModule:
         "label": label if isinstance(label, str) else None,
         "sources": sources.pinned(),
         "hints": hints,
+        "takesState": takes_state,
         "unusedSettings": sorted(reader.unused),
     })
 

@@ -1,7 +1,6 @@
 """A test kit: recorded records in, inputs of modules and uploads out, on virtual time, without Kafka and database.
 
-The windows are made by the program ``analytics``, as a node makes them. It is looked for in the environment variable
-``ANALYTICS``, on the path, and as a file ``analytics`` above the pipeline file and the current folder.
+The windows are made by the program ``analytics``, as a node makes them. ``analytics_actors.program.command`` finds it.
 """
 
 from __future__ import annotations
@@ -9,16 +8,17 @@ from __future__ import annotations
 import inspect
 import json
 import os
-import shutil
 import subprocess
 from pathlib import Path
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Tuple, Union
 
+from . import program
 from .arrays import restore_arrays
 from .groups import check_returned, state_of
+from .saved_input import SavedInput, load_input
 from .state import encode_state, read_state
 
-__all__ = ["Run", "call", "call_vectorized", "run"]
+__all__ = ["Run", "SavedInput", "call", "call_vectorized", "load_input", "run"]
 
 Records = Union[str, "os.PathLike[str]", Iterable[Mapping[str, Any]]]
 
@@ -76,8 +76,7 @@ def run(records: Records, pipeline: Union[str, "os.PathLike[str]"] = "cluster-co
     :param pipeline: the pipeline file; its modules run too, from the folder ``modules`` beside it.
     :param topic: that of values; by default the one of the pipeline that fits them.
     """
-    program = _program(Path(pipeline))
-    command = [program, "trace", "--pipeline", os.fspath(pipeline), "--advance", f"{SETTLE_MS}ms"]
+    command = [*program.command(Path(pipeline)), "trace", "--pipeline", os.fspath(pipeline), "--advance", f"{SETTLE_MS}ms"]
     command += ["--topic", topic] if topic else []
     lines = ""
     if isinstance(records, (str, os.PathLike)):
@@ -87,7 +86,7 @@ def run(records: Records, pipeline: Union[str, "os.PathLike[str]"] = "cluster-co
         lines = "\n".join(json.dumps(_whole(record, number)) for number, record in enumerate(records))
     done = subprocess.run(command, input=lines, capture_output=True, encoding="utf-8", check=False)
     if done.returncode != 0:
-        raise RuntimeError(f"{program} trace failed: {done.stderr.strip()}")
+        raise RuntimeError(f"analytics trace failed: {done.stderr.strip()}")
     return Run([json.loads(line) for line in done.stdout.splitlines()])
 
 
@@ -132,13 +131,3 @@ def _whole(record: Mapping[str, Any], number: int) -> Mapping[str, Any]:
     if "topic" not in record:
         return record
     return {"partition": 0, "offset": number, "timestamp": 1_762_225_200_000 + number, **record}
-
-
-def _program(pipeline: Path) -> str:
-    named = os.environ.get("ANALYTICS") or shutil.which("analytics")
-    if named:
-        return named
-    for folder in [*pipeline.resolve().parents, Path.cwd(), *Path.cwd().parents]:
-        if os.access(folder / "analytics", os.X_OK) and (folder / "analytics").is_file():
-            return str(folder / "analytics")
-    raise FileNotFoundError("Cannot find the analytics program on PATH or above the pipeline file. Set the environment variable ANALYTICS to its path.")

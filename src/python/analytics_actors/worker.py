@@ -11,6 +11,7 @@ It ends with its standard input: also when the node was killed.
 from __future__ import annotations
 
 import collections
+import contextlib
 import json
 import os
 import queue
@@ -21,9 +22,9 @@ import threading
 import time
 from typing import Any, Dict, List, Optional, Tuple
 
-from . import _traceparent
+from . import _traceparent, debugging, process
 from .errors import describe
-from .loading import Call, load_module
+from .loading import Call, LoadedModule, load_module
 from .protocol import CALL, CANCEL, ERROR, FAILED, FORKED, HAS_STATE, READY, RECALL, RETURNED, TRACED_CALL, encode_reply, split_state
 
 HEADER = struct.Struct("<BII")
@@ -191,6 +192,33 @@ class Coroutines:
         self._next()
 
 
+class MainThread:
+    """Runs each call in the main thread, because only that thread receives Ctrl-C for a debugger."""
+
+    running = 0
+
+    def __init__(self, channel: Channel, module: LoadedModule, folders: List[str]) -> None:
+        self._channel, self._module, self._folders = channel, module, folders
+        if module.is_async:
+            import asyncio
+
+            self._loop = module.loop or asyncio.new_event_loop()
+
+    def begin(self, number: int, payload: bytes, state: bytes, trace: Optional[str] = None) -> None:
+        try:
+            returned = self._module.call(payload, state)
+            kind, reply = encode_reply(self._loop.run_until_complete(returned) if self._module.is_async else returned)
+        except BaseException as failure:
+            kind, reply = ERROR, describe(failure, self._folders)
+        self._channel.write(kind, number, reply)
+
+    def cancel(self, number: int) -> None:
+        """The call has ended before the message is read."""
+
+    def recall(self) -> None:
+        """No call waits."""
+
+
 def serve(channel: Channel) -> None:
     message = channel.read()
     if message is None:
@@ -204,7 +232,12 @@ def serve(channel: Channel) -> None:
         channel.write(FAILED, 0, describe(failure, folders))
         return
     threads = definition["threads"]
-    calls = Coroutines(channel, module.call, folders, threads, module.loop) if module.is_async else Threads(channel, module.call, folders, threads)
+    if debugging.is_attached():
+        calls = MainThread(channel, module, folders)
+    elif module.is_async:
+        calls = Coroutines(channel, module.call, folders, threads, module.loop)
+    else:
+        calls = Threads(channel, module.call, folders, threads)
     channel.write(READY, 0, json.dumps(module.report).encode())
     while True:
         message = channel.read()
@@ -228,56 +261,19 @@ def serve(channel: Channel) -> None:
         os._exit(0)
 
 
-def close_inherited() -> None:
-    """Libraries of the node leave their connections open to its children: whoever holds one keeps it alive."""
-    for name in os.listdir("/proc/self/fd"):
-        if int(name) > 2:
-            try:
-                os.close(int(name))
-            except OSError:
-                pass  # that of the list itself
-
-
-def end_with_node() -> None:
-    """Also where the module holds the interpreter, and the end of the pipe is never seen."""
-    try:
-        import ctypes
-
-        ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
-    except (ImportError, OSError, AttributeError):
-        pass
-
-
-def go_first() -> None:
-    """Where memory runs out, the system ends a worker and not its node."""
-    try:
-        with open("/proc/self/oom_score_adj", "r+") as score:
-            mine = int(score.read())
-            score.seek(0)
-            score.write(str(min(1000, mine + 500)))
-    except (OSError, ValueError):
-        pass
-
-
-def go_behind() -> None:
-    """Where the processor is short, the node's own work comes before calls: all else waits for that."""
-    try:
-        os.nice(5)
-    except OSError:
-        pass
-
-
 def main() -> None:
-    close_inherited()
-    go_first()
-    go_behind()
-    # A group of its own: Ctrl-C in the node's terminal is for the node, which ends its workers in order.
-    os.setpgid(0, 0)
-    # So is the end that a service manager asks all processes of a node for.
-    signal.signal(signal.SIGTERM, lambda *_: None)
-    end_with_node()
+    # The arguments are the module's name and, for a debugger, the descriptors of its input and its output.
+    terminal = [int(descriptor) for descriptor in sys.argv[2:]]
+    process.prepare(terminal)
     sys.dont_write_bytecode = True
-    serve(Channel())
+    channel = Channel()
+    if terminal:
+        debugging.attach(*terminal)
+    else:
+        debugging.skip_breakpoints(sys.argv[1])
+    # Ctrl-C reaches only a debugged worker. Outside the module's code, it stops the whole command.
+    with contextlib.suppress(KeyboardInterrupt):
+        serve(channel)
     # What the module has registered to run at the end may take its time, but not for ever.
     last = threading.Timer(END_LIMIT_SECONDS, os._exit, (0,))
     last.daemon = True

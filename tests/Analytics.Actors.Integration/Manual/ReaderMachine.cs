@@ -5,12 +5,15 @@ using Analytics.Actors.Tests;
 namespace Analytics.Actors.Integration.Manual;
 
 /// <summary>
-/// The machine of a reader who follows a page: a temporary home folder with a clone, <c>analytics</c> on the PATH, and private ports in place of the
-/// default ports. Each shell block runs in a new shell, in the directory where the previous block ended.
+/// The machine of a reader who follows a page: a temporary home folder, <c>analytics</c> on the PATH, and private ports in place of the
+/// default ports. Each shell block runs in a new shell, in the directory where the previous block ended. The first block runs in the home folder.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class ReaderMachine : IDisposable
 {
+    // The full tier installs the wheel in this virtual environment.
+    private static readonly string? Venv = Environment.GetEnvironmentVariable("ANALYTICS_TEST_VENV");
+
     private readonly TestFolder home = new();
     private readonly ReservedPort brokerPort = new(), httpPort = new();
     private readonly List<AnalyticsProcess> terminals = [];
@@ -22,12 +25,12 @@ internal sealed class ReaderMachine : IDisposable
     {
         this.page = page;
         Janitor.WatchFolder(home.Path);
-        directory = home.File("clone");
-        CopyFolder(ManualPage.InCheckout("cluster-config"), Path.Combine(directory, "cluster-config"));
-        WriteLauncher(Path.Combine(directory, "analytics"));
+        directory = home.Path;
+        var commands = Directory.CreateDirectory(home.File("bin")).FullName;
+        WriteLauncher(Path.Combine(commands, "analytics"));
         environment =
         [
-            ("HOME", home.Path), ("PATH", $"{directory}:{Environment.GetEnvironmentVariable("PATH")}"),
+            ("HOME", home.Path), ("PATH", $"{commands}:{Venv ?? "/usr"}/bin:{Environment.GetEnvironmentVariable("PATH")}"),
             ("KAFKA_BOOTSTRAP_SERVERS", $"127.0.0.1:{brokerPort.Number}"), ("ANALYTICS_ADDRESS", $"127.0.0.1:{httpPort.Number}"),
             ("ANALYTICS__Http__Port", $"{httpPort.Number}"), ("ANALYTICS__Metrics__Port", "0"), ("ANALYTICS__Grpc__Port", "0"),
             ("ANALYTICS__Cluster__Port", "0"),
@@ -97,28 +100,17 @@ internal sealed class ReaderMachine : IDisposable
     private AnalyticsProcess Start(string script) => AnalyticsProcess.Start(
         directory, environment, ["-c", $"exec 2>&1; set -eo pipefail; unset ANALYTICS_TOKEN DEMO_BOOTSTRAP\n{script}"], program: "bash");
 
-    // This script replaces ./analytics, which would build the program. No environment variable sets the broker's port, so the script adds the option.
+    // No environment variable sets the broker's port, so this script adds the option.
     private void WriteLauncher(string path)
     {
-        var program = Environment.GetEnvironmentVariable("ANALYTICS_TEST_PROGRAM") is { Length: > 0 } installed
-            ? $"'{installed}'"
+        var program = Venv is not null ? $"'{Venv}/bin/analytics'"
             : $"dotnet '{Path.Combine(AppContext.BaseDirectory, "analytics.dll")}'";
         File.WriteAllText(path, $"""
             #!/bin/sh
             [ "$1" != broker ] || set -- "$@" --port {brokerPort.Number}
-            ANALYTICS_PROGRAM=$0 exec {program} "$@"
+            exec {program} "$@"
 
             """);
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-    }
-
-    private static void CopyFolder(string source, string target)
-    {
-        foreach (var file in Directory.EnumerateFiles(source, "*", SearchOption.AllDirectories))
-        {
-            var copy = Path.Combine(target, Path.GetRelativePath(source, file));
-            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
-            File.Copy(file, copy);
-        }
     }
 }

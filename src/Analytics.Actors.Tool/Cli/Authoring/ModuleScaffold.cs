@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
@@ -78,7 +79,7 @@ internal static class ModuleScaffold
         try
         {
             using var asked = Process.Start(
-                new ProcessStartInfo(CodeOptions.DefaultPython,
+                new ProcessStartInfo(CodeFinder.InterpreterOf(CodeOptions.DefaultPython),
                     ["-I", "-c", "import importlib.util, sys; sys.exit(9 if importlib.util.find_spec(sys.argv[1]) else 0)",
                         name]) { RedirectStandardError = true })!;
             asked.WaitForExit();

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
@@ -9,9 +8,9 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
-using Analytics.Actors.Node.Workers;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Offline;
+using Analytics.Actors.Tool.Cli.Processes;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.RecordFiles;
@@ -51,6 +50,14 @@ internal sealed class TryCommand
     {
         Description = "Call the module again whenever its code, code next to it or one of its \"files\" is saved.",
     };
+    private readonly Option<bool> debug = new("--debug")
+    {
+        Description = "Stop a Python module at breakpoint() and after an exception, in this terminal. The call has no timeout.",
+    };
+    private readonly Option<string?> saveInput = new("--save-input")
+    {
+        Description = "Write the input and the private state to this JSON file, for analytics_actors.testing.load_input.", HelpName = "FILE",
+    };
     private readonly CliContext context;
     private readonly ApiView apiView;
     private readonly Command command;
@@ -64,7 +71,7 @@ internal sealed class TryCommand
         this.context = context;
         command = new Command("try", "Call a module once locally and print its input and its result or traceback. Nothing is uploaded.")
         {
-            name, records, encoding, topic, station, at, watch, pipeline, config, set,
+            name, records, encoding, topic, station, at, watch, debug, saveInput, pipeline, config, set,
         };
         TableOptions.AddTo(command);
         apiView = new ApiView(context, command, isWatched: false);
@@ -85,6 +92,7 @@ internal sealed class TryCommand
             Examples:
               analytics modules try peak_power --station 4403001
               analytics modules try peak_power --records sample.jsonl --watch
+              analytics modules try peak_power --records sample.jsonl --debug
               analytics modules try peak_power --station 4403001 --at METERS:2:1207
 
             The module runs with the same interpreter, directories, worker pool and timeout as a node started here with the same --config and --set.
@@ -138,6 +146,7 @@ internal sealed class TryCommand
         var wanted = parse.GetValue(name)!;
         var isRecorded = parse.GetValue(records) is [_, ..];
         var error = parse.InvocationConfiguration.Error;
+        using var inputFile = parse.GetValue(saveInput) is { } path ? PendingFile.For(parse, path, saveInput.Name) : null;
         using var target = isRecorded || parse.GetValue(at) is null ? null
             : await kafka.FindAsync(parse, "analytics-try", cancellation, parse.GetValue(set)).ConfigureAwait(false);
         var nowMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -146,17 +155,22 @@ internal sealed class TryCommand
         if (!configured.Modules.ContainsKey(wanted))
             throw new BadArgumentsException($"Module \"{wanted}\" is not in the pipeline.{UsageErrors.DidYouMean(wanted, configured.Modules.Keys)}");
         configured = log?.Select([wanted]) ?? OfflineModules.Only(configured, [wanted], withDependencies: isRecorded);
-        await using var modules = LocalModules.Load(configured, options.Code, error, options.WorkersOf, text =>
+        var isPast = isRecorded || log is not null;
+        await using var debugged = !parse.GetValue(debug) ? null
+            : await DebuggedModule.LoadAsync(configured, wanted, options.Code, ReadsStandardInput(parse), error, cancellation).ConfigureAwait(false);
+        // A debugged call must run only once, so it cannot be the call that shows whether the module keeps state.
+        HashSet<string> stateful = debugged?.Module.Workers.Code is { TakesState: true } ? [wanted] : [];
+        var needsWorker = debugged is null || (isPast && KafkaLeadIn.CalledInLeadIn(configured, stateful).Contains(wanted));
+        var withCode = needsWorker ? configured : OfflineModules.Without(configured, wanted);
+        await using var modules = LocalModules.Load(withCode, options.Code, error, options.WorkersOf, text =>
         {
             // A load failure of the requested module is reported once, at the end.
             if (!text.StartsWith($"Module {wanted} ", StringComparison.Ordinal)) error.WriteLine(text);
         });
-        var module = modules.ByName.GetValueOrDefault(wanted)
+        var module = debugged?.Module ?? modules.ByName.GetValueOrDefault(wanted)
             ?? throw new BadArgumentsException($"Module \"{wanted}\" has no \"code\" in {options.Pipeline} and is not a built-in module.");
         ModuleInput? given = null;
-        HashSet<string> stateful = [];
         PastRecords? recorded = null;
-        var isPast = isRecorded || log is not null;
         var selected = parse.GetValue(station) is { } typed ? StationIds.InCase(typed, configured.IdCase) : null;
         var batch = parse.GetValue(at) is not { } batchId ? null
             : target is null ? new PastBatch(batchId, long.MinValue)
@@ -186,14 +200,17 @@ internal sealed class TryCommand
             if (shown != CommandRoot.Done) return shown;
         }
 
-        var limit = TimeSpan.FromMilliseconds(configured.Modules[wanted].CallTimeoutMs);
-        var view = new CallView(apiView.AsJson(parse), parse.InvocationConfiguration.Output, error) { StopsAtState = isPast && !stateful.Contains(wanted) };
-        if (await CallAsync(module, given!, limit, view, cancellation).ConfigureAwait(false) is { } code) return code;
+        var call = new TriedCall(configured.Modules[wanted], apiView.AsJson(parse), parse.InvocationConfiguration.Output, error)
+        {
+            StopsAtState = isPast && !stateful.Contains(wanted), InputFile = inputFile,
+        };
+        using var interrupts = debugged is null ? null : StopSignals.LeaveInterruptsToChild();
+        if (await call.RunAsync(module, given!, cancellation).ConfigureAwait(false) is { } code) return code;
         await error.WriteLineAsync($"{wanted} keeps private state. Repeating its earlier calls, from an empty state at the oldest record.")
             .ConfigureAwait(false);
         stateful.Add(wanted);
         await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);
-        return (await CallAsync(module, given!, limit, view with { StopsAtState = false, ShowsInput = false }, cancellation).ConfigureAwait(false))!.Value;
+        return (await (call with { StopsAtState = false, ShowsInput = false }).RunAsync(module, given!, cancellation).ConfigureAwait(false))!.Value;
 
         async Task RebuildAsync()
         {
@@ -216,69 +233,14 @@ internal sealed class TryCommand
             : $"{records} --station {id} | analytics modules try {module} --records -";
     }
 
+    private bool ReadsStandardInput(ParseResult parse) => (parse.GetValue(records) ?? []).Any(entry => RecordInput.Split(entry).Path == "-");
+
     private PastRecords OpenFiles(ParseResult parse, PipelineConfiguration configured, CodeOptions code, CancellationToken cancellation)
     {
         var files = parse.GetValue(records)!;
         var past = piped
             ?? FileRecordSource.Open(configured, code, files, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));
-        if (files.Any(entry => RecordInput.Split(entry).Path == "-")) piped = past;
+        if (ReadsStandardInput(parse)) piped = past;
         return past with { Pipeline = configured };
-    }
-
-    // Returns the exit code, or null if the view stops at a private state and the call has returned one.
-    private static async Task<int?> CallAsync(IModule module, ModuleInput input, TimeSpan limit, CallView view, CancellationToken cancellation)
-    {
-        var (asJson, output, error) = view;
-        // The duration of the call does not include loading.
-        if (await LocalModules.LoadFailureAsync(module, cancellation).ConfigureAwait(false) is { } reason)
-            throw new BadArgumentsException($"Cannot load module {module.Name}: {reason}");
-        var given = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
-        if (!asJson && view.ShowsInput)
-            await output.WriteLineAsync($"Input for station {Visible(input.Station)}\n{ModuleCommands.Summarize(given)}\n").ConfigureAwait(false);
-        var begun = Stopwatch.GetTimestamp();
-        try
-        {
-            // Run on another thread, so that code that never returns cannot block this one.
-            var call = Task.Run(() => module.CallAsync(input, cancellation).AsTask(), cancellation);
-            // Worker processes enforce the timeout themselves.
-            var result = await call.WaitAsync(module is PythonModule ? Timeout.InfiniteTimeSpan : limit, cancellation).ConfigureAwait(false);
-            if (view.StopsAtState && !result.State.IsEmpty) return null;
-            var took = Stopwatch.GetElapsedTime(begun).TotalMilliseconds;
-            if (CallOutcome.Of(result) is { Kind: CallOutcomeKind.Error } invalid) throw new InvalidOperationException(invalid.Reason);
-            var returned = result.IsNothing ? null : JsonNode.Parse(result.Json.Span);
-            var text = returned is not null ? ModuleCommands.Summarize(returned.AsObject())
-                : result.Reason is null ? "  no result" : $"  no result: {result.Reason}";
-            var json = new JsonObject { ["module"] = module.Name, ["input"] = given.DeepClone(), ["result"] = returned };
-            json["milliseconds"] = Math.Round(took, 3);
-            if (result.Reason is not null) json["reason"] = result.Reason;
-            if (!result.State.IsEmpty && JsonNode.Parse(result.State.Span) is JsonObject state)
-            {
-                text += $"\n\nNew private state ({result.State.Length} bytes, not saved)\n{ModuleCommands.Summarize(state)}";
-                json["state"] = state;
-            }
-
-            await output.WriteLineAsync(asJson ? Json(json) : $"Result after {ModuleCommands.CallDuration(took)}\n{text}").ConfigureAwait(false);
-            return CommandRoot.Done;
-        }
-        catch (Exception failure) when (failure is not OperationCanceledException)
-        {
-            var line = failure is ModuleCallException ? failure.Message
-                : failure is TimeoutException ? $"TimeoutException: The module did not return within {limit.TotalMilliseconds:0} ms."
-                : $"{failure.GetType().Name}: {failure.Message}";
-            if (asJson) await output.WriteLineAsync(Json(new JsonObject { ["module"] = module.Name, ["input"] = given, ["error"] = line }))
-                .ConfigureAwait(false);
-            else await error.WriteLineAsync($"{module.Name} raised {line}{(failure is ModuleCallException ? "" : $"\n{failure.StackTrace}")}")
-                .ConfigureAwait(false);
-            return CommandRoot.Failed;
-        }
-    }
-
-    /// <summary>Where and how a call is printed.</summary>
-    private sealed record CallView(bool AsJson, TextWriter Output, TextWriter Error)
-    {
-        public bool ShowsInput { get; init; } = true;
-
-        /// <summary>True if the input lacks the state of earlier calls, so that the result of a module with private state would be wrong.</summary>
-        public bool StopsAtState { get; init; }
     }
 }

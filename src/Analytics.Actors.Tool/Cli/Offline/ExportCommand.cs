@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Export;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
@@ -49,7 +49,9 @@ internal sealed class ExportCommand
         using var file = path == StandardOutput ? null : PendingFile.For(parse, path);
         var past = await source.OpenAsync(parse, [name], cancellation).ConfigureAwait(false);
         var pipeline = past.Pipeline;
-        await using var modules = LocalModules.Load(ExampleCollector.NeedsCode(pipeline, name) ? pipeline : Without(pipeline, name), past.Code, error);
+        // The model that the examples will train usually does not exist yet, so the module's code and files are not loaded.
+        var withCode = ExampleCollector.NeedsCode(pipeline, name) ? pipeline : OfflineModules.Without(pipeline, name);
+        await using var modules = LocalModules.Load(withCode, past.Code, error);
         var count = 0L;
         var note = "";
         var everyMs = (long?)parse.GetValue(every)?.TotalMilliseconds;
@@ -104,14 +106,5 @@ internal sealed class ExportCommand
         ".JSONL" or ".NDJSON" => false,
         _ when path == StandardOutput => false,
         _ => throw new BadArgumentsException($"--out {path}: The file name must end with .parquet or .jsonl. Use - for JSON Lines on standard output."),
-    };
-
-    // The model that the examples will train usually does not exist yet, so the module's code and files are not loaded.
-    private static PipelineConfiguration Without(PipelineConfiguration pipeline, string name) => pipeline with
-    {
-        Modules = new OrderedDictionary<string, ModuleConfiguration>(pipeline.Modules, StringComparer.Ordinal)
-        {
-            [name] = pipeline.Modules[name] with { Enabled = false },
-        },
     };
 }

@@ -7,6 +7,8 @@ namespace Analytics.Actors.Tool.Cli.Processes;
 /// </summary>
 internal sealed class StopSignals : IDisposable
 {
+    private static int interactiveChildren;
+
     private readonly CancellationTokenSource stop = new();
     private readonly PosixSignalRegistration terminate;
     private readonly PosixSignalRegistration interrupt;
@@ -23,6 +25,9 @@ internal sealed class StopSignals : IDisposable
 
     public CancellationToken Stop => stop.Token;
 
+    /// <summary>Ignores Ctrl-C until the result is disposed, because an interactive child process handles it.</summary>
+    public static IDisposable LeaveInterruptsToChild() => new InteractiveChild();
+
     public void Dispose()
     {
         terminate.Dispose();
@@ -32,7 +37,7 @@ internal sealed class StopSignals : IDisposable
 
     private void OnSignal(PosixSignalContext context)
     {
-        if (context.Signal == PosixSignal.SIGINT && ignoresInterrupts)
+        if (context.Signal == PosixSignal.SIGINT && (ignoresInterrupts || Volatile.Read(ref interactiveChildren) > 0))
         {
             context.Cancel = true;
             return;
@@ -42,5 +47,12 @@ internal sealed class StopSignals : IDisposable
         context.Cancel = true;
         // Cancel on another thread, because callbacks may block and the signal thread must stay free for the second signal.
         _ = stop.CancelAsync();
+    }
+
+    private sealed class InteractiveChild : IDisposable
+    {
+        public InteractiveChild() => Interlocked.Increment(ref interactiveChildren);
+
+        public void Dispose() => Interlocked.Decrement(ref interactiveChildren);
     }
 }

@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# Installs the wheel as a Python user would, and uses it in an empty folder on a PATH without .NET.
+set -uo pipefail
+root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
+usage() {
+  cat <<END
+Install the wheel in a new virtual environment, and run its commands without .NET. Then install the last commit from its Git URL.
+
+Usage: check-wheel.sh PACKAGES VENV
+
+  PACKAGES  The output directory of "pack.sh --runtime RUNTIME" for this platform
+  VENV      The virtual environment to create. It is kept, and it sees Debian's Python packages.
+END
+}
+case "$#:${1-}" in
+  1:-h | 1:--help) usage; exit ;;
+  2:*) packages=$(readlink -f "$1") venv=$(readlink -f "$2") ;;
+  *) usage >&2; exit 2 ;;
+esac
+# shellcheck source=deploy/scripts/requirements.sh
+. "$root/deploy/scripts/requirements.sh"
+# shellcheck source=deploy/checks.sh
+. "$root/deploy/checks.sh"
+/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+wheel=$(echo "$packages"/analytics_actors-*.whl)
+
+install() { # install VENV REQUIREMENT
+  /usr/bin/python3 -m venv --system-site-packages "$1" && "$1/bin/pip" install --quiet --no-index --no-cache-dir "$2"
+}
+
+# The environment is not activated, and the PATH has neither dotnet nor Python.
+alone() { env -i HOME="$work" PATH=/nonexistent "$venv/bin/$1" "${@:2}"; }
+
+has_version() {
+  local version
+  version=$(alone analytics --version) && [ -f "$packages/Analytics.Actors.Core.${version%%+*}.nupkg" ] || return
+  version=$(cd "$root/deploy/wheel" && python3 -B -c 'import sys, wheel_tags; print(wheel_tags.python_version(sys.argv[1]))' "$version")
+  [[ $wheel == */analytics_actors-$version-py3-none-manylinux_* ]] && has "$version" alone python -c 'import analytics_actors as a; print(a.__version__)'
+}
+
+states_glibc() {
+  local minor=${wheel##*manylinux_2_}
+  grep -q "glibc 2.${minor%%_*} or later" "$root/docs/installation.md"
+}
+
+sees_the_environment() {
+  echo 'FACTOR = 2' >"$(alone python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/only_here.py"
+  printf 'import only_here\n\ndef peak_power(station_id, module_input):\n    return {"factor": only_here.FACTOR}\n' >cluster-config/modules/peak_power.py
+  has "factor: 2" alone analytics modules try peak_power --records records.jsonl
+}
+
+from_git() {
+  install "$work/from-git" "git+file://$root" && has passed "$work/from-git/bin/analytics" demo --duration 3s --stations 20
+}
+
+mkdir "$work/empty" && cd "$work/empty" || exit 2
+check "the wheel is smaller than 100 MB" test "$(wc -c <"$wheel")" -lt 100000000
+check "the manual states the wheel's glibc" states_glibc
+check "install the wheel" install "$venv" "$wheel"
+check "the wheel has the version of the NuGet packages" has_version
+check "run the demo" has passed alone analytics demo --duration 3s --stations 20
+check "write a report" has uptime alone analytics report --records "$root/docs/samples/chargers.log" --out report.html
+cat >records.jsonl <<'END'
+{"realTimeData": [{"stationId": "S1", "sendTime": "2025-11-04T10:00:00Z", "gunPower": {"gunNo": ["01"], "outputPowerPerGunMax": [60]}}]}
+END
+check "generate a Python module" has cluster-config/pipeline.json alone analytics modules new peak_power
+check "a module sees the packages of the environment" sees_the_environment
+check "the package finds the program" has "{'stationId'" \
+  alone python -c 'from analytics_actors.examples import examples; print(next(examples("peak_power", "records.jsonl")).input)'
+check "the nodes of the demo use the environment" has "ok     peak_power was called" alone analytics demo --duration 3s --stations 20 --nodes 2
+if [ -e "$root/.git" ]; then
+  check "install from a Git URL, and run the demo" from_git
+else
+  echo "skipped  Git URL: this folder is not a git checkout"
+fi
+exit "$failed"

@@ -1,0 +1,110 @@
+"""Builds the wheel that contains the package analytics_actors and the self-contained program.
+
+pack.sh runs this file with a runtime and an output folder. For pip, the file is a build backend (PEP 517) without dependencies.
+"""
+
+from __future__ import annotations
+
+import base64
+import csv
+import hashlib
+import io
+import json
+import platform
+import re
+import stat
+import subprocess
+import sys
+import tempfile
+import zipfile
+from pathlib import Path
+from typing import Any, Dict, Iterator, Mapping, Optional, Tuple
+
+from wheel_tags import platform_tag, python_version
+
+ROOT = Path(__file__).resolve().parents[2]
+PACKAGE = "analytics_actors"
+RUNTIMES = {
+    ("Linux", "x86_64"): "linux-x64", ("Linux", "aarch64"): "linux-arm64", ("Darwin", "x86_64"): "osx-x64", ("Darwin", "arm64"): "osx-arm64",
+}
+
+# The manual, the service scripts, and native libraries that are never loaded. They need musl, LTTng or a newer system than the other files.
+OMITTED = ("docs/", "deploy/", "alpine-librdkafka.", "libcoreclrtraceptprovider.", "liblmdb.")
+
+
+class UnsupportedOperation(Exception):
+    """Tells a build frontend to build the wheel directly."""
+
+
+def build_wheel(wheel_directory: str, config_settings: Optional[Mapping[str, Any]] = None, metadata_directory: Optional[str] = None) -> str:
+    """Build the wheel for this machine, and return its file name."""
+    runtime = RUNTIMES.get((platform.system(), platform.machine()))
+    if runtime is None:
+        sys.exit(f"Analytics.Actors has no wheel for {platform.system()} on {platform.machine()}. On Windows, install it in WSL 2.")
+    return build(runtime, Path(wheel_directory)).name
+
+
+def build_sdist(sdist_directory: str, config_settings: Optional[Mapping[str, Any]] = None) -> str:
+    raise UnsupportedOperation("The version comes from Git, so there is no source distribution. Build the wheel in a clone.")
+
+
+def build(runtime: str, output: Path) -> Path:
+    with tempfile.TemporaryDirectory() as folder:
+        # The script has printed the reason for a failure.
+        if subprocess.run([str(ROOT / "deploy/scripts/build.sh"), "--runtime", runtime, "--output", folder]).returncode != 0:
+            sys.exit(1)
+        return write_wheel(Path(folder), runtime, output)
+
+
+def write_wheel(program: Path, runtime: str, output: Path) -> Path:
+    """Write the wheel for a program that build.sh has built, and return its path."""
+    files = {path.relative_to(program).as_posix(): path for path in sorted(program.rglob("*")) if path.is_file()}
+    files = {name: path for name, path in files.items() if not name.startswith(OMITTED)}
+    version = python_version(_program_version(program))
+    tag = f"py3-none-{platform_tag(runtime, files.values())}"
+    info = f"{PACKAGE}-{version}.dist-info"
+    wheel = output / f"{PACKAGE}-{version}-{tag}.whl"
+    record = io.StringIO()
+    rows = csv.writer(record, lineterminator="\n")
+    with zipfile.ZipFile(wheel, "w") as archive:
+        for name, content, is_executable in _entries(files, info, version, tag):
+            _add(archive, name, content, is_executable)
+            digest = base64.urlsafe_b64encode(hashlib.sha256(content).digest()).rstrip(b"=").decode()
+            rows.writerow([name, f"sha256={digest}", len(content)])
+        rows.writerow([f"{info}/RECORD", "", ""])
+        _add(archive, f"{info}/RECORD", record.getvalue().encode(), False)
+    return wheel
+
+
+def _program_version(program: Path) -> str:
+    libraries = json.loads((program / "analytics.deps.json").read_text(encoding="utf-8"))["libraries"]
+    return str(next(name for name in libraries if name.startswith("analytics/")).split("/")[1])
+
+
+def _entries(files: Dict[str, Path], info: str, version: str, tag: str) -> Iterator[Tuple[str, bytes, bool]]:
+    """Yield the name and the content of each file, and whether it is executable."""
+    source = ROOT / "src/python" / PACKAGE
+    for path in [*sorted(source.glob("*.py")), source / "py.typed"]:
+        yield f"{PACKAGE}/{path.name}", re.sub(rb'(?m)^__version__ = ".*"', f'__version__ = "{version}"'.encode(), path.read_bytes()), False
+    for name, path in files.items():
+        yield f"{PACKAGE}/bin/{name}", path.read_bytes(), bool(path.stat().st_mode & stat.S_IXUSR)
+    texts = {
+        "METADATA": (
+            f"Metadata-Version: 2.1\nName: analytics-actors\nVersion: {version}\nSummary: A Kafka stream processor for EV charging data\n"
+            "Requires-Python: >=3.9\nClassifier: License :: OSI Approved :: Apache Software License\nClassifier: Typing :: Typed\n"),
+        "WHEEL": f"Wheel-Version: 1.0\nGenerator: wheel_builder\nRoot-Is-Purelib: false\nTag: {tag}\n",
+        "entry_points.txt": f"[console_scripts]\nanalytics = {PACKAGE}.program:main\n",
+        "LICENSE": (ROOT / "LICENSE").read_text(encoding="utf-8"),
+    }
+    for name, text in texts.items():
+        yield f"{info}/{name}", text.encode(), False
+
+
+def _add(archive: zipfile.ZipFile, name: str, content: bytes, is_executable: bool) -> None:
+    entry = zipfile.ZipInfo(name)
+    entry.external_attr = (stat.S_IFREG | (0o755 if is_executable else 0o644)) << 16
+    archive.writestr(entry, content, zipfile.ZIP_DEFLATED)
+
+
+if __name__ == "__main__":
+    print(build(sys.argv[1], Path(sys.argv[2])))

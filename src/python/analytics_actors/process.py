@@ -1,0 +1,90 @@
+"""Prepares the operating system process of a worker. Every call that only Linux has comes with a fallback, so that workers also run on macOS."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import signal
+import time
+from typing import Collection
+
+PR_SET_PDEATHSIG = 1
+WATCH_INTERVAL_SECONDS = 1.0
+
+# The limit on open files may be in the billions, and a node's descriptors are far below this number.
+DESCRIPTORS_MAX = 1 << 16
+
+
+def prepare(terminal: Collection[int]) -> None:
+    """Detach the worker from the node's resources and signals. ``terminal`` has the descriptors of a debugger, and is usually empty."""
+    _close_inherited({0, 1, 2, *terminal})
+    _yield_to_node()
+    # Ctrl-C in the node's terminal is meant for the node, which then stops its workers. A debugger can read the terminal only in the node's group.
+    if not terminal:
+        os.setpgid(0, 0)
+    # A service manager sends SIGTERM to all processes of the node at once.
+    signal.signal(signal.SIGTERM, lambda *_: None)
+    if not _request_death_signal():
+        _start_watchdog()
+
+
+def _close_inherited(kept: Collection[int]) -> None:
+    """Close the connections that the node's native libraries leave open in child processes. A worker would keep them alive."""
+    for descriptor in _open_descriptors():
+        if descriptor not in kept:
+            with contextlib.suppress(OSError):
+                os.close(descriptor)
+
+
+def _open_descriptors() -> Collection[int]:
+    for folder in "/proc/self/fd", "/dev/fd":
+        with contextlib.suppress(OSError):
+            return [int(name) for name in os.listdir(folder)]
+    return range(DESCRIPTORS_MAX)
+
+
+def _yield_to_node() -> None:
+    """Give the node priority for the processor. On Linux, also make the out-of-memory killer prefer this process."""
+    with contextlib.suppress(OSError):
+        os.nice(5)
+    with contextlib.suppress(OSError, ValueError), open("/proc/self/oom_score_adj", "r+") as score:
+        current = int(score.read())
+        score.seek(0)
+        score.write(str(min(1000, current + 500)))
+
+
+def _request_death_signal() -> bool:
+    """Ask Linux to kill this process when the node ends. A module that holds the interpreter lock would never see the end of the pipe."""
+    try:
+        import ctypes
+
+        return bool(ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL) == 0)
+    except (ImportError, OSError, AttributeError):
+        return False
+
+
+def _start_watchdog() -> None:
+    """Start a process that kills this one when the node ends. It is a grandchild, so a module that waits for its children does not see it."""
+    node, worker = os.getppid(), os.getpid()
+    child = os.fork()
+    if child:
+        os.waitpid(child, 0)
+        return
+    try:
+        if os.fork() == 0:
+            signal.signal(signal.SIGINT, signal.SIG_IGN)
+            _close_inherited(())
+            while _exists(node) and _exists(worker):
+                time.sleep(WATCH_INTERVAL_SECONDS)
+            if not _exists(node):
+                os.kill(worker, signal.SIGKILL)
+    finally:
+        os._exit(0)
+
+
+def _exists(process: int) -> bool:
+    try:
+        os.kill(process, 0)
+    except ProcessLookupError:
+        return False
+    return True
