@@ -103,8 +103,7 @@ internal sealed class ReaderMachine : IDisposable
     // No environment variable sets the broker's port, so this script adds the option.
     private void WriteLauncher(string path)
     {
-        var program = Venv is not null ? $"'{Venv}/bin/analytics'"
-            : $"dotnet '{Path.Combine(AppContext.BaseDirectory, "analytics.dll")}'";
+        var program = Venv is not null ? $"'{Venv}/bin/analytics'" : AnalyticsProcess.ShellCommand;
         File.WriteAllText(path, $"""
             #!/bin/sh
             [ "$1" != broker ] || set -- "$@" --port {brokerPort.Number}

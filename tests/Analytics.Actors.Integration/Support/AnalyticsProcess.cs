@@ -36,6 +36,9 @@ internal sealed class AnalyticsProcess : IDisposable
     private static string Tested =>
         Environment.GetEnvironmentVariable("ANALYTICS_TEST_PROGRAM") is { Length: > 0 } installed ? installed : Built("analytics.dll");
 
+    /// <summary>The tested program as a shell runs it.</summary>
+    public static string ShellCommand => Tested.EndsWith(".dll", StringComparison.Ordinal) ? $"dotnet '{Tested}'" : $"'{Tested}'";
+
     public string Output
     {
         get { lock (gate) return string.Join('\n', output); }
