@@ -39,6 +39,12 @@ internal static class ConfigurationFile
     /// <summary>Reads a JSON configuration file and normalizes its quotes, commas and whitespace.</summary>
     public static string? ReadJson(string file, ConfigurationProblems problems)
     {
+        if (!Path.Exists(file))
+        {
+            problems.Add("(file)", "", "does not exist. Check the path, or run \"analytics config init\" to create a pipeline and a node configuration");
+            return null;
+        }
+
         if (ReadText(file, problems) is not { } text) return null;
         try
         {

@@ -65,6 +65,8 @@ internal static class CommandRoot
             {
                 EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = error, MinTimeout = context.MinTimeout,
             };
+            if (parsed.Action == parsed.CommandResult.Command.Action && ProjectFiles.NoteFor(parsed) is { } note)
+                await error.WriteLineAsync(HelpText.AsTyped(note)).ConfigureAwait(false);
             return await parsed.InvokeAsync(invocation, stop).ConfigureAwait(false);
         }
         catch (BadArgumentsException refused)
@@ -122,7 +124,7 @@ internal static class CommandRoot
             ([new DeadLetterCommands(context).Command()], "Inspect, replay or discard dead letters."),
             ([new PositionCommands(context).Command()], "Show or reset the read offsets of topics."));
         root.AddSection("set up",
-            ([Config(context)], "Check, plan, apply or import a configuration."),
+            ([Config(context)], "Create, check, apply or import a configuration."),
             ([Store()], "Inspect, back up, restore or reshard the store."),
             ([FromWorkshop("bench")], "Run benchmarks on this machine."),
             ([CompletionCommand.Command()], "Print a shell completion script."));
@@ -344,7 +346,7 @@ internal static class CommandRoot
         var running = new ConfigCommands(context);
         return new Command("config", "Manage the pipeline and the node configuration.")
         {
-            check, new SuggestCommand().Command(), ConfigImportCommand(), running.Plan(), running.Apply(), running.Show(),
+            ProjectFiles.InitCommand(), check, new SuggestCommand().Command(), ConfigImportCommand(), running.Plan(), running.Apply(), running.Show(),
         };
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.Terminal;
 
@@ -49,6 +50,42 @@ public sealed class ProjectFolderTests : IDisposable
         var (code, output) = await RunAsync("node");
         code.ShouldBe(2, output);
         output.ShouldContain("pipeline.json: topics.T.windw");
+    }
+
+    [Theory]
+    [Trait("Tier", "Full")]
+    [InlineData("config check")]
+    [InlineData("config plan pipeline.json")]
+    [InlineData("node --config node.json")]
+    [InlineData("trace --records absent.jsonl")]
+    [InlineData("trace --records absent.jsonl --pipeline pipeline.json")]
+    [InlineData("modules try mine --records absent.jsonl")]
+    [InlineData("export --module mine --records absent.jsonl --out -")]
+    [InlineData("evaluate --module mine --records absent.jsonl")]
+    public async Task A_command_without_its_files_names_the_command_that_creates_them(string command) =>
+        (await RunAsync(command.Split(' '))).Output.ShouldContain("run \"analytics config init\"");
+
+    [Theory]
+    [Trait("Tier", "Full")]
+    [InlineData(null, "cluster-config/pipeline.json: 22 topics")]
+    [InlineData("--ocpp", "10 modules")]
+    public async Task Init_creates_a_valid_project(string? option, string summary)
+    {
+        (await RunAsync(["config", "init", .. option is null ? [] : (string[])[option]])).Code.ShouldBe(0);
+        var (code, output) = await RunAsync("config", "check");
+        code.ShouldBe(0, output);
+        output.ShouldContain(summary);
+        output.ShouldNotContain("config init");
+    }
+
+    [Fact]
+    public async Task Init_keeps_an_existing_pipeline_in_use()
+    {
+        await File.WriteAllTextAsync(Path.Combine(folder, "pipeline.json"), """{ "topics": { "MINE": {} }, "modules": {} }""");
+        (await RunAsync("config", "init")).Output.ShouldStartWith("Kept pipeline.json");
+        var options = NodeConfiguration.Read(Path.Combine(folder, InputFiles.NodeConfigPath), new Dictionary<string, string>(), []).Options!;
+        InputFiles.Pipeline(options.Pipeline).Topics.Keys.ShouldBe(["MINE"]);
+        options.Code.Folders.ShouldBe([Path.Combine(folder, "modules")]);
     }
 
     public void Dispose() => Directory.Delete(folder, true);

@@ -15,8 +15,6 @@ internal static class ModuleScaffold
 {
     private const string Topic = "SCHEDULE-STATION-REALTIME-DATA";
 
-    private static readonly string[] ShippedFiles = [InputFiles.NodeConfigPath, "cluster-config/node.schema.json", "cluster-config/pipeline.schema.json"];
-
     private static readonly string Version =
         typeof(ModuleScaffold).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
@@ -29,9 +27,7 @@ internal static class ModuleScaffold
         var pipelineFile = named ?? InputFiles.LocalPipeline;
         if (pipelineFile is not null) return Write(name, language, isVectorized, pipelineFile, pipelineFile);
         var written = Write(name, language, isVectorized, InputFiles.ShippedPipeline, InputFiles.PipelinePath);
-        foreach (var file in ShippedFiles.Where(file => !File.Exists(file)))
-            File.WriteAllText(file, File.ReadAllText(Path.Combine(AppContext.BaseDirectory, file)));
-
+        ProjectFiles.AddNodeFiles();
         return $"Created {InputFiles.PipelinePath} (topics and modules) and {InputFiles.NodeConfigPath} (a local node).\n{written}";
     }
 

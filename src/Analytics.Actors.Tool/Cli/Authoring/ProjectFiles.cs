@@ -1,0 +1,67 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Demo.Ocpp;
+
+namespace Analytics.Actors.Tool.Cli.Authoring;
+
+/// <summary>Creates the pipeline and the node configuration of a project folder, and tells users of a folder without them how to do so.</summary>
+internal static class ProjectFiles
+{
+    private static readonly string[] NodeFiles = [InputFiles.NodeConfigPath, "cluster-config/node.schema.json", "cluster-config/pipeline.schema.json"];
+
+    public static Command InitCommand()
+    {
+        var ocpp = new Option<bool>("--ocpp") { Description = "Create the pipeline for OCPP chargers instead of the sample pipeline." };
+        var command = new Command("init", "Create a pipeline and a node configuration in the current folder. Existing files are kept.") { ocpp };
+        command.SetAction(parse =>
+        {
+            var output = parse.InvocationConfiguration.Output;
+            var existing = InputFiles.LocalPipeline;
+            if (existing is not null && parse.GetValue(ocpp))
+                throw new BadArgumentsException($"{existing} already exists. To get the OCPP pipeline, run the command in an empty folder.");
+            Directory.CreateDirectory(Path.GetDirectoryName(InputFiles.PipelinePath)!);
+            if (existing is null)
+                File.WriteAllText(InputFiles.PipelinePath, File.ReadAllText(parse.GetValue(ocpp) ? OcppDemo.PipelineFile : InputFiles.ShippedPipeline));
+            output.WriteLine($"{(existing is null ? "Created" : "Kept")} {existing ?? InputFiles.PipelinePath} (topics and modules).");
+            output.WriteLine($"{(File.Exists(InputFiles.NodeConfigPath) ? "Kept" : "Created")} {InputFiles.NodeConfigPath} (a local node).");
+            AddNodeFiles();
+        });
+        return command;
+    }
+
+    /// <summary>Creates the node configuration for the folder's pipeline, and the schemas for editors. Existing files are kept.</summary>
+    public static void AddNodeFiles()
+    {
+        foreach (var file in NodeFiles.Where(file => !File.Exists(file)))
+        {
+            var text = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, file));
+            // The paths of a node configuration are relative to its own folder.
+            if (file == InputFiles.NodeConfigPath && InputFiles.LocalPipeline != InputFiles.PipelinePath)
+            {
+                text = text.Replace("\"pipeline.json\"", "\"../pipeline.json\"", StringComparison.Ordinal)
+                    .Replace("[\"modules\"]", "[\"../modules\"]", StringComparison.Ordinal);
+            }
+
+            File.WriteAllText(file, text);
+        }
+    }
+
+    /// <summary>Returns a note if the command is about to run the shipped pipeline because the user has none. Otherwise it returns null.</summary>
+    public static string? NoteFor(ParseResult parse)
+    {
+        var given = parse.CommandResult.Children.OfType<OptionResult>().Where(option => !option.Implicit).Select(option => option.Option.Name).ToList();
+        var usesLocalPipeline = string.Join(' ', HelpText.Names(parse.CommandResult.Command)) switch
+        {
+            "node" or "broker" or "trace" or "config check" => true,
+            "modules try" => !given.Contains("--at") || given.Contains("--records"),
+            "export" or "evaluate" => given.Contains("--records"),
+            _ => false,
+        };
+        return usesLocalPipeline && InputFiles.LocalPipeline is null && !given.Intersect(["--pipeline", "--config", "--set"]).Any()
+            && NodeConfiguration.Read(null, NodeConfiguration.ProcessEnvironment(), []).Options?.Pipeline == InputFiles.ShippedPipeline
+                ? "This folder has no pipeline, so the sample pipeline is used. To copy it here, run \"analytics config init\". "
+                    + "To generate a pipeline for your own records, run \"analytics config suggest FILE --write pipeline.json\"."
+                : null;
+    }
+}
