@@ -22,7 +22,7 @@ Usage: pack.sh [--output FOLDER] [--runtime RUNTIME]
   --runtime  Build the tools and the wheel for one platform only [default: all of $all]
 
 The version comes from the latest tag, such as v1.2.3. Set MinVerVersionOverride=1.2.3 to override it. To install the program, run one of:
-  pip install --no-index --pre --find-links FOLDER analytics-actors
+  pip install FOLDER/analytics_actors-*-manylinux_*_x86_64.whl    # or the wheel of your platform
   dotnet tool install -g Analytics.Actors.Tool --prerelease --source FOLDER
 END
 }

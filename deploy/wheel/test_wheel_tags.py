@@ -14,8 +14,8 @@ def tag_of(runtime, *contents):
         return platform_tag(runtime, paths)
 
 
-def mach_o(major):
-    other, build_version = struct.pack("<II8x", 0x19, 16), struct.pack("<IIII8x", 0x32, 24, 1, major << 16)
+def mach_o(major, minor=0):
+    other, build_version = struct.pack("<II8x", 0x19, 16), struct.pack("<IIII8x", 0x32, 24, 1, major << 16 | minor << 8)
     return MACH_O + struct.pack("<12xI12x", 2) + other + build_version
 
 
@@ -34,3 +34,4 @@ class WheelTagsTest(unittest.TestCase):
 
     def test_takes_the_newest_macos_of_the_native_files(self):
         self.assertEqual("macosx_14_0_arm64", tag_of("osx-arm64", mach_o(12), mach_o(14), b"text"))
+        self.assertEqual("macosx_14_0_x86_64", tag_of("osx-x64", mach_o(12), mach_o(13, 3)))

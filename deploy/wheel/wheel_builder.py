@@ -9,7 +9,6 @@ import base64
 import csv
 import hashlib
 import io
-import json
 import platform
 import re
 import stat
@@ -60,10 +59,13 @@ def write_wheel(program: Path, runtime: str, output: Path) -> Path:
     """Write the wheel for a program that build.sh has built, and return its path."""
     files = {path.relative_to(program).as_posix(): path for path in sorted(program.rglob("*")) if path.is_file()}
     files = {name: path for name, path in files.items() if not name.startswith(OMITTED)}
-    version = python_version(_program_version(program))
+    version = python_version(_product_version())
     tag = f"py3-none-{platform_tag(runtime, files.values())}"
     info = f"{PACKAGE}-{version}.dist-info"
     wheel = output / f"{PACKAGE}-{version}-{tag}.whl"
+    # pip refuses a pattern that matches several versions.
+    for earlier in output.glob(f"{PACKAGE}-*-{tag}.whl"):
+        earlier.unlink()
     record = io.StringIO()
     rows = csv.writer(record, lineterminator="\n")
     with zipfile.ZipFile(wheel, "w") as archive:
@@ -76,9 +78,10 @@ def write_wheel(program: Path, runtime: str, output: Path) -> Path:
     return wheel
 
 
-def _program_version(program: Path) -> str:
-    libraries = json.loads((program / "analytics.deps.json").read_text(encoding="utf-8"))["libraries"]
-    return str(next(name for name in libraries if name.startswith("analytics/")).split("/")[1])
+def _product_version() -> str:
+    """Ask MinVer, which also gives the NuGet packages their version."""
+    command = ["dotnet", "msbuild", "src/Analytics.Actors.Tool", "-target:MinVer", "-getProperty:MinVerVersion"]
+    return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
 
 
 def _entries(files: Dict[str, Path], info: str, version: str, tag: str) -> Iterator[Tuple[str, bytes, bool]]:

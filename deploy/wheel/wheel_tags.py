@@ -36,8 +36,8 @@ def platform_tag(runtime: str, files: Iterable[Path]) -> str:
     major, minor = max(version for path in files for version in find(path.read_bytes()))
     if system == "linux":
         return f"manylinux_{major}_{minor}_{'x86_64' if processor == 'x64' else 'aarch64'}"
-    # From macOS 11 on, pip accepts only major versions.
-    return f"macosx_{max(major, 11)}_0_{'x86_64' if processor == 'x64' else 'arm64'}"
+    # From macOS 11 on, pip accepts only major versions, so a minor version is rounded up.
+    return f"macosx_{major + 1 if minor else major}_0_{'x86_64' if processor == 'x64' else 'arm64'}"
 
 
 def _glibc_versions(content: bytes) -> Iterator[Version]:

@@ -1,4 +1,5 @@
 using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration;
 
@@ -9,7 +10,7 @@ public sealed class DebuggerTests : IDisposable
 
     // Runs a shell command in a pseudo-terminal. Each further argument is typed when the prompt appears. "TEXT>KEYS" waits for another text.
     private const string Terminal = """
-        import os, pty, sys
+        import os, pty, sys, termios
         child, terminal = pty.fork()
         if child == 0:
             os.execvp("sh", ["sh", "-c", sys.argv[1]])
@@ -20,12 +21,13 @@ public sealed class DebuggerTests : IDisposable
             except OSError:
                 text = ""
             if not text:
+                assert termios.tcgetattr(terminal)[3] & termios.ECHO, "the terminal has no echo"
                 sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) if not steps else f"no prompt for {steps}")
             print(text, end="", flush=True)
             unread += text
             if steps and (steps[0][0] or "(Pdb) ") in unread:
                 keys, unread = steps.pop(0)[2], ""
-                os.write(terminal, (keys if keys == "\x03" else keys + "\n").encode())
+                os.write(terminal, (keys if "\x03" in keys else keys + "\n").encode())
         """;
 
     private readonly TestFolder folder = new();
@@ -82,6 +84,30 @@ public sealed class DebuggerTests : IDisposable
         output.ShouldContain("m raised KeyboardInterrupt");
     }
 
+    [Fact]
+    public async Task Control_C_shows_where_an_async_call_waits() => (await DebugAsync(1, """
+        import asyncio
+        async def f(station_id, module_input):
+            asyncio.get_running_loop().call_soon(print, "waiting")
+            await asyncio.Event().wait()
+        """, [$"waiting>{ControlC}", "q"])).ShouldContain("CancelledError (m.py:4");
+
+    [Fact]
+    public async Task A_command_that_is_stopped_at_the_prompt_restores_the_terminal() => (await DebugAsync(1, """
+        import os, signal
+        def f(station_id, module_input):
+            signal.signal(signal.SIGINT, lambda *_: os.kill(os.getppid(), signal.SIGTERM))
+            breakpoint()
+        """, [ControlC])).ShouldContain("interrupted by a signal");
+
+    [Fact]
+    public async Task A_call_that_crashes_is_not_repeated()
+    {
+        var output = await DebugAsync(1, "import os\ndef f(station_id, module_input):\n    print('called')\n    os._exit(3)", []);
+        output.Split("called").Length.ShouldBe(2);
+        output.ShouldContain("exited with code 3");
+    }
+
     public void Dispose() => folder.Dispose();
 
     private async Task<string> DebugAsync(int exitCode, string code, string[] typed, string records = "--records records.jsonl", string keys = "")
@@ -93,7 +119,7 @@ public sealed class DebuggerTests : IDisposable
             """);
         await File.WriteAllLinesAsync(folder.File("records.jsonl"), Enumerable.Range(1, 3).Select(kw => $$"""{"stationId": "S1", "kw": {{kw}}}"""));
         var command = $"exec {AnalyticsProcess.ShellCommand} modules try m --debug {records}";
-        using var terminal = AnalyticsProcess.Start(folder.Path, [("TERM", "dumb")], ["-c", Terminal, command, .. typed], program: "python3");
+        using var terminal = AnalyticsProcess.Start(folder.Path, [("TERM", "dumb"), ("PYTHONBREAKPOINT", "pdb.set_trace")], ["-c", Terminal, command, .. typed], program: "python3");
         (await terminal.ExitAsync(Waiting.Timeout)).ShouldBe(exitCode, terminal.State());
         terminal.Errors.ShouldBeEmpty(terminal.State());
         return terminal.Output;

@@ -41,7 +41,7 @@ internal static class ConfigurationFile
     {
         if (!Path.Exists(file))
         {
-            problems.Add("(file)", "", "does not exist. Check the path, or run \"analytics config init\" to create a pipeline and a node configuration");
+            problems.Add("(file)", "", "does not exist. Check the path. For a new project, run \"analytics config init\"");
             return null;
         }
 

@@ -332,8 +332,9 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         if (call.IsDropped || call.IsTimedOut) Fail(call, "the call was canceled or has timed out");
         // Another call is known to be at fault.
         else if (slot.IsHung) return false;
-        // A group of several stations is split instead of repeated.
-        else if (call.Group is { Calls.Count: > 1 } || (call.IsSuspect && !(end == WorkerExit.Killed && ++call.Kills < MaxKills)))
+        // A group of several stations is split instead of repeated, and a debugged call runs only once.
+        else if (call.Group is { Calls.Count: > 1 } || limits.Terminal is not null
+            || (call.IsSuspect && !(end == WorkerExit.Killed && ++call.Kills < MaxKills)))
         {
             if (call.Group is { } group) group.HasCrashed = true;
             Fail(call, $"the worker process {(end == WorkerExit.Memory ? "ran out of memory" : "died")}: {how}");

@@ -163,7 +163,7 @@ internal sealed partial class WorkerProcess : IWorker
     {
         if (Interlocked.Exchange(ref hasEnded, 1) == 1) return;
         End();
-        // The worker leads its own process group, so this also kills the child processes that it left behind.
+        // Unless it is debugged, the worker leads its own process group. This kills the child processes that it left behind.
         if (ProcessId > 0)
         {
             _ = Signal(-ProcessId, KillSignal);

@@ -20,7 +20,7 @@ def attach(terminal_input: int, terminal_output: int) -> None:
 
 
 def skip_breakpoints(module: str) -> None:
-    """Without a terminal, pdb would fail the call. A debugger that PYTHONBREAKPOINT selects may not need a terminal."""
+    """Without a terminal, pdb would fail the call."""
     reported: Set[str] = set()
 
     def skip(*arguments: Any, **keywords: Any) -> None:
@@ -30,12 +30,15 @@ def skip_breakpoints(module: str) -> None:
             reported.add(place)
             print(f"Skipped breakpoint() at {place}. It stops only in the call that \"analytics modules try {module} --debug\" prints.", file=sys.stderr)
 
-    if not os.environ.get("PYTHONBREAKPOINT"):
+    if os.environ.get("PYTHONBREAKPOINT") != "0":
         sys.breakpointhook = skip
 
 
 def is_quit(failure: BaseException) -> bool:
     """Return True if pdb has raised the exception, because the user has quit or because it has no input."""
+    # From Python 3.14, pdb calls sys.exit instead of raising BdbQuit.
+    if isinstance(failure, SystemExit):
+        return any(frame.f_code.co_name == "do_quit" for frame, _ in traceback.walk_tb(failure.__traceback__))
     return isinstance(failure, getattr(sys.modules.get("bdb"), "BdbQuit", ()))
 
 

@@ -35,7 +35,7 @@ def describe(failure: BaseException, folders: List[str]) -> bytes:
         place += f"; {_import_remedy(failure.name or '', folders)}"
     line = " ".join(f"{type(failure).__name__}: {message}".split()) if message else type(failure).__name__
     if debugging.is_quit(failure):
-        remedy = "the debugger was quit" if debugging.is_attached() else "the debugger has no terminal. Run analytics modules try with --debug"
+        remedy = "the debugger was quit" if debugging.is_attached() else "pdb has no terminal. Use breakpoint() and analytics modules try --debug"
         return f"{line}{place}: {remedy}".encode("utf-8", "replace")
     if debugging.is_attached() and in_module and not isinstance(failure, SystemExit):
         debugging.post_mortem(failure, begin)

@@ -205,12 +205,27 @@ class MainThread:
             self._loop = module.loop or asyncio.new_event_loop()
 
     def begin(self, number: int, payload: bytes, state: bytes, trace: Optional[str] = None) -> None:
-        try:
-            returned = self._module.call(payload, state)
-            kind, reply = encode_reply(self._loop.run_until_complete(returned) if self._module.is_async else returned)
-        except BaseException as failure:
-            kind, reply = ERROR, describe(failure, self._folders)
+        if not self._module.is_async:
+            try:
+                kind, reply = encode_reply(self._module.call(payload, state))
+            except BaseException as failure:
+                kind, reply = ERROR, describe(failure, self._folders)
+        else:
+            task = self._loop.create_task(self._await(payload, state))
+            while not task.done():
+                try:
+                    self._loop.run_until_complete(task)
+                except KeyboardInterrupt:
+                    # The cancellation raises an exception at the place where the module waits.
+                    task.cancel()
+            kind, reply = task.result()
         self._channel.write(kind, number, reply)
+
+    async def _await(self, payload: bytes, state: bytes) -> Tuple[int, bytes]:
+        try:
+            return encode_reply(await self._module.call(payload, state))
+        except BaseException as failure:
+            return ERROR, describe(failure, self._folders)
 
     def cancel(self, number: int) -> None:
         """The call has ended before the message is read."""

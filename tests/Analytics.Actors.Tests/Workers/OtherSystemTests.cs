@@ -51,8 +51,8 @@ public sealed class OtherSystemTests : IDisposable
     [InlineData(false)]
     public async Task A_worker_that_holds_the_interpreter_lock_ends_with_its_killed_node(bool isLinux)
     {
-        // The script stands for the node. Its output ends when the worker and the watchdog have ended too.
-        await File.WriteAllTextAsync(Path.Combine(folder, "m.py"), "import re\nprint('busy')\nre.match('(a+)+b', 'a' * 99)\n");
+        // The script stands for the node. Its output ends when the worker has ended too. The alarm ends the worker of a failed test.
+        await File.WriteAllTextAsync(Path.Combine(folder, "m.py"), "import re, signal\nsignal.alarm(600)\nprint('busy')\nre.match('(a+)+b', 'a' * 99)\n");
         var definition = new JsonObject { ["folders"] = new JsonArray(folder), ["files"] = new JsonObject(), ["place"] = "m", ["sources"] = null };
         var start = new ProcessStartInfo(CodeOptions.DefaultPython,
         [

@@ -63,7 +63,7 @@ public sealed class TriedInputTests : IAsyncLifetime
 
     [Theory]
     [InlineData("breakpoint()", 0, "Skipped breakpoint() at m.py:2")]
-    [InlineData("import pdb; pdb.set_trace()", 1, "Run analytics modules try with --debug")]
+    [InlineData("import pdb; pdb.set_trace()", 1, "analytics modules try --debug")]
     public async Task A_breakpoint_without_a_debugger_names_the_option(string statement, int code, string advice)
     {
         var tried = await TryAsync($"def f(station_id, module_input):\n    {statement}\n    return {{}}", "");

@@ -15,15 +15,20 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 /// </summary>
 internal sealed partial class DebuggedModule : IAsyncDisposable
 {
-    private const int StandardInput = 0, StandardError = 2;
+    private const int StandardInput = 0, StandardError = 2, ImmediateChange = 0;
 
     private readonly SafeFileHandle input, output;
     private readonly LocalModules loaded;
+
+    // A struct termios, whose layout depends on the system. A worker that is killed at its prompt leaves the terminal without echo.
+    private readonly byte[] terminalModes = new byte[256];
+    private readonly bool isTerminal;
 
     private DebuggedModule(PipelineConfiguration pipeline, ModuleConfiguration module, CodeOptions code, bool readsStandardInput, TextWriter error)
     {
         input = readsStandardInput ? OpenTerminal() : Duplicate(StandardInput);
         output = Duplicate(StandardError);
+        isTerminal = tcgetattr((int)input.DangerousGetHandle(), terminalModes) == 0;
         var limits = new WorkerLimits(1, 1) { Terminal = new WorkerTerminal((int)input.DangerousGetHandle(), (int)output.DangerousGetHandle()) };
         var alone = new Dictionary<string, ModuleConfiguration> { [module.Name] = module with { Handler = null } };
         loaded = LocalModules.Load(pipeline with { Modules = alone }, code, error, _ => limits, _ => { });
@@ -61,6 +66,7 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await loaded.DisposeAsync().ConfigureAwait(false);
+        if (isTerminal) _ = tcsetattr((int)input.DangerousGetHandle(), ImmediateChange, terminalModes);
         input.Dispose();
         output.Dispose();
     }
@@ -85,4 +91,10 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int dup(int descriptor);
+
+    [LibraryImport("libc")]
+    private static partial int tcgetattr(int descriptor, [Out] byte[] modes);
+
+    [LibraryImport("libc")]
+    private static partial int tcsetattr(int descriptor, int when, [In] byte[] modes);
 }

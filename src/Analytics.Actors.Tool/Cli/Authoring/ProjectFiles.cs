@@ -58,10 +58,10 @@ internal static class ProjectFiles
             "export" or "evaluate" => given.Contains("--records"),
             _ => false,
         };
-        return usesLocalPipeline && InputFiles.LocalPipeline is null && !given.Intersect(["--pipeline", "--config", "--set"]).Any()
-            && NodeConfiguration.Read(null, NodeConfiguration.ProcessEnvironment(), []).Options?.Pipeline == InputFiles.ShippedPipeline
-                ? "This folder has no pipeline, so the sample pipeline is used. To copy it here, run \"analytics config init\". "
-                    + "To generate a pipeline for your own records, run \"analytics config suggest FILE --write pipeline.json\"."
-                : null;
+        if (!usesLocalPipeline || InputFiles.LocalPipeline is not null || given.Contains("--pipeline") || given.Contains("--config")) return null;
+        var settings = given.Contains("--set") ? parse.GetValue<string[]>("--set")! : [];
+        return NodeConfiguration.Read(null, NodeConfiguration.ProcessEnvironment(), settings).Options?.Pipeline != InputFiles.ShippedPipeline ? null
+            : "This folder has no pipeline, so the sample pipeline is used. To copy it here, run \"analytics config init\". "
+                + "To generate a pipeline for your own records, run \"analytics config suggest FILE --write pipeline.json\".";
     }
 }
