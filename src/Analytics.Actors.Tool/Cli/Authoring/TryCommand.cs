@@ -8,7 +8,6 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
-using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Offline;
 using Analytics.Actors.Tool.Cli.Processes;
 using Analytics.Actors.Tool.Cli.Rendering;
