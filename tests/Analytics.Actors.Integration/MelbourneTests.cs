@@ -88,14 +88,15 @@ public class MelbourneTests
         uploads.Select(upload => (upload.Topic, upload.BatchId)).ShouldBe(expected, ignoreOrder: true);
 
         var capacities = oracle.GridCapacities();
-        foreach (var upload in uploads)
+        Dictionary<string, ReadOnlyMemory<byte>> states = [];
+        foreach (var upload in uploads.OrderBy(upload => sources[upload.BatchId].Day))
         {
             var stations = sources[upload.BatchId].Stations;
             upload.Stations.Keys.ShouldBe(stations, ignoreOrder: true, upload.BatchId);
             upload.ExpectedCount.ShouldBe(stations.Count, upload.BatchId);
             upload.Revision.ShouldBe(1, upload.BatchId);
             if (upload.Topic == GuidanceTopic) CheckGuidance(upload);
-            else if (upload.Topic == LoadTopic) CheckLoad(upload, sources[upload.BatchId].Day, oracle, capacities);
+            else if (upload.Topic == LoadTopic) CheckLoad(upload, sources[upload.BatchId].Day, oracle, capacities, states);
             else CheckEvaluation(upload, sources[upload.BatchId], oracle);
         }
 
@@ -119,7 +120,9 @@ public class MelbourneTests
         }
     }
 
-    private static void CheckLoad(MelbourneUpload upload, int day, MelbourneOracle oracle, IReadOnlyDictionary<string, double> capacities)
+    // The module keeps earlier days in its private state, which must also survive the restart.
+    private static void CheckLoad(
+        MelbourneUpload upload, int day, MelbourneOracle oracle, IReadOnlyDictionary<string, double> capacities, Dictionary<string, ReadOnlyMemory<byte>> states)
     {
         var calendar = MelbourneOracle.Calendar(day);
         foreach (var (station, result) in upload.Stations)
@@ -132,8 +135,10 @@ public class MelbourneTests
                  "date": {{JsonSerializer.Serialize(calendar.Select(date => date.Date))}},
                  "isHoliday": {{JsonSerializer.Serialize(calendar.Select(date => date.IsHoliday ? 1 : 0))}},
                  "isWeekend": {{JsonSerializer.Serialize(calendar.Select(date => date.IsWeekend ? 1 : 0))}}}
-                """);
-            var expected = new LoadPrediction().Call(input, CancellationToken.None).Element()!.Value;
+                """, states.GetValueOrDefault(id));
+            var returned = new LoadPrediction().Call(input, CancellationToken.None);
+            states[id] = returned.State;
+            var expected = returned.Element()!.Value;
             var given = result.EnumerateObject().Where(field => field.Name != "station_id")
                 .ToDictionary(field => field.Name, field => field.Value.GetRawText());
             given.ShouldBe(expected.EnumerateObject().ToDictionary(field => field.Name, field => field.Value.GetRawText()),

@@ -8,12 +8,12 @@ namespace Analytics.Actors.Tests.Modules;
 /// <summary>Builds a module input from JSON text, and exposes its lists as numeric series.</summary>
 internal static class JsonInput
 {
-    public static ModuleInput Of(string json) => new(
+    public static ModuleInput Of(string json, ReadOnlyMemory<byte> state = default) => new(
         "S1", 1_680_307_200_000, [new TopicFragment("TOPIC", new JsonFragment(json))],
         new DataQuality
         {
             AvailableTopics = ["TOPIC"], MissingTopics = [], FailedTopics = [], TotalTopics = 1, AgeSeconds = [], Overwritten = [],
-        });
+        }) { State = state };
 
     /// <summary>Returns the result as a JSON element, or null if there is no result.</summary>
     public static JsonElement? Element(this ModuleResult result) =>
