@@ -11,26 +11,8 @@ namespace Analytics.Actors.Samples;
 /// <param name="WorkStates">Maps the work state code of a power module to its meaning. The default is <see cref="AssumedCodes.WorkStates"/>.</param>
 public sealed record EvaluationSettings(IReadOnlyDictionary<string, string>? TariffKinds = null, IReadOnlyDictionary<string, string>? WorkStates = null);
 
-/// <summary>
-/// The evaluation_model module. It computes a station's energy, gun utilisation, load evenness and revenue over the window of its grid, and the share
-/// of equipment that is currently working. It returns no result if the input has neither a grid nor equipment.
-/// </summary>
-/// <remarks>The result has the following fields. A field is null if its input is missing. A period is one row of the grid, P is the station's average
-/// power in that period (<see cref="StationGrid"/>), and d is the period's length in hours. <list type="bullet"> <item><c>windowFrom</c>,
-/// <c>windowTo</c>: the start of the first period and the end of the last, as text. <c>windowHours</c> = the number of periods with a known P, times
-/// d.</item> <item><c>energyKwh</c> = the sum of P x d over the periods with a known P.</item> <item><c>averagePowerKw</c> = energyKwh / windowHours.
-/// <c>peakPowerKw</c> = the largest P.</item> <item><c>peakToAverageRatio</c> = largest absolute power / average absolute power. It is null if no
-/// power flows.</item> <item><c>gunUtilisation</c> = gun-periods with an average power above 0 / all known gun-periods, from 0 to 1.</item>
-/// <item><c>timeUtilisation</c> = the time in the state <c>occupied</c> / the time in any known state, over all guns of the view <c>availability</c>.</item>
-/// <item><c>electricityRevenue</c> = the sum over all half hours of energy x the electricity fee of that position's kind. <c>serviceRevenue</c> uses
-/// the service fee, and <c>revenue</c> is the sum of both, in the currency of the fees. A period's energy is spread evenly over its half hours. The
-/// values are null if prices or times are missing, or if no half hour with energy has a price. They are 0 if there is no energy.</item>
-/// <item><c>pricedEnergyShare</c> = absolute energy with a price / absolute energy, from 0 to 1, or 1 if there is no energy. Below 1, the revenue is
-/// a lower bound.</item> <item><c>dcModulesAtWorkShare</c> = working power modules / all power modules of the hosts in <c>device_host_dcdc</c>. A
-/// module is working if its state is <see cref="AssumedCodes.Working"/>. If the code table does not know its state, a <c>dcPower</c> above 0 counts
-/// as working. A module with neither a known state nor a power is excluded.</item> <item><c>acHostsAtWorkShare</c> = hosts in <c>device_host_acdc</c>
-/// with <c>acPower</c> above 0 / hosts with a known power.</item> <item><c>equipmentAtWorkShare</c> = working units / known units, over both
-/// kinds.</item> <item><c>dcPowerKw</c>, <c>acPowerKw</c> = the sums of the known powers.</item> </list></remarks>
+/// <summary>The evaluation_model module. It computes a station's key figures over the window of its <see cref="StationGrid"/>.</summary>
+/// <remarks>docs/shipped-modules.md describes the inputs and the fields of the result.</remarks>
 public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousModule
 {
     public const string ModuleName = "evaluation_model";

@@ -4,11 +4,8 @@ using Analytics.Actors.Core.Modules;
 
 namespace Analytics.Actors.Samples;
 
-/// <summary>
-/// The load_prediction module. It forecasts the station's average power for each of the next 24 hours from its grid, the calendar and a longer history
-/// in its private state. Shorter periods are aggregated to hours. It returns no result if no hour has a value or the period does not divide an hour.
-/// </summary>
-/// <remarks>The method is <see cref="AnalogDays"/>. docs/shipped-modules.md describes the fields of the result.</remarks>
+/// <summary>The load_prediction module. It forecasts the station's average power for each of the next 24 hours.</summary>
+/// <remarks>The method is <see cref="AnalogDays"/>. docs/shipped-modules.md describes the inputs and the fields of the result.</remarks>
 public sealed class LoadPrediction : SynchronousModule
 {
     public const string ModuleName = "load_prediction";

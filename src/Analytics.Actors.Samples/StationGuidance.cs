@@ -8,23 +8,8 @@ namespace Analytics.Actors.Samples;
 /// <param name="GunStates">Maps the status codes of the gun topic to states. The values come from the pipeline's code table of the same name.</param>
 public sealed record GuidanceSettings(IReadOnlyDictionary<string, string>? GunStates = null);
 
-/// <summary>
-/// The station_guidance module. It scores how well this station can serve a driver who leaves now, from 0 (full) to 100 (free), and gives the
-/// reasons. It reads the state of the guns, the results of load_prediction and evaluation_model, and the latest charging orders. It returns no
-/// result if the states and both results are missing.
-/// </summary>
-/// <remarks><para><c>score</c> is the sum of the points of four <c>reasons</c>. Each reason is <c>{code, text, points}</c>, and they always appear in
-/// the order below. A reason with missing data gives half of its points and a code that ends in <c>-unknown</c>, so missing data moves the score
-/// towards the middle. <c>shareKnown</c> = the maximum points of the reasons with data / 100.</para> <list type="table"> <item><c>spare-power</c>, up
-/// to 40: 40 x (1 - L / C). L is the mean of <c>loadMean</c>, or else of <c>loadForecast</c>, over the next three hours.
-/// C is <c>gridCapacityKw</c> of load_prediction, or else
-/// <c>peakPowerKw</c> of evaluation_model. L / C is clamped to between 0 and 1. The reason is unknown if C is missing or not above 0.</item>
-/// <item><c>free-guns</c>, up to 30: 30 x the share of guns that are free and working, where a gun of unknown state counts half. Without states,
-/// it is 30 x (1 - <c>gunUtilisation</c>).</item> <item><c>idle-equipment</c>, up to 15: 15 x (1 -
-/// <c>equipmentAtWorkShare</c>).</item> <item><c>guns-just-freed</c>, up to 15: 5 for each gun in an order of <c>car_order</c> that has an
-/// <c>endChargeTime</c>. Such a gun became free in the latest second with orders. No orders give 0 points, and a missing <c>car_order</c> is
-/// unknown.</item> </list> Points are rounded to one decimal before they are summed. If every gun is occupied or down, a fifth reason,
-/// <c>no-free-gun</c>, takes all points away.</remarks>
+/// <summary>The station_guidance module. It scores how well the station can serve a driver who leaves now.</summary>
+/// <remarks>docs/shipped-modules.md describes the inputs, the result and the points of each reason.</remarks>
 public sealed class StationGuidance(GuidanceSettings? settings = null) : SynchronousModule
 {
     public const string ModuleName = "station_guidance";
