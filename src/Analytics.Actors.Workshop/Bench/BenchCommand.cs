@@ -9,6 +9,7 @@ using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Workshop.Bench.Fleet;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.ScaleOut;
 
@@ -21,7 +22,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
     {
         var names = new Argument<string[]>("SCENARIO") { Description = "Scenarios to run. [default: all]", Arity = ArgumentArity.ZeroOrMore };
         names.CompletionSources.Add(_ => scenarios.Select(scenario => new System.CommandLine.Completions.CompletionItem(scenario.Name)));
-        var runs = Number("--runs", "Number of runs per variant. The median is reported. [default: 5; 1 for scale-out]", 1, 1_000);
+        var runs = Number("--runs", "Number of runs per variant. The median is reported. [default: 5; 1 for fleet and scale-out]", 1, 1_000);
         var records = Number("--records", "Number of records per run. [default: depends on the scenario]", 1_000, 100_000_000);
         var stations = Number("--stations", "Maximum number of stations. [default: depends on the scenario]", 1, 10_000_000);
         var seconds = Number("--seconds", "Duration of a timed run, in seconds. [default: depends on the scenario]", 1, 86_400);
@@ -36,17 +37,18 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         var bootstrap = BootstrapOption.Create("BENCH_BOOTSTRAP", "an embedded broker");
         var program = new Option<FileInfo>("--program")
         {
-            Description = "Installed executable that the \"restart\" and \"wal\" scenarios measure. [default: this program]", HelpName = "FILE",
+            Description = "Installed executable that the \"fleet\", \"restart\" and \"wal\" scenarios measure. [default: this program]", HelpName = "FILE",
         };
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
         {
-            Description = "PostgreSQL database in which \"history\", \"scale-out\" and \"wal\" use a temporary schema. [default: SQLite only]",
+            Description = "PostgreSQL database in which \"fleet\", \"history\", \"scale-out\" and \"wal\" use a temporary schema. [default: SQLite only]",
             HelpName = "URL",
         };
         var cases = new Option<string>("--cases")
         {
-            Description = $"Comma-separated cases of the \"scale-out\" scenario: {ScaleOutCase.Names}. [default: all]", HelpName = "LIST",
+            Description = $"Comma-separated cases of \"fleet\" ({FleetCase.Names}) or \"scale-out\" ({ScaleOutCase.Names}). [default: all]",
+            HelpName = "LIST",
         };
         var build = new Option<FileInfo>("--node-build")
         {
@@ -81,15 +83,18 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
                 NodeBuild = parse.GetValue(build)?.FullName,
                 Cases = parse.GetValue(cases),
             };
-            // An unknown case is refused before any scenario has run.
-            _ = ScaleOutCase.Select(options.Cases);
+            var chosen = Chosen(parse.GetValue(names) ?? []);
+            // An unknown case is refused before any scenario has run. Beside "scale-out", --cases applies only to that scenario.
+            if (chosen.Any(scenario => scenario is FleetScenario) && !chosen.Any(scenario => scenario is ScaleOutScenario)) FleetCase.Check(options.Cases);
+            else _ = ScaleOutCase.Select(options.Cases);
             return RunAsync(
-                Chosen(parse.GetValue(names) ?? []), options, parse.GetResult(json) is not null, parse.GetValue(json), parse.GetValue(check), output,
+                chosen, options, parse.GetResult(json) is not null, parse.GetValue(json), parse.GetValue(check), output,
                 parse.InvocationConfiguration.Error, cancellation);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics bench
+              analytics bench fleet --bootstrap localhost:9092 --postgres postgres://localhost/bench
               analytics bench mix --runs 9
               analytics bench latency --seconds 30 --json latency.json
               analytics bench scale-out --cases unkeyed-1,unkeyed-4

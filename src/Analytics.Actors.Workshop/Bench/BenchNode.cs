@@ -59,28 +59,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     public async Task JoinAsync(BenchBroker broker, string group, string pipeline, JsonObject? settings, CancellationToken cancellation)
     {
         var own = Directory.CreateDirectory(Path.Combine(folder, group)).FullName;
-        var pipelineFile = Path.Combine(own, "pipeline.json");
-        await File.WriteAllTextAsync(pipelineFile, broker.Translate(pipeline), cancellation).ConfigureAwait(false);
-        file = Path.Combine(own, "node.json");
-        var configuration = new JsonObject
-        {
-            ["group"] = group,
-            ["nodeId"] = "bench",
-            ["pipeline"] = pipelineFile,
-            ["kafka"] = new JsonObject
-            {
-                ["bootstrapServers"] = broker.Kafka.BootstrapServers,
-                ["consumer"] = new JsonObject(broker.Kafka.Consumer.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
-            },
-            ["shards"] = broker.Partitions,
-            ["store"] = new JsonObject { ["path"] = Path.Combine(own, "state.db") },
-            ["http"] = new JsonObject { ["port"] = 0 },
-            ["metrics"] = new JsonObject { ["port"] = 0 },
-            ["log"] = new JsonObject { ["format"] = "json" },
-        };
-        foreach (var (name, value) in settings ?? []) configuration[name] = value?.DeepClone();
-        Shards = (int)configuration["shards"]!;
-        await File.WriteAllTextAsync(file, configuration.ToJsonString(), cancellation).ConfigureAwait(false);
+        Shards = (int?)settings?["shards"] ?? broker.Partitions;
+        file = await new NodeFiles(broker.Kafka, group, Shards, broker.Translate(pipeline)).WriteAsync(own, settings, cancellation).ConfigureAwait(false);
         await RestartAsync(cancellation).ConfigureAwait(false);
     }
 

@@ -91,15 +91,21 @@ internal sealed class BenchProcess : IAsyncDisposable
     }
 
     /// <summary>Returns the CPU time of the running child processes, such as a node's Python workers. Returns 0 on systems other than Linux.</summary>
-    public double ChildProcessorSeconds()
+    public double ChildProcessorSeconds() => SumOfChildren(ProcessorSecondsOf);
+
+    /// <summary>Returns the resident memory of the running child processes. Returns 0 on systems other than Linux.</summary>
+    public long ChildResidentBytes() =>
+        (long)SumOfChildren(folder => long.Parse(File.ReadAllText($"{folder}/statm").Split(' ')[1], CultureInfo.InvariantCulture)) * Environment.SystemPageSize;
+
+    private double SumOfChildren(Func<string, double> read)
     {
-        var seconds = 0.0;
+        var sum = 0.0;
         foreach (var thread in OperatingSystem.IsLinux() ? Directory.GetDirectories($"/proc/{process.Id}/task") : [])
         {
             try
             {
                 var children = File.ReadAllText($"{thread}/children").Split(' ', StringSplitOptions.RemoveEmptyEntries);
-                seconds += children.Sum(child => ProcessorSecondsOf($"/proc/{child}"));
+                sum += children.Sum(child => read($"/proc/{child}"));
             }
             catch (IOException)
             {
@@ -107,7 +113,7 @@ internal sealed class BenchProcess : IAsyncDisposable
             }
         }
 
-        return seconds;
+        return sum;
     }
 
     /// <summary>Returns the CPU time of the process or thread that a folder of /proc describes.</summary>
@@ -124,6 +130,12 @@ internal sealed class BenchProcess : IAsyncDisposable
     {
         process.Refresh();
         return process.WorkingSet64;
+    }
+
+    public long PeakResidentBytes()
+    {
+        process.Refresh();
+        return process.PeakWorkingSet64;
     }
 
     /// <summary>Kills the process with SIGKILL.</summary>

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Workshop.Bench.Allocations;
+using Analytics.Actors.Workshop.Bench.Fleet;
 using Analytics.Actors.Workshop.Bench.History;
 using Analytics.Actors.Workshop.Bench.InProcess;
 using Analytics.Actors.Workshop.Bench.ScaleOut;
@@ -13,7 +14,7 @@ internal static class BenchScenarios
 {
     public static IReadOnlyList<IBenchScenario> All =>
     [
-        new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
+        new FleetScenario(), new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
         new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new HistoryScenario(), new RestartScenario(),
         new WalScenario(), new IdleScenario(), new ScaleOutScenario(), new ResultAllocationsScenario(), .. InProcessScenario.All,
     ];

@@ -52,7 +52,7 @@ internal sealed record BenchOptions
     /// <summary>Another build of this program that runs the nodes of the scale-out scenario, or null for this program.</summary>
     public string? NodeBuild { get; init; }
 
-    /// <summary>The comma-separated cases of the scale-out scenario, or null for all cases.</summary>
+    /// <summary>The comma-separated cases of the fleet or scale-out scenario, or null for all cases.</summary>
     public string? Cases { get; init; }
 
     /// <summary>A PostgreSQL database in which a scenario may create and drop a schema, or null to measure SQLite only.</summary>

@@ -74,6 +74,9 @@ internal sealed class WalMeter(NpgsqlDataSource database)
         }
     }
 
+    /// <summary>Returns all bytes that the server has ever written. It needs no start and no extension.</summary>
+    public Task<long> ServerBytesAsync(CancellationToken cancellation) => ScalarAsync<long>("SELECT (pg_current_wal_lsn() - '0/0')::bigint", cancellation);
+
     /// <summary>Returns the size of the stations' rows as the server stores them, without indexes and free space.</summary>
     public Task<long> StationBytesAsync(CancellationToken cancellation) => ScalarAsync<long>(
         "SELECT coalesce(sum(32 + pg_column_size(key) + pg_column_size(state)), 0) FROM entity WHERE kind IN (1, 2)", cancellation);

@@ -46,9 +46,10 @@ internal sealed class WalScenario : IBenchScenario
         await using var broker = DemoBroker.StartEmbedded(pipeline, DemoNodes);
         var meter = new WalMeter(connections);
         List<BenchFigure> figures;
-        await using (var node = new WalNode())
+        await using (var node = new DefaultNode())
         {
-            await node.StartAsync(broker, database.StoreSettings, options.Program, cancellation).ConfigureAwait(false);
+            var files = new NodeFiles(broker.Kafka, broker.Group, broker.Shards, broker.Pipeline.Text);
+            await node.StartAsync(files, database.StoreSettings, options.Program, cancellation).ConfigureAwait(false);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var sending = SendAsync(broker, fleet, stop.Token);
             try
@@ -67,7 +68,8 @@ internal sealed class WalScenario : IBenchScenario
         return [.. figures, Figure("stored state", (double)await meter.StationBytesAsync(cancellation).ConfigureAwait(false) / stations, "bytes/station")];
     }
 
-    private async Task<List<BenchFigure>> MeasureAsync(WalNode node, WalMeter meter, TimeSpan duration, IBenchProgress progress, CancellationToken cancellation)
+    private async Task<List<BenchFigure>> MeasureAsync(
+        DefaultNode node, WalMeter meter, TimeSpan duration, IBenchProgress progress, CancellationToken cancellation)
     {
         if (await meter.StartAsync(cancellation).ConfigureAwait(false) is { } refusal)
             progress.Report($"Measuring only the total, because the extension pg_walinspect is not available: {refusal}");

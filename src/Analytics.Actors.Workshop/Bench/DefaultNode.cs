@@ -2,13 +2,12 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Terminal;
 
-namespace Analytics.Actors.Workshop.Bench.Wal;
+namespace Analytics.Actors.Workshop.Bench;
 
-/// <summary>A node with default settings that runs the pipeline of a demo broker in its own process. Disposing it stops the node gracefully.</summary>
-internal sealed partial class WalNode : IAsyncDisposable
+/// <summary>A node with default settings that runs in its own process. Disposing it stops the node gracefully.</summary>
+internal sealed partial class DefaultNode : IAsyncDisposable
 {
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(120), PollInterval = TimeSpan.FromMilliseconds(200);
 
@@ -17,30 +16,14 @@ internal sealed partial class WalNode : IAsyncDisposable
     private BenchProcess? process;
     private Uri? metrics;
 
+    public BenchProcess Process => process!;
+
     /// <summary>Starts the node, and waits until it reads its topics.</summary>
     /// <param name="program">See <see cref="BenchOptions.Program"/>.</param>
-    public async Task StartAsync(DemoBroker broker, JsonObject store, string? program, CancellationToken cancellation)
+    public async Task StartAsync(NodeFiles files, JsonObject store, string? program, CancellationToken cancellation)
     {
-        var (pipeline, file) = (Path.Combine(folder.FullName, "pipeline.json"), Path.Combine(folder.FullName, "node.json"));
-        await File.WriteAllTextAsync(pipeline, broker.Pipeline.Text, cancellation).ConfigureAwait(false);
-        var configuration = new JsonObject
-        {
-            ["group"] = broker.Group,
-            ["nodeId"] = "bench",
-            ["pipeline"] = pipeline,
-            ["kafka"] = new JsonObject
-            {
-                ["bootstrapServers"] = broker.Kafka.BootstrapServers,
-                ["consumer"] = new JsonObject(broker.Kafka.Consumer.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
-            },
-            ["shards"] = broker.Shards,
-            ["store"] = store,
-            ["cluster"] = new JsonObject { ["host"] = "127.0.0.1", ["port"] = 0 },
-            ["http"] = new JsonObject { ["port"] = 0 },
-            ["metrics"] = new JsonObject { ["port"] = 0 },
-            ["log"] = new JsonObject { ["format"] = "json" },
-        };
-        await File.WriteAllTextAsync(file, configuration.ToJsonString(), cancellation).ConfigureAwait(false);
+        var settings = new JsonObject { ["store"] = store, ["cluster"] = new JsonObject { ["host"] = "127.0.0.1", ["port"] = 0 } };
+        var file = await files.WriteAsync(folder.FullName, settings, cancellation).ConfigureAwait(false);
         process = BenchProcess.StartOf(program, "node", "--config", file, SelfLauncher.UntilInputEnds);
         var started = await process.RequestAsync(
             null, line => line.Contains("\"HttpStarted\"", StringComparison.Ordinal), StartLimit, cancellation).ConfigureAwait(false);
@@ -65,11 +48,17 @@ internal sealed partial class WalNode : IAsyncDisposable
         return (Sum("records_fetched"), Sum("uploads"), (long)counters["checkpoints"]!, process.ProcessorSeconds());
     }
 
+    public Task<string> MetricsAsync(CancellationToken cancellation)
+    {
+        process!.ThrowIfExited();
+        return http.GetStringAsync(metrics, cancellation);
+    }
+
     /// <summary>Returns the total duration of all commits in seconds, and the cumulative buckets of their histogram.</summary>
     public async Task<(double Seconds, List<(double Limit, double Count)> Buckets)> CommitDurationsAsync(CancellationToken cancellation)
     {
         static double Number(Group group) => group.Value == "+Inf" ? double.PositiveInfinity : double.Parse(group.Value, CultureInfo.InvariantCulture);
-        var samples = CommitSample().Matches(await http.GetStringAsync(metrics, cancellation).ConfigureAwait(false))
+        var samples = CommitSample().Matches(await MetricsAsync(cancellation).ConfigureAwait(false))
             .ToLookup(sample => sample.Groups[1].Success, sample => sample.Groups);
         return (samples[false].Sum(sum => Number(sum[2])), [.. samples[true].Select(bucket => (Number(bucket[1]), Number(bucket[2])))]);
     }

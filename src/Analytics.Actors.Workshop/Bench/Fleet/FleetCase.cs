@@ -1,0 +1,36 @@
+using Analytics.Actors.Node.Configuration;
+using static System.FormattableString;
+
+namespace Analytics.Actors.Workshop.Bench.Fleet;
+
+/// <summary>One fleet that <c>bench fleet</c> measures.</summary>
+/// <param name="Name">The name for <c>--cases</c>.</param>
+/// <param name="WarmHours">The hours of history that fill the windows before the measurement.</param>
+internal sealed record FleetCase(string Name, int Chargers, int WarmHours = 0)
+{
+    public const int BacklogHours = 6;
+
+    /// <summary>The size of the fleet to which the goals apply.</summary>
+    public const int GoalChargers = 10_000;
+
+    public static IReadOnlyList<FleetCase> All { get; } = [new("small", 1_000), new("large", GoalChargers), new("week", 1_000, WarmHours: 168)];
+
+    public static string Names => string.Join(", ", All.Select(one => one.Name));
+
+    public string Label => Invariant($"{Chargers:N0} chargers{(WarmHours > 0 ? ", full week" : "")}");
+
+    /// <summary>The default time until the full hour. Two slow cores can produce and process the backlog in this time, and still measure live traffic.</summary>
+    public double DefaultSeconds => 90 + (Chargers * (0.02 + (WarmHours * 0.001)));
+
+    public static void Check(string? list)
+    {
+        if (list?.Split(',', StringSplitOptions.TrimEntries).Except(All.Select(one => one.Name)).FirstOrDefault() is { } unknown)
+            throw new BadArgumentsException($"--cases: unknown case \"{unknown}\". Available cases: {Names}.");
+    }
+
+    /// <summary>Returns the cases of <c>--cases</c>. With <c>--stations</c>, they have that number of chargers.</summary>
+    public static IEnumerable<FleetCase> Select(BenchOptions options) => All
+        .Where(one => options.Cases?.Split(',', StringSplitOptions.TrimEntries).Contains(one.Name) != false)
+        .Select(one => one with { Chargers = options.Stations ?? one.Chargers })
+        .DistinctBy(one => one.Label);
+}

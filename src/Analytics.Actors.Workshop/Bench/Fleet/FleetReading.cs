@@ -1,0 +1,32 @@
+using System.Globalization;
+
+namespace Analytics.Actors.Workshop.Bench.Fleet;
+
+/// <summary>The metrics of the node and the resources that it has used, at one time.</summary>
+/// <param name="Metrics">The lines of the Prometheus text format.</param>
+internal sealed record FleetReading(DateTimeOffset Time, double NodeSeconds, double WorkerSeconds, long WalBytes, string[] Metrics)
+{
+    public double ProcessorSeconds => NodeSeconds + WorkerSeconds;
+
+    public double Frames => Sum("fetched_records_total", FleetTraffic.Topic);
+
+    public double Calls => Sum("call_seconds_count");
+
+    public double Forecasts => Sum("call_seconds_count", "module=\"load_prediction\"");
+
+    /// <summary>The records that Kafka has acknowledged.</summary>
+    public double Uploads => Sum("produce_seconds_count");
+
+    /// <summary>The unprocessed frames, the pending calls, and the uploads that the result history has not stored.</summary>
+    public double PendingWork => Sum("lag_records") + Sum("owed_calls") + Sum("history_lag_records");
+
+    /// <summary>The series that show a failed call, a dead letter or a lost record. Any of them makes the run invalid.</summary>
+    public IEnumerable<string> Failures => ((string[])["errors_total", "dead_letters_total", "missing_records_total", "gaps_total"])
+        .SelectMany(SeriesOf).Where(line => ValueOf(line) > 0);
+
+    private static double ValueOf(string line) => double.Parse(line.AsSpan(line.LastIndexOf(' ') + 1), CultureInfo.InvariantCulture);
+
+    private IEnumerable<string> SeriesOf(string name) => Metrics.Where(line => line.StartsWith($"data_analysis_{name}", StringComparison.Ordinal));
+
+    private double Sum(string name, string label = "") => SeriesOf(name).Where(line => line.Contains(label, StringComparison.Ordinal)).Sum(ValueOf);
+}

@@ -1,0 +1,154 @@
+using Analytics.Actors.Workshop.Bench.History;
+using Analytics.Actors.Workshop.Bench.Wal;
+using Analytics.Actors.Workshop.Bench.Workloads;
+using Npgsql;
+using static System.FormattableString;
+
+namespace Analytics.Actors.Workshop.Bench.Fleet;
+
+/// <summary>
+/// One run of <c>bench fleet</c>. A new node processes a backlog, then live traffic, and finally a full hour at which every gun sends a reading.
+/// The chargers keep sending while the node catches up.
+/// </summary>
+internal sealed class FleetRun
+{
+    private const int Shards = 16;
+
+    // Overdue timers fire during this time after the backlog. They are not part of the live traffic.
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500), QuietTime = TimeSpan.FromSeconds(2), HourLimit = TimeSpan.FromMinutes(10);
+
+    private readonly FleetCase fleet;
+    private readonly FleetTraffic traffic;
+    private readonly BenchOptions options;
+    private readonly IBenchProgress progress;
+    private readonly DateTimeOffset fullHour, backlogStart;
+    private long nextSecond, frames;
+
+    public FleetRun(FleetCase fleet, BenchOptions options, IBenchProgress progress)
+    {
+        this.fleet = fleet;
+        this.options = options;
+        this.progress = progress;
+        var now = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+        fullHour = DateTimeOffset.FromUnixTimeSeconds(60 * (long)Math.Ceiling((now + (options.Seconds ?? fleet.DefaultSeconds)) / 60));
+        backlogStart = DateTimeOffset.FromUnixTimeSeconds(now).AddHours(-FleetCase.BacklogHours);
+        nextSecond = backlogStart.AddHours(-fleet.WarmHours).ToUnixTimeSeconds();
+        traffic = new FleetTraffic(fleet.Chargers, nextSecond);
+    }
+
+    public async Task<FleetResult> RunAsync(CancellationToken cancellation)
+    {
+        await using var database = await BenchDatabase.CreateAsync(options.PostgreSqlUrl, cancellation).ConfigureAwait(false);
+        await using var connections = NpgsqlDataSource.Create((string)database.StoreSettings["url"]!);
+        await using var broker = await BenchBroker.StartAsync(options, progress, cancellation, Shards).ConfigureAwait(false);
+        var partitions = await broker.AddTopicAsync(FleetTraffic.Topic, cancellation).ConfigureAwait(false);
+        var pipeline = await FleetPipeline.CreateAsync(broker, fleet, backlogStart, fullHour, cancellation).ConfigureAwait(false);
+        var group = $"{broker.GroupPrefix}-fleet";
+        await broker.AddGroupAsync(group, () => Task.CompletedTask, cancellation).ConfigureAwait(false);
+        using var feed = new BenchFeed(broker.Kafka, ("linger.ms", "20"), ("batch.size", "16384"));
+        ValueTask SendAsync(WorkloadRecord record) => feed.SendAsync(partitions[broker.PartitionOf(record.Key)], record, null, cancellation);
+
+        await ProduceAsync(backlogStart.AddHours(FleetCase.BacklogHours), SendAsync, cancellation).ConfigureAwait(false);
+        feed.Finish();
+        progress.Report(Invariant($"{fleet.Label}: produced {frames:N0} frames"));
+        var meter = new WalMeter(connections);
+        FleetResult result;
+        await using (var node = new DefaultNode())
+        {
+            var files = new NodeFiles(broker.Kafka, group, Shards, pipeline);
+            await node.StartAsync(files, database.StoreSettings, options.Program, cancellation).ConfigureAwait(false);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            var producing = ProduceAsync(fullHour, SendAsync, stop.Token);
+            try
+            {
+                result = await MeasureAsync(node, meter, EndHourAsync, cancellation).ConfigureAwait(false);
+            }
+            finally
+            {
+                await stop.CancelAsync().ConfigureAwait(false);
+                await producing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            async Task EndHourAsync()
+            {
+                await producing.ConfigureAwait(false);
+                await WaitUntilAsync(fullHour, cancellation).ConfigureAwait(false);
+                foreach (var record in traffic.ClockReadings(fullHour.ToUnixTimeSeconds())) await SendAsync(record).ConfigureAwait(false);
+                feed.Finish();
+            }
+        }
+
+        // The node has released its shards, so the tables have all their state.
+        return result with { StateBytes = await meter.StationBytesAsync(cancellation).ConfigureAwait(false) };
+    }
+
+    private static Task WaitUntilAsync(DateTimeOffset time, CancellationToken cancellation) =>
+        Task.Delay(TimeSpan.FromTicks(Math.Max(0, (time - DateTimeOffset.UtcNow).Ticks)), cancellation);
+
+    // Spreads the frames of each second over that second, because a burst would share one checkpoint. Past frames are sent without delay.
+    private async Task ProduceAsync(DateTimeOffset until, Func<WorkloadRecord, ValueTask> send, CancellationToken cancellation)
+    {
+        for (; nextSecond < until.ToUnixTimeSeconds(); nextSecond++)
+        {
+            var records = traffic.At(nextSecond).ToList();
+            foreach (var (index, record) in records.Index())
+            {
+                var dueMs = record.TimestampMs + (1_000L * index / records.Count);
+                await WaitUntilAsync(DateTimeOffset.FromUnixTimeMilliseconds(dueMs), cancellation).ConfigureAwait(false);
+                await send(record with { TimestampMs = dueMs }).ConfigureAwait(false);
+                Interlocked.Increment(ref frames);
+            }
+        }
+    }
+
+    private async Task<FleetResult> MeasureAsync(DefaultNode node, WalMeter meter, Func<Task> endHour, CancellationToken cancellation)
+    {
+        var start = await ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
+        var caughtUp = start;
+        var inTransit = 20 + (2 * traffic.FramesPerSecond);
+        while (caughtUp.Frames < Interlocked.Read(ref frames) - inTransit || caughtUp.PendingWork > inTransit || caughtUp.Forecasts < fleet.Chargers)
+        {
+            caughtUp = await ReadAsync(PollInterval).ConfigureAwait(false);
+            // Warm history calls no module.
+            if (fleet.WarmHours > 0 && caughtUp.Calls == 0) start = caughtUp;
+            if (caughtUp.Time + (2 * SettleTime) > fullHour)
+                throw new BenchFailedException($"The node did not process the backlog of {fleet.Label} before the full hour. Raise --seconds.");
+        }
+
+        progress.Report($"{fleet.Label}: processed the backlog; measuring live traffic");
+        var settled = await ReadAsync(SettleTime).ConfigureAwait(false);
+        await WaitUntilAsync(fullHour - PollInterval, cancellation).ConfigureAwait(false);
+        var beforeHour = await ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
+        await endHour().ConfigureAwait(false);
+        progress.Report($"{fleet.Label}: sent the readings of the full hour");
+        var end = beforeHour;
+        var lastUpload = beforeHour;
+        while (end.Forecasts - beforeHour.Forecasts < fleet.Chargers || end.PendingWork > 0 || end.Time - lastUpload.Time < QuietTime)
+        {
+            end = await ReadAsync(PollInterval).ConfigureAwait(false);
+            if (end.Uploads > lastUpload.Uploads) lastUpload = end;
+            if (end.Time - fullHour > HourLimit)
+                throw new BenchFailedException($"The node did not finish the full hour of {fleet.Label} within {HourLimit.TotalMinutes:0} minutes.");
+        }
+
+        return new FleetResult(fleet, start, caughtUp, settled, beforeHour, end)
+        {
+            BacklogHours = (caughtUp.Time - backlogStart).TotalHours,
+            FramesPerHour = traffic.FramesPerSecond * 3_600,
+            LastUploadSeconds = (lastUpload.Time - fullHour).TotalSeconds,
+            PeakBytes = node.Process.PeakResidentBytes(),
+            WorkerBytes = node.Process.ChildResidentBytes(),
+        };
+
+        async Task<FleetReading> ReadAsync(TimeSpan delay)
+        {
+            await Task.Delay(delay, cancellation).ConfigureAwait(false);
+            var metrics = await node.MetricsAsync(cancellation).ConfigureAwait(false);
+            var reading = new FleetReading(
+                DateTimeOffset.UtcNow, node.Process.ProcessorSeconds(), node.Process.ChildProcessorSeconds(),
+                await meter.ServerBytesAsync(cancellation).ConfigureAwait(false), metrics.Split('\n'));
+            return reading.Failures.Any() ? throw new BenchFailedException($"The node reports failures: {string.Join("; ", reading.Failures)}") : reading;
+        }
+    }
+}

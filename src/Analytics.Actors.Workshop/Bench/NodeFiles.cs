@@ -1,0 +1,36 @@
+using System.Text.Json.Nodes;
+using Analytics.Actors.Kafka;
+
+namespace Analytics.Actors.Workshop.Bench;
+
+/// <summary>The configuration and the pipeline of a node under test. The node listens on free ports and logs JSON.</summary>
+internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Shards, string Pipeline)
+{
+    /// <summary>Writes both files, and returns the path of the configuration.</summary>
+    /// <param name="settings">Sections that replace the defaults. Without <c>store</c>, the node uses a SQLite file in the folder.</param>
+    public async Task<string> WriteAsync(string folder, JsonObject? settings, CancellationToken cancellation)
+    {
+        var pipelineFile = Path.Combine(folder, "pipeline.json");
+        await File.WriteAllTextAsync(pipelineFile, Pipeline, cancellation).ConfigureAwait(false);
+        var configuration = new JsonObject
+        {
+            ["group"] = Group,
+            ["nodeId"] = "bench",
+            ["pipeline"] = pipelineFile,
+            ["kafka"] = new JsonObject
+            {
+                ["bootstrapServers"] = Kafka.BootstrapServers,
+                ["consumer"] = new JsonObject(Kafka.Consumer.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
+            },
+            ["shards"] = Shards,
+            ["store"] = new JsonObject { ["path"] = Path.Combine(folder, "state.db") },
+            ["http"] = new JsonObject { ["port"] = 0 },
+            ["metrics"] = new JsonObject { ["port"] = 0 },
+            ["log"] = new JsonObject { ["format"] = "json" },
+        };
+        foreach (var (name, value) in settings ?? []) configuration[name] = value?.DeepClone();
+        var file = Path.Combine(folder, "node.json");
+        await File.WriteAllTextAsync(file, configuration.ToJsonString(), cancellation).ConfigureAwait(false);
+        return file;
+    }
+}
