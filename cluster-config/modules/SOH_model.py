@@ -118,7 +118,10 @@ def _fit(peaks: Dict[str, List[float]]) -> Dict[str, List[float]]:
 def _spans(module_input: Dict[str, Any], until: str) -> Tuple[str, List[Dict[str, float]]]:
     """The span of the newest hour, and the highest power of each gun in those before it that are not known yet."""
     found: Dict[str, Dict[str, float]] = {}
+    first_day = until[:10]
     for time, row in zip(module_input.get("sendTime") or [], module_input.get("outputPowerPerGunMax") or []):
+        if time < first_day:
+            continue
         span = f"{time[:10]} {int(time[11:13]) // SPAN_HOURS:02}"
         if span >= until:
             highest = found.setdefault(span, {})

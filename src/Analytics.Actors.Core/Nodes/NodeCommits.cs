@@ -4,7 +4,10 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Nodes;
 
-/// <summary>Schedules a node's group commits. One commit is in progress at a time, and it includes every shard that has changes.</summary>
+/// <summary>
+/// Schedules a node's group commits. One commit is in progress at a time. It includes the shards for which something waits, and once per checkpoint
+/// interval every shard that has changes.
+/// </summary>
 /// <param name="drawPauseMs">Returns the delay before a retry.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, ShardSlot> slots, Func<int> drawPauseMs)
 {
@@ -36,6 +39,10 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     private string? loggedFailure;
     private long lastMs;
 
+    // The time of the last commit that left out no changed shard.
+    private long completeMs;
+    private bool isComplete;
+
     // The minimum pause after the last commit while results are waiting, in ms.
     private long pauseMs = settings.UrgentIntervalMs;
 
@@ -63,7 +70,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             }
 
             long? urgentMs = !hasUrgent ? null : IsDraining() ? lastMs : Math.Max(lastMs + pauseMs, largePauseEndMs);
-            return DueTimes.Earlier(urgentMs, hasOther ? lastMs + settings.CheckpointIntervalMs : null);
+            return DueTimes.Earlier(urgentMs, hasOther ? completeMs + settings.CheckpointIntervalMs : null);
         }
     }
 
@@ -71,6 +78,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     public void SetBack(long ms)
     {
         lastMs -= ms;
+        completeMs -= ms;
         RetryMs -= ms;
         if (largePauseEndMs > long.MinValue) largePauseEndMs -= ms;
     }
@@ -89,6 +97,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
 
         if (!isDue) return;
         List<ShardCheckpoint> checkpoints = [];
+        var takesAll = completeMs + settings.CheckpointIntervalMs <= nowMs;
+        isComplete = true;
         foreach (var slot in slots.Values)
         {
             if (slot.Shard is not { } shard) continue;
@@ -96,13 +106,19 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             // The final checkpoint reverts the attempts of running calls, so the next owner does not count them.
             if (release) slot.CallsUnfinished = shard.Calls.RunningCount;
             if (!release && !shard.IsDirty && !(shard.HasAcknowledged && slot.CheckpointMs + settings.CheckpointIntervalMs <= nowMs)) continue;
+            if (!release && !takesAll && !shard.IsUrgent)
+            {
+                isComplete = false;
+                continue;
+            }
+
             slot.CheckpointMs = nowMs;
             checkpoints.Add(shard.TakeCheckpoint(release, nowMs));
             slot.IsEnding |= release;
             slot.Refresh();
         }
 
-        lastMs = nowMs;
+        MarkTime(nowMs);
         inFlight = checkpoints;
         effects.Add(new Commit(checkpoints));
     }
@@ -128,7 +144,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         pauseMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, costMs));
         if (Math.Min(PauseAfter(checkpoints, tookMs), settings.CheckpointIntervalMs) is > 0 and var largePauseMs)
             (mayDrain, largePauseEndMs) = (lastMs >= largePauseEndMs, nowMs + largePauseMs);
-        lastMs = nowMs;
+        MarkTime(nowMs);
         List<(ShardSlot Slot, long Number, CheckpointOutcome Outcome)> running = new(checkpoints.Count);
         foreach (var (checkpoint, outcome) in TakeInFlight().Zip(outcomes))
             if (SlotOf(checkpoint) is { } slot) running.Add((slot, checkpoint.Number, outcome));
@@ -150,6 +166,12 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         if (inFlight is null) return [];
         effects.Add(new Warn($"The outcome of a checkpoint commit is unknown; reloading its shards from the store. Cause: {reason}"));
         return [.. TakeInFlight().Select(SlotOf).OfType<ShardSlot>()];
+    }
+
+    private void MarkTime(long nowMs)
+    {
+        lastMs = nowMs;
+        if (isComplete) completeMs = nowMs;
     }
 
     private IReadOnlyList<ShardCheckpoint> TakeInFlight()

@@ -10,7 +10,9 @@ internal static class Inputs
 {
     /// <summary>Returns the required topics that have no data. An empty list means that the call may start.</summary>
     /// <param name="pinned">See <see cref="Trigger.Pinned"/>.</param>
-    public static IReadOnlyList<string> Missing(Station station, ModuleConfiguration module, ReadOnlySpan<CapturedTopic> pinned, long nowMs)
+    /// <param name="awaited">The pending calls whose outputs count as available.</param>
+    public static IReadOnlyList<string> Missing(
+        Station station, ModuleConfiguration module, ReadOnlySpan<CapturedTopic> pinned, long nowMs, in SmallList<Trigger> awaited = default)
     {
         List<string>? missing = null;
         for (var index = 0; index < module.RequiredTopics.Count; index++)
@@ -19,7 +21,7 @@ internal static class Inputs
             var isAvailable = Find(pinned, topic) is { MayStillArrive: false } pinnedTopic
                 ? pinnedTopic.Status != TopicStatus.Missing
                 : HasData(WindowOf(station, topic), nowMs);
-            if (isAvailable)
+            if (isAvailable || IsOutputOf(awaited, station.Context.Pipeline.Topics[topic]))
             {
                 if (module.RequiresAny) return [];
             }

@@ -297,9 +297,10 @@ internal struct StationCalls
         var (module, context) = (step.Module, station.Context);
         if (station.IsPaused) return Skip(station, module, pending, PausedReason, nowMs);
         if (awaited.Count == 0 && !step.IsDirect) return Skip(station, module, pending, NoOutputReason, nowMs);
-        // If outputs are awaited, the check for missing topics runs after they arrive.
-        IReadOnlyList<string> missing = awaited.Count > 0 ? [] : Inputs.Missing(station, module, pinned, nowMs);
-        if (missing.Count > 0 && module.OnIncomplete == IncompletePolicy.Wait) return Skip(station, module, pending, NotReady(missing), nowMs);
+        // A module that is also called with an incomplete input starts its delay only after the awaited outputs have arrived.
+        var needsAll = module.OnIncomplete == IncompletePolicy.Wait;
+        IReadOnlyList<string> missing = needsAll || awaited.Count == 0 ? Inputs.Missing(station, module, pinned, nowMs, awaited) : [];
+        if (missing.Count > 0 && needsAll) return Skip(station, module, pending, NotReady(missing), nowMs);
 
         station.CoreIsDirty = true;
         var queue = Of(module.Name);

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Node.Membership;
 
 /// <summary>
 /// An Akka scheduler that sleeps until the next task is due. Akka's default scheduler wakes up at every tick, which multiplies the CPU time
-/// of an idle cluster member. docs/benchmarks.md has the measurement.
+/// of an idle cluster member.
 /// </summary>
 /// <remarks>Repeating tasks run at multiples of their interval, so that one wake-up serves as many tasks as possible. A sole member needs no gossip,
 /// failure detection or join handling, so its tasks repeat at most twice per second.</remarks>
@@ -19,11 +19,14 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
 
     private const long AloneMs = 500;
 
+    private const int PurgeCountMin = 1_024;
+
     private readonly Lock gate = new();
     private readonly PriorityQueue<Entry, (long DueMs, long Number)> entries = new();
     private readonly Timer timer;
     private long wakesAtMs = long.MaxValue;
     private long lastNumber;
+    private int purgeCount = PurgeCountMin;
     private bool isAlone;
     private bool isClosed;
 
@@ -99,14 +102,24 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
         lock (gate)
         {
             if (isClosed) throw new SchedulerException("The scheduler has been shut down.");
+            if (entries.Count >= purgeCount) PurgeCancelled();
             var dueMs = Environment.TickCount64 + (long)Math.Ceiling(delay.TotalMilliseconds);
             Add(new Entry(action, (long)Math.Ceiling(interval.TotalMilliseconds), cancelable), dueMs);
             Sleep();
         }
     }
 
-    // Callers of this method and of Sleep must hold the lock.
+    // Callers of this method, of PurgeCancelled and of Sleep must hold the lock.
     private void Add(Entry entry, long dueMs) => entries.Enqueue(entry, (dueMs, ++lastNumber));
+
+    // Each message cancels its actor's receive timeout and schedules another. The cancelled tasks must not stay until they are due.
+    private void PurgeCancelled()
+    {
+        var live = entries.UnorderedItems.Where(item => item.Element.Cancelable?.IsCancellationRequested != true).ToList();
+        entries.Clear();
+        entries.EnqueueRange(live);
+        purgeCount = Math.Max(PurgeCountMin, 2 * live.Count);
+    }
 
     private void Sleep()
     {

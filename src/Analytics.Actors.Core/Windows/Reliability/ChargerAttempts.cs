@@ -12,13 +12,14 @@ internal sealed class ChargerAttempts
     /// <summary>An id and a plug-in belong together if they are at most this far apart.</summary>
     public const long IdTimeoutMs = 5 * MinuteMs;
 
-    private readonly IList<ChargerEvent> events;
+    private readonly ChargerEvent[] events, transactions;
     private readonly Dictionary<ChargerEvent, string?> assigned = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<ChargerEvent?> rejected;
 
     public ChargerAttempts(ReliabilityState charger, IReadOnlyList<string> guns)
     {
-        events = charger.Events;
+        events = [.. charger.Events];
+        transactions = Array.FindAll(events, known => known.Kind == ChargerEventKind.Transaction);
         rejected = new(events.Where(result => result.Kind == ChargerEventKind.Rejection).Select(CallOf), ReferenceEqualityComparer.Instance);
         foreach (var id in events.Where(happened => happened is { Kind: ChargerEventKind.Id, Gun: "" })) assigned[id] = GunOf(id, guns);
         foreach (var gun in assigned.ContainsValue(WholeCharger) ? guns.Union([WholeCharger]) : guns)
@@ -52,13 +53,10 @@ internal sealed class ChargerAttempts
     // Authorize names no gun. Returns null if the id was presented to stop a transaction.
     private string? GunOf(ChargerEvent id, IReadOnlyList<string> guns)
     {
-        var waiting = guns.Select(gun => events.LastOrDefault(known => known.Gun == gun && known.TimeMs <= id.TimeMs && IsStatusOrTransaction(known)))
-            .OfType<ChargerEvent>().Where(last => IsPlugIn(last) && !TransactionsAt(id.TimeMs).Any(running => running.Gun == last.Gun));
-        var following = events.Where(later => later.TimeMs - id.TimeMs is >= 0 and <= IdTimeoutMs && later.Gun.Length > 0
-            && (IsPlugIn(later) || later.Kind == ChargerEventKind.Transaction));
-        var closest = waiting.Concat(following).MinBy(known => Math.Abs(known.TimeMs - id.TimeMs));
-        var stopMs = events.Where(known => known.Kind == ChargerEventKind.Transaction && known.UntilMs > 0)
-            .Min(known => (long?)Math.Abs(known.UntilMs - id.TimeMs));
+        var closest = ClosestStart(id.TimeMs, guns);
+        var stopMs = long.MaxValue;
+        foreach (var transaction in transactions)
+            if (transaction.UntilMs > 0) stopMs = Math.Min(stopMs, Math.Abs(transaction.UntilMs - id.TimeMs));
         // The id has the record timestamp, and the stop has the time of a clock that may be some minutes off.
         if (stopMs <= IdTimeoutMs && !(Math.Abs(closest?.TimeMs - id.TimeMs ?? long.MaxValue) <= stopMs) && !IsRejected(id)) return null;
         if (closest is not null) return closest.Gun;
@@ -68,8 +66,30 @@ internal sealed class ChargerAttempts
         return guns is [var only] ? only : WholeCharger;
     }
 
+    // Returns the closest of the plug-ins that wait for an id, and of the plug-ins and transactions that follow soon. The events are sorted by time.
+    private ChargerEvent? ClosestStart(long timeMs, IReadOnlyList<string> guns)
+    {
+        var last = Array.FindLastIndex(events, known => known.TimeMs <= timeMs);
+        ChargerEvent? closest = null;
+        foreach (var gun in guns)
+        {
+            var index = Array.FindLastIndex(events, last, known => known.Gun == gun && IsStatusOrTransaction(known));
+            if (index < 0 || !IsPlugIn(events[index]) || events[index].TimeMs <= closest?.TimeMs) continue;
+            if (!TransactionsAt(timeMs).Any(running => running.Gun == gun)) closest = events[index];
+        }
+
+        var first = Array.FindLastIndex(events, last, known => known.TimeMs < timeMs) + 1;
+        foreach (var later in events.AsSpan(first))
+        {
+            if (later.TimeMs - timeMs > IdTimeoutMs || later.TimeMs - timeMs >= timeMs - closest?.TimeMs) break;
+            if (later.Gun.Length > 0 && (IsPlugIn(later) || later.Kind == ChargerEventKind.Transaction)) return later;
+        }
+
+        return closest;
+    }
+
     private IEnumerable<ChargerEvent> TransactionsAt(long timeMs) =>
-        events.Where(known => known.Kind == ChargerEventKind.Transaction && known.TimeMs < timeMs && (known.UntilMs == 0 || known.UntilMs >= timeMs));
+        transactions.Where(known => known.TimeMs < timeMs && (known.UntilMs == 0 || known.UntilMs >= timeMs));
 
     private static bool IsStatusOrTransaction(ChargerEvent happened) => happened.Kind is ChargerEventKind.Status or ChargerEventKind.Transaction;
 

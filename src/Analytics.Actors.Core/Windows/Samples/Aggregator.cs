@@ -35,6 +35,9 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
 
     public ReadOnlySpan<long> Anomalies => anomalies;
 
+    /// <summary>No earlier period has a value.</summary>
+    public long FirstPeriod => cells.First;
+
     /// <summary>The time until which the last sample can still contribute to a period.</summary>
     public long NeededUntilMs => double.IsNaN(previous) ? long.MinValue : Kind switch
     {

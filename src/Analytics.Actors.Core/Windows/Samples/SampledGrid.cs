@@ -52,11 +52,20 @@ internal static class SampledGrid
     }
 
     // A running period has only its elapsed time. In its first second, that is too short to divide by.
-    private static double[] LengthsOf(Periods periods, int count, long untilMs) => [.. Enumerable.Range(0, count).Select(index =>
+    private static double[] LengthsOf(Periods periods, int count, long untilMs)
     {
-        var (lengthMs, elapsedMs) = (periods.LengthOf(periods.First + index), untilMs - periods.StartOf(periods.First + index));
-        return elapsedMs >= lengthMs ? lengthMs : elapsedMs >= 1_000 ? elapsedMs : double.NaN;
-    })];
+        var lengths = new double[count];
+        var startMs = periods.StartOf(periods.First);
+        for (var index = 0; index < count; index++)
+        {
+            var endMs = periods.StartOf(periods.First + index + 1);
+            var elapsedMs = untilMs - startMs;
+            lengths[index] = elapsedMs >= endMs - startMs ? endMs - startMs : elapsedMs >= 1_000 ? elapsedMs : double.NaN;
+            startMs = endMs;
+        }
+
+        return lengths;
+    }
 
     private static double[]? Sum(double[]? total, double[]? part)
     {
@@ -71,14 +80,17 @@ internal static class SampledGrid
     {
         if (aggregators[series.Aggregations[0]] is null) return null;
         var values = new double[lengths.Length];
+        Array.Fill(values, double.NaN);
         var hasValue = false;
-        for (var index = 0; index < lengths.Length; index++)
+        foreach (var aggregation in series.Aggregations)
         {
-            var value = double.NaN;
-            foreach (var aggregation in series.Aggregations)
-                if (double.IsNaN(value)) value = aggregators[aggregation]!.ValueOf(firstPeriod + index, lengths[index]);
-            values[index] = Math.Round(value, 9) + 0.0;
-            hasValue |= !double.IsNaN(value);
+            var aggregator = aggregators[aggregation]!;
+            for (var index = (int)Math.Clamp(aggregator.FirstPeriod - firstPeriod, 0, values.Length); index < values.Length; index++)
+            {
+                if (!double.IsNaN(values[index])) continue;
+                values[index] = Math.Round(aggregator.ValueOf(firstPeriod + index, lengths[index]), 9) + 0.0;
+                hasValue |= !double.IsNaN(values[index]);
+            }
         }
 
         return hasValue ? values : null;
@@ -87,10 +99,14 @@ internal static class SampledGrid
     private static GridColumn Interleave(List<double[]?> keys, int count, long zeroFromRow)
     {
         var values = new double[count * keys.Count];
-        for (var index = 0; index < values.Length; index++)
+        for (var column = 0; column < keys.Count; column++)
         {
-            var value = keys[index % keys.Count]?[index / keys.Count] ?? double.NaN;
-            values[index] = double.IsNaN(value) && index / keys.Count >= zeroFromRow ? 0 : value;
+            var series = keys[column];
+            for (var row = 0; row < count; row++)
+            {
+                var value = series is null ? double.NaN : series[row];
+                values[(row * keys.Count) + column] = double.IsNaN(value) && row >= zeroFromRow ? 0 : value;
+            }
         }
 
         return GridColumn.Of(values, keys.Count, null);

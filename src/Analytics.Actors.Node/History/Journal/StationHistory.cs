@@ -12,7 +12,8 @@ internal sealed record StationHistorySettings(string JournalPlugin, IJournalInde
 {
     private int active;
 
-    public TimeSpan IdleLimit { get; init; } = TimeSpan.FromSeconds(30);
+    /// <summary>An activation costs two queries, so the actor of a station with hourly results stays active.</summary>
+    public TimeSpan IdleLimit { get; init; } = TimeSpan.FromMinutes(75);
 
     /// <summary>While more actors than this are running, each actor passivates after its request.</summary>
     public int ActiveMax { get; init; } = 10_000;

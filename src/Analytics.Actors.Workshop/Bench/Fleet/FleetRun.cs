@@ -109,7 +109,8 @@ internal sealed class FleetRun
         var inTransit = 20 + (2 * traffic.FramesPerSecond);
         while (caughtUp.Frames < Interlocked.Read(ref frames) - inTransit || caughtUp.PendingWork > inTransit || caughtUp.Forecasts < fleet.Chargers)
         {
-            caughtUp = await ReadAsync(PollInterval).ConfigureAwait(false);
+            // A scrape visits every station, so frequent scrapes would add to the CPU time of a large fleet.
+            caughtUp = await ReadAsync(PollInterval * Math.Max(1, fleet.Chargers / 2_000.0)).ConfigureAwait(false);
             // Warm history calls no module.
             if (fleet.WarmHours > 0 && caughtUp.Calls == 0) start = caughtUp;
             if (caughtUp.Time + (2 * SettleTime) > fullHour)
