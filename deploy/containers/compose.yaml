@@ -1,4 +1,4 @@
-# The complete system on one machine (see docs/containers.md): docker compose -f deploy/containers/compose.yaml up -d
+# The complete system on one machine (see docs/deployment.md#docker-compose): docker compose -f deploy/containers/compose.yaml up -d
 name: analytics
 
 x-analytics: &analytics

@@ -1,4 +1,4 @@
-# Three nodes that use your existing Kafka and PostgreSQL. See docs/kubernetes.md.
+# Three nodes that use your existing Kafka and PostgreSQL. See docs/deployment.md#kubernetes.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: analytics
