@@ -120,6 +120,9 @@ internal sealed class ConsumerLoop
         while (commands.TryDequeue(out var command)) command();
     }
 
+    /// <inheritdoc cref="MessageBatch.Queued"/>
+    public long Queued => messages.Queued;
+
     /// <summary>Takes one batch of messages and passes them to the owner. Only the poll thread may call this method.</summary>
     /// <param name="queue">The queue to take from, or zero for the consumer queue.</param>
     /// <returns>The number of messages.</returns>

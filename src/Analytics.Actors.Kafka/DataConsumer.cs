@@ -248,10 +248,11 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         if (mustShed) Shed();
     }
 
-    // Stops fetching the partitions that do not keep up. librdkafka's queue is emptied first, so that only a response in flight is lost.
+    // Stops fetching the partitions that do not keep up. The messages in librdkafka's queue are taken first, because they would be lost.
+    // Later messages are not awaited: a fast broker would keep refilling the queue until the buffer is at its hard limit.
     private void Shed()
     {
-        while (buffer.Bytes < HardLimit && loop.Take(TimeSpan.Zero) == MessageBatch.MessagesMax) continue;
+        for (var left = loop.Queued; left > 0 && buffer.Bytes < HardLimit; left -= MessageBatch.MessagesMax) loop.Take(TimeSpan.Zero);
         mustShed = false;
         var isFull = buffer.Bytes > bytesMax / 2;
         var slow = assigned.Values.Where(reading => reading.IsFetching

@@ -149,7 +149,7 @@ internal sealed record KafkaClientOptions
                 ["max.partition.fetch.bytes"] = "262144",
                 // The queue's byte limit counts only values, but each record takes 300 more bytes. Without a count limit, a million small records would
                 // fit.
-                ["queued.min.messages"] = "250000",
+                ["queued.min.messages"] = "20000",
             },
             Consumer);
         config["client.id"] = $"{ClientId}-{role}";

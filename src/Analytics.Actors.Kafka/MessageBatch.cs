@@ -51,6 +51,9 @@ internal sealed unsafe class MessageBatch : IDisposable
     /// <summary>The size of the keys and values of the last <see cref="Take"/>.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The number of messages that wait in the consumer queue.</summary>
+    public long Queued => (long)rd_kafka_queue_length(queue);
+
     /// <summary>Waits for a message, and takes it with those queued behind it. The messages of the previous call are freed.</summary>
     /// <param name="source">The queue to take from, or zero for the consumer queue.</param>
     public int Take(TimeSpan wait, IntPtr source = 0)

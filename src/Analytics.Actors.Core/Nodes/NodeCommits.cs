@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Nodes;
 
 /// <summary>
-/// Schedules a node's group commits. One commit is in progress at a time. It includes the shards for which something waits, and once per checkpoint
-/// interval every shard that has changes.
+/// Schedules a node's group commits. One commit is in progress at a time. A commit for waiting results includes another shard only if that shard's
+/// checkpoint interval has elapsed. Any other commit includes every shard that has changes.
 /// </summary>
 /// <param name="drawPauseMs">Returns the delay before a retry.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, ShardSlot> slots, Func<int> drawPauseMs)
@@ -39,9 +39,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     private string? loggedFailure;
     private long lastMs;
 
-    // The time of the last commit that left out no changed shard.
-    private long completeMs;
-    private bool isComplete;
+    // When the first checkpoint is due among the changed shards that the last commit left out.
+    private long? deferredMs;
 
     // The minimum pause after the last commit while results are waiting, in ms.
     private long pauseMs = settings.UrgentIntervalMs;
@@ -70,7 +69,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             }
 
             long? urgentMs = !hasUrgent ? null : IsDraining() ? lastMs : Math.Max(lastMs + pauseMs, largePauseEndMs);
-            return DueTimes.Earlier(urgentMs, hasOther ? completeMs + settings.CheckpointIntervalMs : null);
+            return DueTimes.Earlier(urgentMs, hasOther ? deferredMs ?? lastMs + settings.CheckpointIntervalMs : null);
         }
     }
 
@@ -78,7 +77,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     public void SetBack(long ms)
     {
         lastMs -= ms;
-        completeMs -= ms;
+        deferredMs -= ms;
         RetryMs -= ms;
         if (largePauseEndMs > long.MinValue) largePauseEndMs -= ms;
     }
@@ -88,27 +87,29 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     {
         if (inFlight is not null) return;
         var isDue = DueMs <= nowMs;
+        var hasUrgent = false;
         for (var index = 0; index < slots.Count; index++)
         {
             var slot = slots.GetValueAtIndex(index);
             if (slot.Shard is null) continue;
             isDue |= slot.ReleaseIsDue(nowMs);
+            hasUrgent |= slot.IsDirty && slot.IsUrgent;
         }
 
         if (!isDue) return;
         List<ShardCheckpoint> checkpoints = [];
-        var takesAll = completeMs + settings.CheckpointIntervalMs <= nowMs;
-        isComplete = true;
+        deferredMs = null;
         foreach (var slot in slots.Values)
         {
             if (slot.Shard is not { } shard) continue;
             var release = slot.ReleaseIsDue(nowMs);
             // The final checkpoint reverts the attempts of running calls, so the next owner does not count them.
             if (release) slot.CallsUnfinished = shard.Calls.RunningCount;
-            if (!release && !shard.IsDirty && !(shard.HasAcknowledged && slot.CheckpointMs + settings.CheckpointIntervalMs <= nowMs)) continue;
-            if (!release && !takesAll && !shard.IsUrgent)
+            var intervalEndMs = slot.CheckpointMs + settings.CheckpointIntervalMs;
+            var isIncluded = intervalEndMs <= nowMs ? shard.IsDirty || shard.HasAcknowledged : shard.IsDirty && (shard.IsUrgent || !hasUrgent);
+            if (!release && !isIncluded)
             {
-                isComplete = false;
+                if (shard.IsDirty) deferredMs = DueTimes.Earlier(deferredMs, intervalEndMs);
                 continue;
             }
 
@@ -118,7 +119,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             slot.Refresh();
         }
 
-        MarkTime(nowMs);
+        lastMs = nowMs;
         inFlight = checkpoints;
         effects.Add(new Commit(checkpoints));
     }
@@ -144,7 +145,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         pauseMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, costMs));
         if (Math.Min(PauseAfter(checkpoints, tookMs), settings.CheckpointIntervalMs) is > 0 and var largePauseMs)
             (mayDrain, largePauseEndMs) = (lastMs >= largePauseEndMs, nowMs + largePauseMs);
-        MarkTime(nowMs);
+        lastMs = nowMs;
         List<(ShardSlot Slot, long Number, CheckpointOutcome Outcome)> running = new(checkpoints.Count);
         foreach (var (checkpoint, outcome) in TakeInFlight().Zip(outcomes))
             if (SlotOf(checkpoint) is { } slot) running.Add((slot, checkpoint.Number, outcome));
@@ -166,12 +167,6 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         if (inFlight is null) return [];
         effects.Add(new Warn($"The outcome of a checkpoint commit is unknown; reloading its shards from the store. Cause: {reason}"));
         return [.. TakeInFlight().Select(SlotOf).OfType<ShardSlot>()];
-    }
-
-    private void MarkTime(long nowMs)
-    {
-        lastMs = nowMs;
-        if (isComplete) completeMs = nowMs;
     }
 
     private IReadOnlyList<ShardCheckpoint> TakeInFlight()

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Node.Membership;
 /// <summary>The Akka.Remote transport between nodes: TCP with mutual TLS.</summary>
 /// <remarks>
 /// Akka's DotNetty transport shuts the actor system down when an outbound TLS handshake fails (akkadotnet/akka.net pull requests 7839 and 7939).
-/// docs/cluster.md explains why a node must survive that failure.
+/// docs/architecture.md explains why a node must survive that failure.
 /// </remarks>
 internal sealed class NodeTransport : Transport
 {

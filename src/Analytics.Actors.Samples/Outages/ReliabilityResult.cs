@@ -4,7 +4,7 @@ using NodaTime.Text;
 
 namespace Analytics.Actors.Samples.Outages;
 
-/// <summary>Writes one result of the module <c>reliability</c>. docs/reliability.md describes the fields.</summary>
+/// <summary>Writes one result of the module <c>reliability</c>. docs/reference/reliability.md describes the fields.</summary>
 /// <param name="CompletedDays">Null if the result has only alerts.</param>
 /// <param name="TimeOf">Returns the time of the port that consists of the given guns.</param>
 internal sealed record ReliabilityResult(

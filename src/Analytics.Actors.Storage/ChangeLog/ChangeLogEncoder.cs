@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Compression;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Storage.ChangeLog;
 
@@ -27,7 +28,7 @@ internal sealed class ChangeLogEncoder : IDisposable
         var input = buffer.GetBuffer().AsSpan(0, (int)buffer.Length);
         InputBytes += input.Length;
         // The documented maximum applies to a stream that is compressed in one call, so leave a wide margin for the flush.
-        var output = ArrayPool<byte>.Shared.Rent((2 * input.Length) + 1024);
+        var output = BufferPool.Shared.Rent((2 * input.Length) + 1024);
         try
         {
             var flushed = 0;
@@ -39,7 +40,7 @@ internal sealed class ChangeLogEncoder : IDisposable
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(output);
+            BufferPool.Shared.Return(output);
         }
     }
 

@@ -42,6 +42,22 @@ public class ExecutionPlanTests
     }
 
     [Fact]
+    public void A_module_that_lacks_a_required_topic_does_not_wait_for_its_dependencies()
+    {
+        var node = new CoreNode(With("""
+            "a": { "topics": ["METERS"] },
+            "b": { "topics": ["METERS", "PARAMS"], "dependsOn": ["a"], "onIncomplete": "wait", "trigger": { "event": ["METERS"] } }
+            """)).Hold("a");
+        node.Produce(Params, """[{"stationId":"S2","capacity":1}]""");
+        node.Produce(Meters, Values(1, "S1", "S2"));
+        node.Shard.Stations["S1"].Calls.Count.ShouldBe(1);
+        node.Shard.Stations["S2"].Calls.Count.ShouldBe(2, "the awaited output does not count as missing");
+        foreach (var station in (string[])["S1", "S2"]) node.Complete("a", station, Result("""{"a":1}"""));
+        node.Calls.Where(call => call.Module == "b").Select(call => call.Station).ShouldBe(["S2"]);
+        node.Events.OfType<BatchCompleted>().Count(completed => completed.Module == "b").ShouldBe(1);
+    }
+
+    [Fact]
     public void A_failed_dependency_does_not_block_its_dependents()
     {
         var node = new CoreNode(

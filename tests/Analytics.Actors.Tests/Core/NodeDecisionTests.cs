@@ -141,6 +141,23 @@ public class NodeDecisionTests
     }
 
     [Fact]
+    public void A_changed_shard_without_results_skips_the_commits_of_others_but_keeps_its_interval()
+    {
+        Run(Zero);
+        Run(One);
+        Read(Zero, 1);
+        CommitAll(Now + 1_000);
+        Read(Zero, 2, Now + 1_100);
+        Read(One, 1, Now + 1_500);
+        CompleteCall("{}", Now + 1_500);
+        var urgent = Commit(Now + 1_520);
+        urgent.Checkpoints.Select(checkpoint => checkpoint.Shard).ShouldBe([One]);
+        Handle(new CommitFinished(Store(urgent.Checkpoints)), Now + 1_520);
+        core.NextDueMs.ShouldBe(Now + 2_000);
+        Commit(Now + 2_000).Checkpoints.Select(checkpoint => checkpoint.Shard).ShouldBe([Zero]);
+    }
+
+    [Fact]
     public void Rows_of_a_shard_that_another_node_has_taken_over_are_not_given_to_its_old_owner()
     {
         Run(Zero);

@@ -10,7 +10,7 @@ using Xunit.Abstractions;
 
 namespace Analytics.Actors.Tests.Evaluation;
 
-/// <summary>Backtests load_prediction on hourly tables of the published data, and prints the figures of docs/shipped-modules.md.</summary>
+/// <summary>Backtests load_prediction on hourly tables of the published data, and prints the figures of docs/reference/module-accuracy.md.</summary>
 [Trait("Tier", "Full")]
 public class LoadPredictionAccuracyTests(ITestOutputHelper output)
 {

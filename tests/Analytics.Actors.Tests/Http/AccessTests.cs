@@ -148,6 +148,18 @@ public sealed class AccessTests : IDisposable
     }
 
     [Fact]
+    public async Task A_node_at_the_address_of_a_crashed_node_responds_only_for_itself()
+    {
+        await using var node = await StartAsync(Tokens());
+        var crashed = new NodeEntry("crashed", "s", $"{node.Server.Address}", "1", ["api"], NodeState.Running, 1, 0, default, 0);
+        NodeRow[] rows = [new(crashed, 20_000), new(crashed with { Node = "new", StartedMs = 2 }, 0)];
+        using var peers = new NodePeers("own", new AccessOptions { ClusterToken = new SecretText(ClusterToken) }, () => rows, new LogLines(), Waiting.Timeout);
+        var (responses, silent) = await peers.AskAllAsync("/health", _ => true, default);
+        responses.ShouldHaveSingleItem().Node.ShouldBe("new");
+        silent.ShouldHaveSingleItem().Entry.ShouldBe(crashed);
+    }
+
+    [Fact]
     public async Task Nodes_and_commands_authenticate_by_token_or_certificate_and_verify_the_server()
     {
         await using var node = await StartAsync(Tls(Tokens()));

@@ -45,6 +45,22 @@ public sealed class ClusterSchedulerTests : IDisposable
     }
 
     [Fact]
+    public void Cancelled_actions_are_released_long_before_they_are_due()
+    {
+        Scheduler.ScheduleOnce(TimeSpan.FromHours(1), () => ran.Add("kept"));
+        var cancelled = Enumerable.Range(0, 10_000).Select(_ =>
+        {
+            var cancelable = Scheduler.ScheduleOnceCancelable(TimeSpan.FromHours(1), () => ran.Add("cancelled"));
+            cancelable.Cancel();
+            return new WeakReference(cancelable);
+        }).ToList();
+        GC.Collect();
+        cancelled.Count(reference => reference.IsAlive).ShouldBeLessThan(2_000);
+        timer.Dispose();
+        ran.All.ShouldBe(["kept"]);
+    }
+
+    [Fact]
     public void Disposal_runs_the_pending_actions_and_rejects_new_ones()
     {
         Scheduler.ScheduleOnce(TimeSpan.FromHours(1), () => ran.Add("waited"));

@@ -210,7 +210,7 @@ public sealed class ReportFigureTests : IDisposable
         Warnings(await ReportAsync(log)).ShouldHaveSingleItem().ShouldStartWith("stale-counter: Charger A, gun 1");
     }
 
-    // docs/reliability.md compares these figures with those of the SQL models of kwwhat, which publishes the log.
+    // docs/reference/reliability.md compares these figures with those of the SQL models of kwwhat, which publishes the log.
     [SharedDataFact]
     [Trait("Tier", "Full")]
     public async Task The_published_log_of_14_days_gives_the_attempts_of_its_publisher()

@@ -130,6 +130,7 @@ internal sealed class ChargerReliability(Charger charger)
         var sent = isNewView ? [] : old.Attempts?.Decided ?? [];
         // An announcement gives the view data, so that a module that requires it does not wait for the first attempt.
         foreach (var gun in after.Guns.Except(isNewView ? [] : old.Guns)) charger.Items.Attempt(gun, null, isWithdrawn: false, origin, charger.Output);
+        if (sent.SequenceEqual(decided)) return;
         foreach (var attempt in sent.Except(decided)) charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: true, origin, charger.Output);
         foreach (var attempt in decided.Except(sent)) charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: false, origin, charger.Output);
     }

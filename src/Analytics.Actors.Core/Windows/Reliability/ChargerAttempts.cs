@@ -21,7 +21,8 @@ internal sealed class ChargerAttempts
         events = [.. charger.Events];
         transactions = Array.FindAll(events, known => known.Kind == ChargerEventKind.Transaction);
         rejected = new(events.Where(result => result.Kind == ChargerEventKind.Rejection).Select(CallOf), ReferenceEqualityComparer.Instance);
-        foreach (var id in events.Where(happened => happened is { Kind: ChargerEventKind.Id, Gun: "" })) assigned[id] = GunOf(id, guns);
+        for (var index = 0; index < events.Length; index++)
+            if (events[index] is { Kind: ChargerEventKind.Id, Gun: "" } id) assigned[id] = GunOf(index, guns);
         foreach (var gun in assigned.ContainsValue(WholeCharger) ? guns.Union([WholeCharger]) : guns)
         {
             List<ChargerEvent> own = [.. events.Where(happened => BelongsTo(happened, gun))];
@@ -51,9 +52,10 @@ internal sealed class ChargerAttempts
         .MinBy(call => Math.Abs(result.TimeMs - call.TimeMs));
 
     // Authorize names no gun. Returns null if the id was presented to stop a transaction.
-    private string? GunOf(ChargerEvent id, IReadOnlyList<string> guns)
+    private string? GunOf(int idIndex, IReadOnlyList<string> guns)
     {
-        var closest = ClosestStart(id.TimeMs, guns);
+        var id = events[idIndex];
+        var closest = ClosestStart(idIndex, guns);
         var stopMs = long.MaxValue;
         foreach (var transaction in transactions)
             if (transaction.UntilMs > 0) stopMs = Math.Min(stopMs, Math.Abs(transaction.UntilMs - id.TimeMs));
@@ -67,9 +69,11 @@ internal sealed class ChargerAttempts
     }
 
     // Returns the closest of the plug-ins that wait for an id, and of the plug-ins and transactions that follow soon. The events are sorted by time.
-    private ChargerEvent? ClosestStart(long timeMs, IReadOnlyList<string> guns)
+    private ChargerEvent? ClosestStart(int idIndex, IReadOnlyList<string> guns)
     {
-        var last = Array.FindLastIndex(events, known => known.TimeMs <= timeMs);
+        var timeMs = events[idIndex].TimeMs;
+        var last = idIndex;
+        while (last + 1 < events.Length && events[last + 1].TimeMs == timeMs) last++;
         ChargerEvent? closest = null;
         foreach (var gun in guns)
         {

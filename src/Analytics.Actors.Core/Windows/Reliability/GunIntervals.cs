@@ -28,6 +28,7 @@ internal static class GunIntervals
             if (happened.Gun.Length == 0) whole = happened.Status;
             else own = happened.Status;
             var state = StateOf(own, whole);
+            if (state == timeline[^1].State) continue;
             Set(timeline, new GunInterval { StartMs = Math.Max(fromMs, happened.TimeMs), State = state, IsOnline = state == Availability.Unknown });
         }
 
@@ -66,7 +67,8 @@ internal static class GunIntervals
     {
         while (timeline is [.., var last] && last.StartMs >= interval.StartMs) timeline.RemoveAt(timeline.Count - 1);
         if (timeline is not [.., var previous] || !previous.HasStateOf(interval)) timeline.Add(interval);
-        else previous.ErrorCodes.AddRange([.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(ErrorCodesMax - previous.ErrorCodes.Count)]);
+        else if (interval.ErrorCodes.Count > 0)
+            previous.ErrorCodes.AddRange([.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(ErrorCodesMax - previous.ErrorCodes.Count)]);
     }
 
     /// <summary>Returns the index from which the new timeline must be sent to a receiver of the old one, or -1 if they are equal.</summary>

@@ -13,6 +13,8 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
     // A driver who tries again within this time, without unplugging, continues the attempt.
     private const long RetryMs = 15 * MinuteMs;
 
+    private readonly List<ChargerEvent> errors = events.FindAll(happened => happened.Kind == ChargerEventKind.Error);
+
     // The gun's status, and its last status that was not down.
     private GunStatus status, usable;
 
@@ -162,7 +164,7 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
         var attempt = new ChargeAttempt { Gun = gun, StartMs = visit!.StartMs, EndMs = visit.EndMs, Failure = visit.Failure };
         if (visit.Kwh is { } kwh) attempt.Kwh = Math.Round(kwh, 6);
         var errorsUntilMs = attempt.EndMs + (attempt.Failure == AttemptFailure.Fault ? GunIntervals.ErrorSkewMs : 0);
-        attempt.ErrorCodes.AddRange(GunIntervals.ErrorCodesOf(events, gun, visit.ErrorsFromMs, errorsUntilMs));
+        if (errors.Count > 0) attempt.ErrorCodes.AddRange(GunIntervals.ErrorCodesOf(errors, gun, visit.ErrorsFromMs, errorsUntilMs));
         (isDecided ?? visit.BusyUntilMs < long.MaxValue ? result.Decided : result.Open).Add(attempt);
         visit = null;
     }

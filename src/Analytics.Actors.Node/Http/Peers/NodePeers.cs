@@ -111,6 +111,8 @@ internal sealed class NodePeers : IDisposable
 
     private async Task<NodeResponse?> SendAsync(NodeRow row, HttpMethod method, string path, JsonNode? body, TimeSpan limit, CancellationToken cancellation)
     {
+        // A newer node may have taken over the address of a crashed one. Its response must not count for both nodes.
+        if (Rows.Any(other => other.Entry.Address == row.Entry.Address && other.Entry.StartedMs > row.Entry.StartedMs && other.AgeMs < row.AgeMs)) return null;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(limit);
         try

@@ -41,7 +41,7 @@ internal sealed class ModuleCommands(CliContext context)
               analytics modules list --watch
               analytics modules list --json | jq '.[] | select(.problems)'
 
-            The version is the one that the code declares, or a hash of its file. All nodes should report the same version.
+            The version is a hash of the module's code, files and settings. All nodes should report the same version.
             A row named MODULE.handler shows the module's batch handler.
             The "mean" column is the mean duration of a call since the nodes started.
             A second table compares each module that declares a "forecast" with the measured values and with "same time yesterday".

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Workshop.Bench.Wal;
 
 namespace Analytics.Actors.Workshop.Bench.Fleet;
 
@@ -21,8 +22,18 @@ internal sealed record FleetReading(DateTimeOffset Time, double NodeSeconds, dou
     public double PendingWork => Sum("lag_records") + Sum("owed_calls") + Sum("history_lag_records");
 
     /// <summary>The series that show a failed call, a dead letter or a lost record. Any of them makes the run invalid.</summary>
-    public IEnumerable<string> Failures => ((string[])["errors_total", "dead_letters_total", "missing_records_total", "gaps_total"])
+    private IEnumerable<string> Failures => ((string[])["errors_total", "dead_letters_total", "missing_records_total", "gaps_total"])
         .SelectMany(SeriesOf).Where(line => ValueOf(line) > 0);
+
+    public static async Task<FleetReading> TakeAsync(DefaultNode node, WalMeter meter, TimeSpan delay, CancellationToken cancellation)
+    {
+        await Task.Delay(delay, cancellation).ConfigureAwait(false);
+        var metrics = await node.MetricsAsync(cancellation).ConfigureAwait(false);
+        var reading = new FleetReading(
+            DateTimeOffset.UtcNow, node.Process.ProcessorSeconds(), node.Process.ChildProcessorSeconds(),
+            await meter.ServerBytesAsync(cancellation).ConfigureAwait(false), metrics.Split('\n'));
+        return reading.Failures.Any() ? throw new BenchFailedException($"The node reports failures: {string.Join("; ", reading.Failures)}") : reading;
+    }
 
     private static double ValueOf(string line) => double.Parse(line.AsSpan(line.LastIndexOf(' ') + 1), CultureInfo.InvariantCulture);
 

@@ -27,6 +27,7 @@ internal sealed record FleetResult(FleetCase Fleet, FleetReading Start, FleetRea
         ("backlog, throughput", BacklogHours * FramesPerHour / (CaughtUp.Time - Start.Time).TotalSeconds, "frames/s", null),
         ("live, CPU time", Live(reading => reading.ProcessorSeconds) * 1e3, "ms/charger-hour", null),
         ("live, WAL", Live(reading => reading.WalBytes) / 1e3, "KB/charger-hour", null),
+        ("live, measured time", (BeforeHour.Time - Settled.Time).TotalSeconds, "s", null),
         ("full hour to last upload", LastUploadSeconds, "s", 10),
         ("peak memory of the node", PeakBytes / 1e6, "MB", 600),
         ("memory of workers", WorkerBytes / 1e6, "MB", null),

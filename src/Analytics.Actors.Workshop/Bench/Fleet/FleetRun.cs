@@ -8,14 +8,13 @@ namespace Analytics.Actors.Workshop.Bench.Fleet;
 
 /// <summary>
 /// One run of <c>bench fleet</c>. A new node processes a backlog, then live traffic, and finally a full hour at which every gun sends a reading.
-/// The chargers keep sending while the node catches up.
+/// The chargers keep sending while the node catches up. An earlier node reads the warm history, so that its cost is not measured.
 /// </summary>
 internal sealed class FleetRun
 {
     private const int Shards = 16;
 
-    // Overdue timers fire during this time after the backlog. They are not part of the live traffic.
-    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LiveTimeMin = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500), QuietTime = TimeSpan.FromSeconds(2), HourLimit = TimeSpan.FromMinutes(10);
 
     private readonly FleetCase fleet;
@@ -49,14 +48,25 @@ internal sealed class FleetRun
         using var feed = new BenchFeed(broker.Kafka, ("linger.ms", "20"), ("batch.size", "16384"));
         ValueTask SendAsync(WorkloadRecord record) => feed.SendAsync(partitions[broker.PartitionOf(record.Key)], record, null, cancellation);
 
-        await ProduceAsync(backlogStart.AddHours(FleetCase.BacklogHours), SendAsync, cancellation).ConfigureAwait(false);
-        feed.Finish();
-        progress.Report(Invariant($"{fleet.Label}: produced {frames:N0} frames"));
         var meter = new WalMeter(connections);
+        var files = new NodeFiles(broker.Kafka, group, Shards, pipeline);
+        if (fleet.WarmHours > 0)
+        {
+            await ProduceAsync(backlogStart, SendAsync, cancellation).ConfigureAwait(false);
+            feed.Finish();
+            await using var first = new DefaultNode();
+            await first.StartAsync(files, database.StoreSettings, options.Program, cancellation).ConfigureAwait(false);
+            await CatchUpAsync(first, meter, inTransit: 0, cancellation).ConfigureAwait(false);
+            progress.Report(Invariant($"{fleet.Label}: filled the windows with {frames:N0} frames"));
+            frames = 0;
+        }
+
+        await ProduceAsync(DateTimeOffset.UtcNow, SendAsync, cancellation).ConfigureAwait(false);
+        feed.Finish();
+        progress.Report(Invariant($"{fleet.Label}: produced a backlog of {frames:N0} frames"));
         FleetResult result;
         await using (var node = new DefaultNode())
         {
-            var files = new NodeFiles(broker.Kafka, group, Shards, pipeline);
             await node.StartAsync(files, database.StoreSettings, options.Program, cancellation).ConfigureAwait(false);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var producing = ProduceAsync(fullHour, SendAsync, stop.Token);
@@ -104,21 +114,13 @@ internal sealed class FleetRun
 
     private async Task<FleetResult> MeasureAsync(DefaultNode node, WalMeter meter, Func<Task> endHour, CancellationToken cancellation)
     {
-        var start = await ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
-        var caughtUp = start;
-        var inTransit = 20 + (2 * traffic.FramesPerSecond);
-        while (caughtUp.Frames < Interlocked.Read(ref frames) - inTransit || caughtUp.PendingWork > inTransit || caughtUp.Forecasts < fleet.Chargers)
-        {
-            // A scrape visits every station, so frequent scrapes would add to the CPU time of a large fleet.
-            caughtUp = await ReadAsync(PollInterval * Math.Max(1, fleet.Chargers / 2_000.0)).ConfigureAwait(false);
-            // Warm history calls no module.
-            if (fleet.WarmHours > 0 && caughtUp.Calls == 0) start = caughtUp;
-            if (caughtUp.Time + (2 * SettleTime) > fullHour)
-                throw new BenchFailedException($"The node did not process the backlog of {fleet.Label} before the full hour. Raise --seconds.");
-        }
+        Task<FleetReading> ReadAsync(TimeSpan delay) => FleetReading.TakeAsync(node, meter, delay, cancellation);
 
+        var start = await ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
+        var caughtUp = await CatchUpAsync(node, meter, inTransit: 20 + (2 * traffic.FramesPerSecond), cancellation).ConfigureAwait(false);
         progress.Report($"{fleet.Label}: processed the backlog; measuring live traffic");
-        var settled = await ReadAsync(SettleTime).ConfigureAwait(false);
+        // Overdue timers, the compiler and the garbage collector still work on the effects of the backlog.
+        var settled = await ReadAsync((fullHour - caughtUp.Time) / 3).ConfigureAwait(false);
         await WaitUntilAsync(fullHour - PollInterval, cancellation).ConfigureAwait(false);
         var beforeHour = await ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
         await endHour().ConfigureAwait(false);
@@ -141,15 +143,19 @@ internal sealed class FleetRun
             PeakBytes = node.Process.PeakResidentBytes(),
             WorkerBytes = node.Process.ChildResidentBytes(),
         };
+    }
 
-        async Task<FleetReading> ReadAsync(TimeSpan delay)
+    /// <param name="inTransit">The amount of pending work that live traffic explains.</param>
+    private async Task<FleetReading> CatchUpAsync(DefaultNode node, WalMeter meter, double inTransit, CancellationToken cancellation)
+    {
+        // A scrape visits every station, so frequent scrapes would add to the CPU time of a large fleet.
+        var interval = TimeSpan.FromSeconds(Math.Max(1, fleet.Chargers / 4_000.0));
+        while (true)
         {
-            await Task.Delay(delay, cancellation).ConfigureAwait(false);
-            var metrics = await node.MetricsAsync(cancellation).ConfigureAwait(false);
-            var reading = new FleetReading(
-                DateTimeOffset.UtcNow, node.Process.ProcessorSeconds(), node.Process.ChildProcessorSeconds(),
-                await meter.ServerBytesAsync(cancellation).ConfigureAwait(false), metrics.Split('\n'));
-            return reading.Failures.Any() ? throw new BenchFailedException($"The node reports failures: {string.Join("; ", reading.Failures)}") : reading;
+            var reading = await FleetReading.TakeAsync(node, meter, interval, cancellation).ConfigureAwait(false);
+            if (reading.Time + LiveTimeMin > fullHour)
+                throw new BenchFailedException($"The node did not process the backlog of {fleet.Label} before the full hour. Raise --seconds.");
+            if (reading.Frames >= Interlocked.Read(ref frames) - inTransit && reading.PendingWork <= inTransit) return reading;
         }
     }
 }

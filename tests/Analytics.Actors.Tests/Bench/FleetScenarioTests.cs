@@ -1,0 +1,54 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Workshop.Bench;
+using Analytics.Actors.Workshop.Bench.Fleet;
+
+namespace Analytics.Actors.Tests.Bench;
+
+/// <summary>Tests the traffic and the arithmetic of <c>bench fleet</c>.</summary>
+public class FleetScenarioTests
+{
+    private const int Origin = 1_762_214_400;
+
+    [Fact]
+    public void In_six_hours_each_charger_has_four_sessions_with_rising_registers_and_24_heartbeats()
+    {
+        var traffic = new FleetTraffic(7, Origin);
+        var chargers = Enumerable.Range(Origin, 6 * 3_600).SelectMany(second => traffic.At(second))
+            .ToLookup(record => Encoding.ASCII.GetString(record.Key), record => JsonNode.Parse(record.Value)!);
+        chargers.Select(frames => frames.Count()).ShouldBe(Enumerable.Repeat(136, 7));
+        (traffic.FramesPerSecond * 6 * 3_600).ShouldBe(7 * 136, 1e-6);
+        foreach (var frames in chargers)
+        {
+            var calls = frames.Where(frame => (int)frame[0]! == 2).ToLookup(frame => (string)frame[2]!, frame => frame[3]!);
+            ((string[])["StartTransaction", "StopTransaction", "MeterValues", "Heartbeat"]).Select(action => calls[action].Count()).ShouldBe([4, 4, 72, 24]);
+            foreach (var gun in calls["MeterValues"].GroupBy(reading => (int)reading["connectorId"]!))
+                gun.Select(reading => (string)reading["meterValue"]![0]!["sampledValue"]![0]!["value"]!).ShouldBeInOrder();
+        }
+    }
+
+    [Fact]
+    public void A_live_hour_consists_of_extrapolated_steady_traffic_and_one_full_hour()
+    {
+        static FleetReading At(int minute, double nodeSeconds, int calls) => new(
+            DateTimeOffset.UnixEpoch.AddMinutes(minute), nodeSeconds, 1, 0, [$"data_analysis_call_seconds_count{{module=\"m\"}} {calls}"]);
+
+        var result = new FleetResult(new FleetCase("small", 1_000), At(0, 2, 0), At(1, 14, 30_000), At(2, 15, 0), At(8, 16, 0), At(9, 19, 0))
+        {
+            BacklogHours = 6,
+        };
+        var figures = result.Figures.ToDictionary(figure => figure.Name, figure => figure.Value);
+        figures["backlog, CPU time"].ShouldBe(2, 1e-9);
+        figures["backlog, module calls"].ShouldBe(5, 1e-9);
+        figures["live, CPU time"].ShouldBe(10 + 3, 1e-9);
+    }
+
+    [Fact]
+    public void Cases_are_selected_by_name_and_resized()
+    {
+        FleetCase.Select(new BenchOptions { Cases = "large" }).ShouldHaveSingleItem().Chargers.ShouldBe(10_000);
+        FleetCase.Select(new BenchOptions { Stations = 20 }).Select(fleet => fleet.Label).ShouldBe(["20 chargers", "20 chargers, full week"]);
+        Should.Throw<BadArgumentsException>(() => FleetCase.Check("small,huge")).Message.ShouldContain("\"huge\"");
+    }
+}
