@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs or upgrades the node's systemd service. The previous version is kept for a rollback. See docs/deployment.md.
+# Installs or upgrades the node's systemd service. The previous version is kept for a rollback. See docs/deployment.md and docs/upgrade.md.
 set -euo pipefail
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=deploy/scripts/requirements.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Manages the installed service, from a menu or with a command argument. See docs/deployment.md.
+# Manages the installed service, from a menu or with a command argument. See docs/operations.md.
 set -euo pipefail
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 # shellcheck source=deploy/scripts/requirements.sh

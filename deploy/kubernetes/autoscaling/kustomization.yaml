@@ -1,4 +1,4 @@
-# ../production with autoscaling by consumer lag. Requires KEDA. See docs/deployment.md#kubernetes.
+# ../production with autoscaling by consumer lag. Requires KEDA. See docs/deployment.md#autoscale-by-consumer-lag.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: analytics

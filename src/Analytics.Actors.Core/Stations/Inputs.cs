@@ -10,9 +10,9 @@ internal static class Inputs
 {
     /// <summary>Returns the required topics that have no data. An empty list means that the call may start.</summary>
     /// <param name="pinned">See <see cref="Trigger.Pinned"/>.</param>
-    /// <param name="awaited">The pending calls whose outputs count as available.</param>
+    /// <param name="expectsOutputs">True if the outputs of modules count as available, because they are checked later.</param>
     public static IReadOnlyList<string> Missing(
-        Station station, ModuleConfiguration module, ReadOnlySpan<CapturedTopic> pinned, long nowMs, in SmallList<Trigger> awaited = default)
+        Station station, ModuleConfiguration module, ReadOnlySpan<CapturedTopic> pinned, long nowMs, bool expectsOutputs = false)
     {
         List<string>? missing = null;
         for (var index = 0; index < module.RequiredTopics.Count; index++)
@@ -21,7 +21,7 @@ internal static class Inputs
             var isAvailable = Find(pinned, topic) is { MayStillArrive: false } pinnedTopic
                 ? pinnedTopic.Status != TopicStatus.Missing
                 : HasData(WindowOf(station, topic), nowMs);
-            if (isAvailable || IsOutputOf(awaited, station.Context.Pipeline.Topics[topic]))
+            if (isAvailable || (expectsOutputs && station.Context.Pipeline.Topics[topic].OutputOf is not null))
             {
                 if (module.RequiresAny) return [];
             }

@@ -298,9 +298,9 @@ internal struct StationCalls
         if (station.IsPaused) return Skip(station, module, pending, PausedReason, nowMs);
         if (awaited.Count == 0 && !step.IsDirect) return Skip(station, module, pending, NoOutputReason, nowMs);
         // A module that is also called with an incomplete input starts its delay only after the awaited outputs have arrived.
-        var needsAll = module.OnIncomplete == IncompletePolicy.Wait;
-        IReadOnlyList<string> missing = needsAll || awaited.Count == 0 ? Inputs.Missing(station, module, pinned, nowMs, awaited) : [];
-        if (missing.Count > 0 && needsAll) return Skip(station, module, pending, NotReady(missing), nowMs);
+        var skipsIncomplete = module.OnIncomplete == IncompletePolicy.Wait;
+        IReadOnlyList<string> missing = skipsIncomplete || awaited.Count == 0 ? Inputs.Missing(station, module, pinned, nowMs, awaited.Count > 0) : [];
+        if (missing.Count > 0 && skipsIncomplete) return Skip(station, module, pending, NotReady(missing), nowMs);
 
         station.CoreIsDirty = true;
         var queue = Of(module.Name);

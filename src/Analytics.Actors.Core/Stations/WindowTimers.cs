@@ -13,9 +13,6 @@ internal struct WindowTimers()
     /// <summary>How often a due idle timer checks whether the shard has caught up with its sources, in ms.</summary>
     public const long RecheckMs = 1_000;
 
-    // In a long backlog, the timers of all stations are overdue. A timer therefore checks less often the longer it is overdue.
-    private const long RecheckMaxMs = 10_000, OverduePerRecheck = 600;
-
     private int exactCount;
 
     /// <summary>When the first exact timer is due, in ms.</summary>
@@ -78,7 +75,7 @@ internal struct WindowTimers()
         station.Context.Derived.TimePassed(station, nowMs);
         Fire(station, waitsForSources: true, nowMs);
         Reset(station);
-        if (IdleDueMs <= nowMs) IdleDueMs = nowMs + Math.Clamp((nowMs - IdleDueMs) / OverduePerRecheck, RecheckMs, RecheckMaxMs);
+        if (IdleDueMs <= nowMs) IdleDueMs = nowMs + RecheckMs;
     }
 
     private static void Fire(Station station, bool waitsForSources, long nowMs)

@@ -84,7 +84,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
                 Cases = parse.GetValue(cases),
             };
             var chosen = Chosen(parse.GetValue(names) ?? []);
-            // An unknown case is refused before any scenario has run. Beside "scale-out", --cases applies only to that scenario.
+            // An unknown case is refused before any scenario has run. If both scenarios are chosen, --cases selects only from "scale-out".
             if (chosen.Any(scenario => scenario is FleetScenario) && !chosen.Any(scenario => scenario is ScaleOutScenario)) FleetCase.Check(options.Cases);
             else _ = ScaleOutCase.Select(options.Cases);
             return RunAsync(

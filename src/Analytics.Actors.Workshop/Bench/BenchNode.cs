@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Tool.Demo.Verification;
 using Analytics.Actors.Tool.Terminal;
+using Analytics.Actors.Workshop.Bench.Nodes;
 using Analytics.Actors.Workshop.Bench.ScaleOut;
 
 namespace Analytics.Actors.Workshop.Bench;

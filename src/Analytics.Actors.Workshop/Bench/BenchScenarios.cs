@@ -14,9 +14,9 @@ internal static class BenchScenarios
 {
     public static IReadOnlyList<IBenchScenario> All =>
     [
-        new FleetScenario(), new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
+        new MixScenario(), new PushesScenario(), new OcppScenario(), new Uc2Scenario(), new ShuffleScenario(), new CheckpointsScenario(),
         new LatencyScenario(), new AnalyzeScenario(), new PythonScenario(), new VectorizedScenario(), new HistoryScenario(), new RestartScenario(),
-        new WalScenario(), new IdleScenario(), new ScaleOutScenario(), new ResultAllocationsScenario(), .. InProcessScenario.All,
+        new WalScenario(), new IdleScenario(), new ScaleOutScenario(), new ResultAllocationsScenario(), new FleetScenario(), .. InProcessScenario.All,
     ];
 
     public static IReadOnlyList<IModule> Modules => [new Uc2Statistics(), new ShuffleConsumer(), new Echo(), new GridReader(), .. MeteredModule.BuiltIns()];

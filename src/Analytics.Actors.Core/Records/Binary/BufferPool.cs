@@ -24,7 +24,7 @@ internal sealed class BufferPool
     // For each size, the lowest number of pooled buffers since the last call of Shrink. That many buffers were never needed.
     private readonly int[] unused = new int[SizeCount];
 
-    /// <summary>The pool for all records and envelopes of the process.</summary>
+    /// <summary>The pool for all records, envelopes and change log rows of the process.</summary>
     public static BufferPool Shared { get; } = new();
 
     /// <summary>The total size of the buffers in the pool, in bytes.</summary>

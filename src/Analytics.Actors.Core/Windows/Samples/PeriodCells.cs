@@ -21,8 +21,6 @@ internal readonly record struct Periods(PeriodAxis Axis, long First = long.MinVa
 
     public long StartOf(long period) => Axis.UtcMs(period * Axis.PeriodMs);
 
-    public long LengthOf(long period) => StartOf(period + 1) - StartOf(period);
-
     /// <summary>The start of the period that contains the time.</summary>
     public long Floor(long utcMs) => StartOf(IndexOf(utcMs));
 }

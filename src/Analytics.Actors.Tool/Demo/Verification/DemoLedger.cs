@@ -80,6 +80,8 @@ internal sealed class DemoLedger
             LaterTriggers = waitsForTrigger ? [.. configuration.Topics.Union(configuration.TriggerTopics ?? [])
                 .Where(configuration.IsTriggeredBy).Select(topic => topicIndexes[topic])] : [];
             plans = pipeline.Plans;
+            Causes = [.. pipeline.Topics.Values.Where(topic => topic.OutputOf is null && InPlanOf(topic.Name) is not null)
+                .Select(topic => topicIndexes[topic.Name])];
         }
 
         public ModuleConfiguration Configuration { get; }
@@ -89,6 +91,9 @@ internal sealed class DemoLedger
 
         /// <summary>The topics of which the module needs another record once its input is complete. Empty if completing the input calls it.</summary>
         public int[] LaterTriggers { get; }
+
+        /// <summary>The source topics that trigger the module, also through dependencies. Their records decide whether its input is complete.</summary>
+        public int[] Causes { get; }
 
         public bool IsLegacy => Configuration.UploadFormat == UploadFormat.Legacy;
 
@@ -387,7 +392,8 @@ internal sealed class DemoLedger
             if (station.ReadyAtMs[module.Index] is not { } readyMs) continue;
             var isCalled = (station.Called & module.Bit) != 0;
             // Topics have no common order, so a trigger that is sent just after the required data can be applied before it.
-            var isTriggered = module.LaterTriggers is [] || module.LaterTriggers.Any(topic => station.LastArrivalMs[topic] > readyMs + 1_000);
+            bool IsLater(int topic) => station.LastArrivalMs[topic] > readyMs + 1_000;
+            var isTriggered = module.LaterTriggers is [] || (module.LaterTriggers.Any(IsLater) && (module.Causes is [] || module.Causes.Any(IsLater)));
             if (isCalled || isTriggered) ready++;
             if (isCalled) called++;
         }

@@ -19,8 +19,8 @@ internal sealed record FleetCase(string Name, int Chargers, int WarmHours = 0)
 
     public string Label => Invariant($"{Chargers:N0} chargers{(WarmHours > 0 ? ", full week" : "")}");
 
-    /// <summary>The default time until the full hour. Two slow cores can produce and process the backlog in this time, and still measure live traffic.</summary>
-    public double DefaultSeconds => 180 + (Chargers * (0.04 + (WarmHours * 0.003)));
+    /// <summary>The default time until the full hour. It leaves two slow cores enough time for the backlog and for live traffic.</summary>
+    public double DefaultSeconds => 240 + (Chargers * (0.03 + (WarmHours * 0.002)));
 
     public static void Check(string? list)
     {

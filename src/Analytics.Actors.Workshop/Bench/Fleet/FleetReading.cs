@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Workshop.Bench.Nodes;
 using Analytics.Actors.Workshop.Bench.Wal;
 
 namespace Analytics.Actors.Workshop.Bench.Fleet;
@@ -21,8 +22,10 @@ internal sealed record FleetReading(DateTimeOffset Time, double NodeSeconds, dou
     /// <summary>The unprocessed frames, the pending calls, and the uploads that the result history has not stored.</summary>
     public double PendingWork => Sum("lag_records") + Sum("owed_calls") + Sum("history_lag_records");
 
+    public bool HasHistory => Sum("history_results_total") > 0;
+
     /// <summary>The series that show a failed call, a dead letter or a lost record. Any of them makes the run invalid.</summary>
-    private IEnumerable<string> Failures => ((string[])["errors_total", "dead_letters_total", "missing_records_total", "gaps_total"])
+    private IEnumerable<string> Failures => ((string[])["errors_total", "history_errors_total", "dead_letters_total", "missing_records_total", "gaps_total"])
         .SelectMany(SeriesOf).Where(line => ValueOf(line) > 0);
 
     public static async Task<FleetReading> TakeAsync(DefaultNode node, WalMeter meter, TimeSpan delay, CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using Analytics.Actors.Workshop.Bench.History;
+using Analytics.Actors.Workshop.Bench.Nodes;
 using Analytics.Actors.Workshop.Bench.Wal;
 using Analytics.Actors.Workshop.Bench.Workloads;
 using Npgsql;
@@ -14,7 +15,7 @@ internal sealed class FleetRun
 {
     private const int Shards = 16;
 
-    private static readonly TimeSpan LiveTimeMin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LiveTimeMin = TimeSpan.FromSeconds(10), ReliableLiveTime = TimeSpan.FromSeconds(120);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500), QuietTime = TimeSpan.FromSeconds(2), HourLimit = TimeSpan.FromMinutes(10);
 
     private readonly FleetCase fleet;
@@ -56,7 +57,7 @@ internal sealed class FleetRun
             feed.Finish();
             await using var first = new DefaultNode();
             await first.StartAsync(files, database.StoreSettings, options.Program, cancellation).ConfigureAwait(false);
-            await CatchUpAsync(first, meter, inTransit: 0, cancellation).ConfigureAwait(false);
+            await CatchUpAsync(first, meter, isLive: false, cancellation).ConfigureAwait(false);
             progress.Report(Invariant($"{fleet.Label}: filled the windows with {frames:N0} frames"));
             frames = 0;
         }
@@ -64,6 +65,8 @@ internal sealed class FleetRun
         await ProduceAsync(DateTimeOffset.UtcNow, SendAsync, cancellation).ConfigureAwait(false);
         feed.Finish();
         progress.Report(Invariant($"{fleet.Label}: produced a backlog of {frames:N0} frames"));
+        // The node consumes before it reports that it is ready, so the backlog includes the startup.
+        var start = new FleetReading(DateTimeOffset.UtcNow, 0, 0, await meter.ServerBytesAsync(cancellation).ConfigureAwait(false), []);
         FleetResult result;
         await using (var node = new DefaultNode())
         {
@@ -72,7 +75,11 @@ internal sealed class FleetRun
             var producing = ProduceAsync(fullHour, SendAsync, stop.Token);
             try
             {
-                result = await MeasureAsync(node, meter, EndHourAsync, cancellation).ConfigureAwait(false);
+                result = await MeasureAsync(node, meter, start, EndHourAsync, cancellation).ConfigureAwait(false);
+            }
+            catch (BenchFailedException) when (producing.Exception is { } failure)
+            {
+                throw new BenchFailedException($"Cannot produce the live traffic: {failure.GetBaseException().Message}");
             }
             finally
             {
@@ -89,7 +96,7 @@ internal sealed class FleetRun
             }
         }
 
-        // The node has released its shards, so the tables have all their state.
+        // The tables lag behind the change logs until the node has stopped.
         return result with { StateBytes = await meter.StationBytesAsync(cancellation).ConfigureAwait(false) };
     }
 
@@ -112,13 +119,13 @@ internal sealed class FleetRun
         }
     }
 
-    private async Task<FleetResult> MeasureAsync(DefaultNode node, WalMeter meter, Func<Task> endHour, CancellationToken cancellation)
+    private async Task<FleetResult> MeasureAsync(DefaultNode node, WalMeter meter, FleetReading start, Func<Task> endHour, CancellationToken cancellation)
     {
         Task<FleetReading> ReadAsync(TimeSpan delay) => FleetReading.TakeAsync(node, meter, delay, cancellation);
 
-        var start = await ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
-        var caughtUp = await CatchUpAsync(node, meter, inTransit: 20 + (2 * traffic.FramesPerSecond), cancellation).ConfigureAwait(false);
+        var caughtUp = await CatchUpAsync(node, meter, isLive: true, cancellation).ConfigureAwait(false);
         progress.Report($"{fleet.Label}: processed the backlog; measuring live traffic");
+        if (fullHour - caughtUp.Time < ReliableLiveTime) progress.Report("Warning: the live traffic is too short for reliable figures. Raise --seconds.");
         // Overdue timers, the compiler and the garbage collector still work on the effects of the backlog.
         var settled = await ReadAsync((fullHour - caughtUp.Time) / 3).ConfigureAwait(false);
         await WaitUntilAsync(fullHour - PollInterval, cancellation).ConfigureAwait(false);
@@ -145,9 +152,10 @@ internal sealed class FleetRun
         };
     }
 
-    /// <param name="inTransit">The amount of pending work that live traffic explains.</param>
-    private async Task<FleetReading> CatchUpAsync(DefaultNode node, WalMeter meter, double inTransit, CancellationToken cancellation)
+    /// <param name="isLive">True while the chargers are sending. Some work is then always pending.</param>
+    private async Task<FleetReading> CatchUpAsync(DefaultNode node, WalMeter meter, bool isLive, CancellationToken cancellation)
     {
+        var inTransit = isLive ? 20 + (2 * traffic.FramesPerSecond) : 0;
         // A scrape visits every station, so frequent scrapes would add to the CPU time of a large fleet.
         var interval = TimeSpan.FromSeconds(Math.Max(1, fleet.Chargers / 4_000.0));
         while (true)
@@ -155,7 +163,8 @@ internal sealed class FleetRun
             var reading = await FleetReading.TakeAsync(node, meter, interval, cancellation).ConfigureAwait(false);
             if (reading.Time + LiveTimeMin > fullHour)
                 throw new BenchFailedException($"The node did not process the backlog of {fleet.Label} before the full hour. Raise --seconds.");
-            if (reading.Frames >= Interlocked.Read(ref frames) - inTransit && reading.PendingWork <= inTransit) return reading;
+            if (reading.Frames >= Interlocked.Read(ref frames) - inTransit && reading.PendingWork <= inTransit && (reading.HasHistory || !isLive))
+                return reading;
         }
     }
 }

@@ -18,6 +18,8 @@ internal sealed class FleetScenario : IBenchScenario
         List<BenchFigure> figures = [];
         foreach (var fleet in FleetCase.Select(options))
         {
+            // The figures so far must not be lost if this case fails.
+            if (figures.Count > 0) progress.Report($"results so far:\n{BenchCommand.Table(figures)}");
             List<FleetResult> results = [];
             while (results.Count < (options.GivenRuns ?? 1))
                 results.Add(await new FleetRun(fleet, options, progress).RunAsync(cancellation).ConfigureAwait(false));

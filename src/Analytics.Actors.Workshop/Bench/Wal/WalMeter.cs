@@ -74,7 +74,7 @@ internal sealed class WalMeter(NpgsqlDataSource database)
         }
     }
 
-    /// <summary>Returns all bytes that the server has ever written. It needs no start and no extension.</summary>
+    /// <summary>Returns all bytes that the server has ever written. The method needs neither <see cref="StartAsync"/> nor the extension.</summary>
     public Task<long> ServerBytesAsync(CancellationToken cancellation) => ScalarAsync<long>("SELECT (pg_current_wal_lsn() - '0/0')::bigint", cancellation);
 
     /// <summary>Returns the size of the stations' rows as the server stores them, without indexes and free space.</summary>

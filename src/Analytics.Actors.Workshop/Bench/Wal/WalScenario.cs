@@ -4,6 +4,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Workshop.Bench.History;
+using Analytics.Actors.Workshop.Bench.Nodes;
 using Npgsql;
 
 namespace Analytics.Actors.Workshop.Bench.Wal;

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Tool.Terminal;
 
-namespace Analytics.Actors.Workshop.Bench;
+namespace Analytics.Actors.Workshop.Bench.Nodes;
 
 /// <summary>A node with default settings that runs in its own process. Disposing it stops the node gracefully.</summary>
 internal sealed partial class DefaultNode : IAsyncDisposable

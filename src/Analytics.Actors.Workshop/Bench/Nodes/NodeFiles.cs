@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Kafka;
 
-namespace Analytics.Actors.Workshop.Bench;
+namespace Analytics.Actors.Workshop.Bench.Nodes;
 
 /// <summary>The configuration and the pipeline of a node under test. The node listens on free ports and logs JSON.</summary>
 internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Shards, string Pipeline)
