@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Nodes;
 
 /// <summary>
-/// Schedules a node's group commits. One commit is in progress at a time. A commit for waiting results includes another shard only if that shard's
-/// checkpoint interval has elapsed. Any other commit includes every shard that has changes.
+/// Schedules a node's group commits. One commit is in progress at a time. A commit for waiting results includes a shard without pending work only
+/// if its checkpoint interval has elapsed. Any other commit includes every shard that has changes.
 /// </summary>
 /// <param name="drawPauseMs">Returns the delay before a retry.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, ShardSlot> slots, Func<int> drawPauseMs)
@@ -106,7 +106,9 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             // The final checkpoint reverts the attempts of running calls, so the next owner does not count them.
             if (release) slot.CallsUnfinished = shard.Calls.RunningCount;
             var intervalEndMs = slot.CheckpointMs + settings.CheckpointIntervalMs;
-            var isIncluded = intervalEndMs <= nowMs ? shard.IsDirty || shard.HasAcknowledged : shard.IsDirty && (shard.IsUrgent || !hasUrgent);
+            // A shard with pending calls or changed batches will be urgent soon. Its unsaved records would then prevent draining: see IsDraining.
+            var mayWait = hasUrgent && shard is { IsUrgent: false, Calls.PendingCount: 0, Batches.IsDirty: false };
+            var isIncluded = intervalEndMs <= nowMs ? shard.IsDirty || shard.HasAcknowledged : shard.IsDirty && !mayWait;
             if (!release && !isIncluded)
             {
                 if (shard.IsDirty) deferredMs = DueTimes.Earlier(deferredMs, intervalEndMs);

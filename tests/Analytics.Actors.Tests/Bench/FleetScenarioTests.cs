@@ -29,6 +29,15 @@ public class FleetScenarioTests
     }
 
     [Fact]
+    public void A_history_has_no_stop_without_its_start()
+    {
+        var traffic = new FleetTraffic(1_000, Origin, startsIdle: true);
+        var frames = Enumerable.Range(Origin, 90 * 60).SelectMany(second => traffic.At(second)).Select(record => Encoding.ASCII.GetString(record.Value)).ToList();
+        frames.ShouldContain(frame => frame.Contains("StartTransaction"));
+        frames.ShouldNotContain(frame => frame.Contains("StopTransaction"));
+    }
+
+    [Fact]
     public void A_live_hour_consists_of_extrapolated_steady_traffic_and_one_full_hour()
     {
         static FleetReading At(int minute, double nodeSeconds, int calls) => new(

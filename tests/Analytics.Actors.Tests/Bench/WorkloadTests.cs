@@ -6,7 +6,7 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Tests.Bench;
 
-/// <summary>Checks that the benchmark workloads match their description in docs/benchmarks.md.</summary>
+/// <summary>Checks that the benchmark workloads match their description in docs/reference/bench.md.</summary>
 public sealed class WorkloadTests
 {
     public static TheoryData<string> Names => ["mix", "grid", "uc2", "shuffle", "scale"];

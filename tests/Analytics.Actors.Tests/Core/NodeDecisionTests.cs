@@ -146,8 +146,9 @@ public class NodeDecisionTests
         Run(Zero);
         Run(One);
         Read(Zero, 1);
+        var call = effects.OfType<BeginCall>().Last().Call.Id;
         CommitAll(Now + 1_000);
-        Read(Zero, 2, Now + 1_100);
+        Handle(new CallReturned(call, CoreNode.Nothing, true), Now + 1_100);
         Read(One, 1, Now + 1_500);
         CompleteCall("{}", Now + 1_500);
         var urgent = Commit(Now + 1_520);
@@ -155,6 +156,19 @@ public class NodeDecisionTests
         Handle(new CommitFinished(Store(urgent.Checkpoints)), Now + 1_520);
         core.NextDueMs.ShouldBe(Now + 2_000);
         Commit(Now + 2_000).Checkpoints.Select(checkpoint => checkpoint.Shard).ShouldBe([Zero]);
+    }
+
+    [Fact]
+    public void A_changed_shard_with_pending_calls_joins_the_commits_of_others()
+    {
+        Run(Zero);
+        Run(One);
+        Read(Zero, 1);
+        CommitAll(Now + 1_000);
+        Read(Zero, 2, Now + 1_100);
+        Read(One, 1, Now + 1_500);
+        CompleteCall("{}", Now + 1_500);
+        Commit(Now + 1_520).Checkpoints.Select(checkpoint => checkpoint.Shard).ShouldBe([Zero, One]);
     }
 
     [Fact]

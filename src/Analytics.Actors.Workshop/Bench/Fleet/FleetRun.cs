@@ -34,7 +34,7 @@ internal sealed class FleetRun
         fullHour = DateTimeOffset.FromUnixTimeSeconds(60 * (long)Math.Ceiling((now + (options.Seconds ?? fleet.DefaultSeconds)) / 60));
         backlogStart = DateTimeOffset.FromUnixTimeSeconds(now).AddHours(-FleetCase.BacklogHours);
         nextSecond = backlogStart.AddHours(-fleet.WarmHours).ToUnixTimeSeconds();
-        traffic = new FleetTraffic(fleet.Chargers, nextSecond);
+        traffic = new FleetTraffic(fleet.Chargers, nextSecond, startsIdle: fleet.WarmHours > 0);
     }
 
     public async Task<FleetResult> RunAsync(CancellationToken cancellation)

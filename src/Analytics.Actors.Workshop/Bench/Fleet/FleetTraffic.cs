@@ -10,7 +10,8 @@ namespace Analytics.Actors.Workshop.Bench.Fleet;
 /// sends a heartbeat every 15 minutes. The chargers' cycles are spread evenly, so the rate is constant. A frame depends only on its charger and time.
 /// </summary>
 /// <param name="originSeconds">The Unix time from which cycles are counted. No earlier frame may be requested.</param>
-internal sealed class FleetTraffic(int chargers, long originSeconds)
+/// <param name="startsIdle">True to omit the cycles that began earlier. A stop without its start would become a dead letter after a day.</param>
+internal sealed class FleetTraffic(int chargers, long originSeconds, bool startsIdle = false)
 {
     public const string Topic = "ocpp-frames";
 
@@ -51,6 +52,7 @@ internal sealed class FleetTraffic(int chargers, long originSeconds)
     public IEnumerable<WorkloadRecord> At(long second) =>
         from step in Schedule
         from charger in chargersByPhase[(ElapsedOf(step.Gun, second) - step.Second) % CycleSeconds]
+        where !startsIdle || second - step.Second >= originSeconds
         select Record(charger, step.Gun, second, step.Frame);
 
     /// <summary>Returns a clock-aligned reading of every gun. At a full hour, these readings close the hour of all chargers at once.</summary>
