@@ -94,7 +94,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics bench
-              analytics bench fleet --bootstrap localhost:9092 --postgres postgres://localhost/bench
+              analytics bench fleet --bootstrap localhost:9092 --postgres URL
               analytics bench mix --runs 9
               analytics bench latency --seconds 30 --json latency.json
               analytics bench scale-out --cases unkeyed-1,unkeyed-4
