@@ -33,7 +33,7 @@ internal static class HistoryCsv
         root!.Number("result", names);
         using var line = new StringWriter();
         using var csv = new CsvWriter(line, CsvText.Format);
-        await WriteRowAsync(names).ConfigureAwait(false);
+        await WriteRowAsync(names.Select(CsvText.AsText)).ConfigureAwait(false);
         foreach (var entry in entries)
         {
             var cells = new string?[names.Count];
@@ -85,7 +85,7 @@ internal static class HistoryCsv
     {
         JsonValueKind.Null => "",
         JsonValueKind.String => text(value.GetString()!),
-        _ => value.GetRawText(),
+        _ => CsvText.AsText(value.GetRawText()),
     };
 
     /// <summary>One path in the results. The tree keeps the columns of a list or an object together, whichever result has them first.</summary>

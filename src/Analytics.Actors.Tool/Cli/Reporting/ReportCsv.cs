@@ -131,7 +131,7 @@ internal sealed class ReportCsv : IDisposable
     {
         foreach (var cell in cells)
         {
-            switch (cell is IEnumerable<string> list ? string.Join(';', list.Select(CsvText.AsText)) : cell)
+            switch (cell is IEnumerable<string> list ? string.Join(';', list) : cell)
             {
                 case string { Length: > 0 } text:
                     csv.WriteField(isForSpreadsheet ? CsvText.AsFormula(text) : CsvText.AsText(text), shouldQuote: true);
