@@ -45,6 +45,23 @@ internal sealed class LocalModules : IAsyncDisposable
         _ => Task.FromResult<string?>(null),
     };
 
+    /// <summary>
+    /// Waits until the Python modules have loaded, and returns those whose function has, or lacks, the parameter <c>state</c>. Other code is in neither
+    /// set, because any of its calls can return a state.
+    /// </summary>
+    public async Task<(HashSet<string> Stateful, HashSet<string> Stateless)> FindStateUseAsync(CancellationToken cancellation)
+    {
+        var stateful = new HashSet<string>(StringComparer.Ordinal);
+        var stateless = new HashSet<string>(StringComparer.Ordinal);
+        foreach (var python in ByName.Values.OfType<PythonModule>())
+        {
+            await LoadFailureAsync(python, cancellation).ConfigureAwait(false);
+            if (python.Workers.Code is { } code) (code.TakesState ? stateful : stateless).Add(python.Name);
+        }
+
+        return (stateful, stateless);
+    }
+
     public async ValueTask DisposeAsync()
     {
         await loader.DisposeAsync().ConfigureAwait(false);

@@ -26,6 +26,10 @@ internal static class OfflineModules
         return WithoutHandlers(pipeline with { Modules = selected }, modules);
     }
 
+    /// <summary>Returns true if an enabled module reads this module's results. The reader can be the module itself.</summary>
+    public static bool HasReader(PipelineConfiguration pipeline, string module) =>
+        pipeline.Modules.Values.Any(reader => reader.Enabled && reader.Topics.Any(topic => pipeline.Topics[topic].OutputOf == module));
+
     /// <summary>Returns the pipeline with one module disabled, so that its code is not loaded.</summary>
     public static PipelineConfiguration Without(PipelineConfiguration pipeline, string name) => pipeline with
     {

@@ -8,7 +8,7 @@ using Analytics.Actors.Node.Offline;
 namespace Analytics.Actors.Tool.Export;
 
 /// <summary>Turns the calls of one module into examples, and holds the examples of a forecast until their labels are known.</summary>
-/// <param name="modules">The code of the enabled modules. The exported module is called only if <see cref="NeedsCode"/> is true.</param>
+/// <param name="modules">The code of the enabled modules. The exported module is called only if its results affect its own inputs.</param>
 /// <param name="write">Receives the examples of each station in the order of their calls.</param>
 internal sealed class ExampleCollector(
     PipelineConfiguration pipeline, string module, IReadOnlyDictionary<string, IModule> modules, Action<Example> write, CancellationToken cancellation)
@@ -17,7 +17,7 @@ internal sealed class ExampleCollector(
     private static readonly CallOutcome NotCalled = new(CallOutcomeKind.Nothing, default, "");
 
     private readonly ForecastConfiguration? forecast = pipeline.Modules[module].Forecast;
-    private readonly bool needsCode = NeedsCode(pipeline, module);
+    private readonly bool needsCode = OfflineModules.HasReader(pipeline, module);
     private readonly Dictionary<string, StationExamples> stations = new(StringComparer.Ordinal);
 
     /// <summary>Calls before this time, in Unix milliseconds, are skipped.</summary>
@@ -25,10 +25,6 @@ internal sealed class ExampleCollector(
 
     /// <summary>If set, only a station's first call in each interval of this length is kept. The intervals follow the pipeline's time zone.</summary>
     public long? EveryMs { get; init; }
-
-    /// <summary>Returns true if the module's results affect its own inputs, directly or through a dependency.</summary>
-    public static bool NeedsCode(PipelineConfiguration pipeline, string module) =>
-        pipeline.Modules.Values.Any(reader => reader.Enabled && reader.Topics.Any(topic => pipeline.Topics[topic].OutputOf == module));
 
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
     {

@@ -48,11 +48,12 @@ public class BacktestTests
     }
 
     [Fact]
-    public void Every_calls_the_module_less_often_but_scores_all_lead_times()
+    public void Every_calls_a_stateless_module_less_often_but_scores_all_lead_times()
     {
         var calls = 0;
         var module = new TestForecast("m", 6, input => new { call = ++calls, next = Enumerable.Repeat(TestForecast.Series(input)[^1], 6) });
-        var result = Ramp(new BacktestRig(60, 24, [module], options => options with { EveryMs = 6 * Hour }), 24 * 5)[0];
+        var rig = new BacktestRig(60, 24, [module], options => options with { EveryMs = 6 * Hour, Stateless = new HashSet<string> { "m" } });
+        var result = Ramp(rig, 24 * 5)[0];
         calls.ShouldBeInRange(20, 21);
         result[CallFate.Skipped].ShouldBe(24 * 5 - calls);
         result.Scores.ByLead.Select(lead => lead.All.Mae).ShouldBe([1, 2, 3, 4, 5, 6]);

@@ -30,6 +30,11 @@ internal sealed class RecomputeCluster : IAsyncDisposable
             state["sum"] = state.get("sum", 0) + module_input["kw"]
             return {"sum": state["sum"]}
 
+        def rare(station_id, module_input, state):
+            if module_input["kw"] == 1:
+                state["seen"] = 1
+            return {"seen": state.get("seen", 0)}
+
         def count(station_id, module_input):
             return {"calls": module_input.get("calls", 0) + 1}
         """;

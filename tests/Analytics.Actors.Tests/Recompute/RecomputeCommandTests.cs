@@ -27,6 +27,8 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
             "single": { "topics": ["METERS"], "code": "python:sample:scale", "batch": { "kind": "none" } },
             "total": { "topics": ["METERS"], "code": "python:sample:total" },
             "after": { "topics": ["METERS"], "dependsOn": ["total"], "code": "python:sample:echo" },
+            "rare": { "topics": ["METERS"], "code": "python:sample:rare" },
+            "after_rare": { "topics": ["METERS"], "dependsOn": ["rare"], "code": "python:sample:echo" },
             "span": { "topics": ["METERS"], "code": "python:sample:echo", "trigger": { "window": "1h" } },
             "gathered": { "topics": ["METERS"], "code": "python:sample:scale", "batch": { "kind": "window", "length": "1min" } },
             "device": { "topics": ["DEVICES"], "code": "python:sample:scale" }
@@ -164,6 +166,17 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
         ((int)JsonNode.Parse(await File.ReadAllTextAsync(cluster.PathOf("out.jsonl")))!["stations"]![0]!["sum"]!).ShouldBe(10);
 
         ((int)(await TryAsync("total", "S2", batches[2]))["result"]!["sum"]!).ShouldBe(60);
+    }
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public async Task Private_state_is_rebuilt_although_no_call_in_the_range_changes_it()
+    {
+        var uploads = await cluster.RecomputeAsync("rare", "--since", Time(3), "--station", "S1");
+        ((int)uploads.ShouldHaveSingleItem()["stations"]![0]!["seen"]!).ShouldBe(1);
+
+        var run = await cluster.RunAsync("export", "--module", "after_rare", "--since", Time(3), "--out", "-");
+        run.Lines.Select(line => (int)JsonNode.Parse(line)!["input"]!["seen"]!).Order().ShouldBe([0, 1]);
     }
 
     [Fact]

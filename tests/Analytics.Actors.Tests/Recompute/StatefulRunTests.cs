@@ -22,7 +22,7 @@ public sealed class StatefulRunTests
         using var error = new StringWriter();
         var recent = From(3) with { ReopenAsync = stateful => Task.FromResult(From(stateful.Contains("m") ? 0 : 3)) };
 
-        var observer = await new StatefulRun(recent, error, default) { CanRepeat = () => canRepeat }.RunAsync(() => new CallCounter(keepsState));
+        var observer = await new StatefulRun(recent, [], error, default) { CanRepeat = () => canRepeat }.RunAsync(() => new CallCounter(keepsState));
 
         observer.Calls.ShouldBe(calls);
         error.ToString().TrimEnd().Split('\n')[^1].ShouldStartWith(lastLine);

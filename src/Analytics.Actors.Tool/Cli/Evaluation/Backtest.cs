@@ -1,10 +1,10 @@
+using System.Collections.Frozen;
 using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Node.Offline;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
@@ -16,8 +16,11 @@ internal sealed record BacktestOptions(IReadOnlyList<string> Modules)
     /// <summary>Calls before this Unix time in milliseconds run, but are not scored.</summary>
     public long FromMs { get; init; } = long.MinValue;
 
-    /// <summary>If set, a module is called for only one origin per station in each interval of this length.</summary>
+    /// <summary>If set, only one origin per station is scored in each interval of this length.</summary>
     public long? EveryMs { get; init; }
+
+    /// <summary>The modules whose code cannot keep private state.</summary>
+    public IReadOnlySet<string> Stateless { get; init; } = FrozenSet<string>.Empty;
 
     public bool KeepsSamples { get; init; }
 
@@ -35,9 +38,13 @@ internal sealed class Backtest : IOfflineObserver
     private readonly Dictionary<string, (ModuleEvaluation Evaluation, SeriesScorer Scorer, int Index)> targets = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Module, string Station), long> chosenOrigins = [];
 
+    // The modules whose calls cannot affect a later call. All other calls must run, even if they are not scored.
+    private readonly HashSet<string> independent;
+
     public Backtest(PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> code, BacktestOptions options, CancellationToken cancellation)
     {
         (this.code, this.options, this.cancellation) = (code, options, cancellation);
+        independent = [.. options.Stateless.Where(name => !OfflineModules.HasReader(pipeline, name))];
         List<ModuleConfiguration> modules = [.. options.Modules.Select(name => pipeline.Modules[name])];
         Modules = [.. modules.Select(module =>
         {
@@ -78,18 +85,15 @@ internal sealed class Backtest : IOfflineObserver
         // Items that a device forwards change the station's window without an event of that station.
         Observe(runner, call.Id.Shard, station);
         var basis = ForecastValues.Basis(call.Input, module.Forecast);
-        if (basis is not null && !IsChosen(module.Name, station, basis))
-        {
-            module[CallFate.Skipped]++;
-            return new CallOutcome(CallOutcomeKind.Nothing, default, "skipped by --every");
-        }
-
-        // Calls that are not scored run too, because the module's state and its dependent modules must be as in production.
-        var outcome = runner.Groups.Run(code, call, cancellation, other => options.EveryMs is null
-            || ForecastValues.Basis(other.Input, module.Forecast) is not { } otherBasis || IsChosen(module.Name, other.Input.Station, otherBasis));
+        var isChosen = IsChosen(module, call);
+        var mustRun = !independent.Contains(module.Name);
+        var outcome = mustRun || isChosen
+            ? runner.Groups.Run(code, call, cancellation, other => mustRun || IsChosen(module, other))
+            : new CallOutcome(CallOutcomeKind.Nothing, default, "skipped by --every");
         var isRetried = outcome.Kind == CallOutcomeKind.Error && call.Id.Attempt <= call.Module.Retries;
         if (isRetried) return outcome;
-        if (runner.NowMs < options.FromMs) module[CallFate.BeforeRange]++;
+        if (!isChosen) module[CallFate.Skipped]++;
+        else if (runner.NowMs < options.FromMs) module[CallFate.BeforeRange]++;
         else if (basis is null) module[CallFate.NoInput]++;
         else if (!target.Scorer.IsWindowFull(station, basis)) module[CallFate.WindowNotFull]++;
         else if (ReadValues(module, station, outcome) is { } values)
@@ -130,11 +134,12 @@ internal sealed class Backtest : IOfflineObserver
     }
 
     // The intervals are fixed on the grid's axis, so that all modules and stations forecast from the same origins.
-    private bool IsChosen(string module, string station, MeasuredSeries basis)
+    private bool IsChosen(ModuleEvaluation module, ModuleCall call)
     {
-        if (options.EveryMs is not { } everyMs) return true;
-        if (chosenOrigins.TryGetValue((module, station), out var chosenMs) && chosenMs / everyMs == basis.NewestMs / everyMs) return chosenMs == basis.NewestMs;
-        chosenOrigins[(module, station)] = basis.NewestMs;
+        if (options.EveryMs is not { } everyMs || ForecastValues.Basis(call.Input, module.Forecast) is not { } basis) return true;
+        var key = (module.Name, call.Input.Station);
+        if (chosenOrigins.TryGetValue(key, out var chosenMs) && chosenMs / everyMs == basis.NewestMs / everyMs) return chosenMs == basis.NewestMs;
+        chosenOrigins[key] = basis.NewestMs;
         return true;
     }
 

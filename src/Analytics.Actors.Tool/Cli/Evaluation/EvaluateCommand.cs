@@ -20,7 +20,7 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
     private readonly Option<string[]> modules = new("--module") { Description = "Module to evaluate. Repeat it to compare modules.", HelpName = "NAME" };
     private readonly Option<TimeSpan?> every = new("--every")
     {
-        Description = "Call the modules only once per station in each such interval, such as 6h.",
+        Description = "Score one forecast per station in each such interval, such as 6h.",
         CustomParser = argument => CommandRoot.Duration(argument),
         HelpName = "TIME",
     };
@@ -55,6 +55,7 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
             A module must declare "forecast" in the pipeline.
 
             Calls whose window is not yet full, and periods without a measured value, are not scored.
+            --every never changes a forecast. It omits calls only of a Python module without private state whose results no module reads.
 
             Examples:
               analytics evaluate --module load_prediction --since 7d
@@ -99,13 +100,14 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         var past = await source.OpenAsync(parse, names, cancellation).ConfigureAwait(false);
         foreach (var name in names) CheckModule(past.Pipeline, name);
         await using var code = LocalModules.Load(past.Pipeline, past.Code, error);
+        var (stateful, stateless) = await code.FindStateUseAsync(cancellation).ConfigureAwait(false);
         var options = new BacktestOptions(names)
         {
-            FromMs = past.FromMs, EveryMs = (long?)parse.GetValue(every)?.TotalMilliseconds, KeepsSamples = reportFile is not null,
+            FromMs = past.FromMs, EveryMs = (long?)parse.GetValue(every)?.TotalMilliseconds, Stateless = stateless, KeepsSamples = reportFile is not null,
         };
         // The tables can fill a screen, so the count of dead letters follows them.
         await using var summary = new StringWriter();
-        var run = new StatefulRun(past, error, cancellation) { SummaryOutput = summary };
+        var run = new StatefulRun(past, stateful, error, cancellation) { SummaryOutput = summary };
         ForecastFile? file = null;
         IReadOnlyList<ModuleEvaluation> results;
         try

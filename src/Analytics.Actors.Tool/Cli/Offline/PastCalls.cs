@@ -24,7 +24,7 @@ internal sealed class PastCalls(
     /// <summary>The time from which no call executes, in Unix milliseconds.</summary>
     public long UntilMs { get; init; } = long.MaxValue;
 
-    /// <summary>Repeats a run until it knows all modules that keep private state. Only a call shows whether its module does.</summary>
+    /// <summary>Repeats a run until it knows all modules that keep private state. For C# code, only a call shows whether it does.</summary>
     public static async Task WithStateAsync(HashSet<string> stateful, Func<Task> runAsync)
     {
         while (true)

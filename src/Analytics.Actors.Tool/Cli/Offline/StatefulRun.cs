@@ -10,9 +10,10 @@ namespace Analytics.Actors.Tool.Cli.Offline;
 /// Runs past records for <c>export</c> and <c>evaluate</c>. Private state depends on every earlier call, so a run on part of a Kafka topic starts again
 /// from the oldest records when a call shows that its module keeps state.
 /// </summary>
-internal sealed class StatefulRun(PastRecords past, TextWriter error, CancellationToken cancellation)
+/// <param name="stateful">The modules that are known to keep private state. The run adds those that it finds.</param>
+internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, TextWriter error, CancellationToken cancellation)
 {
-    private readonly HashSet<string> stateful = new(StringComparer.Ordinal), incomplete = new(StringComparer.Ordinal);
+    private readonly HashSet<string> incomplete = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> firstCallMs = new(StringComparer.Ordinal);
 
     /// <summary>Returns false once the command has produced output that it cannot withdraw.</summary>
@@ -39,7 +40,7 @@ internal sealed class StatefulRun(PastRecords past, TextWriter error, Cancellati
         await PastCalls.WithStateAsync(stateful, async () =>
         {
             firstCallMs.Clear();
-            var records = stateful.Count == 0 ? past : await past.ReopenAsync!(stateful).ConfigureAwait(false);
+            var records = stateful.Count == 0 || past.ReopenAsync is null ? past : await past.ReopenAsync(stateful).ConfigureAwait(false);
             observer = start();
             Summary = OfflineRun.Run(records, past.ReopenAsync is null ? observer : new StateWatcher(this, observer), error, cancellation, SummaryOutput);
         }).ConfigureAwait(false);

@@ -19,7 +19,7 @@ internal static class Recomputation
         foreach (var enabled in request.Pipeline.Modules.Values.Where(declared => declared.Enabled).Concat(request.Pipeline.Handlers))
             await RequireCodeAsync(enabled.Name, modules.ByName.GetValueOrDefault(enabled.Name), code, cancellation).ConfigureAwait(false);
 
-        HashSet<string> stateful = [];
+        var (stateful, _) = await modules.FindStateUseAsync(cancellation).ConfigureAwait(false);
         RecomputeObserver? run = null;
         await PastCalls.WithStateAsync(stateful, async () =>
         {
