@@ -38,10 +38,15 @@ internal sealed class ForecastLedger
     public bool IsDirty { get; private set; }
 
     /// <summary>True if actual values have not been used yet, or wait for the result of a pending call.</summary>
-    public bool HasActuals => state.ActualPeriods.Count > 0;
+    public bool HasActuals => state.ActualPeriods is [var oldest, ..] && oldest < FinalUntil - BaselinePeriods;
 
     // The first period that is not final.
     private long FinalUntil => state.Newest + 1 - forecast.ProvisionalPeriods;
+
+    // How long a final value of sessions is kept for the baseline. Only a value that was not final at the forecast's origin is needed.
+    private long BaselinePeriods => forecast.IsSessions
+        ? Math.Min(MeasuredSeries.YesterdayLag(forecast.Horizon, forecast.PeriodMs), forecast.Horizon + forecast.ProvisionalPeriods)
+        : 0;
 
     /// <summary>The least number of periods between the origins of two scored forecasts. It keeps the waiting values below the limit.</summary>
     public static long SpacingOf(int horizon, long provisionalPeriods = 1) =>
@@ -136,7 +141,8 @@ internal sealed class ForecastLedger
             if (pending.Values.IsEmpty) state.Forecasts.RemoveAt(index--);
         }
 
-        while (HasActuals && state.ActualPeriods[0] <= pendingOrigin)
+        var scoredThrough = Math.Min(pendingOrigin, FinalUntil - 1);
+        while (state.ActualPeriods is [var oldest, ..] && oldest <= scoredThrough - BaselinePeriods)
         {
             state.ActualPeriods.RemoveAt(0);
             state.ActualValues.RemoveAt(0);
@@ -172,7 +178,10 @@ internal sealed class ForecastLedger
             var (value, baseline) = PackedForecast.Read(pending.Values.Span, ref position);
             var mean = forecast.Mean is null ? value : PackedForecast.Read(pending.Values.Span, ref position).Value;
             if (double.IsNaN(value) || FindActual(period) is not { } actual) continue;
-            scores += ForecastScores.Of(value, baseline ?? state.Baselines[(int)(period - state.BaselinesFrom)], actual, mean);
+            var yesterday = baseline ?? state.Baselines[(int)(period - state.BaselinesFrom)];
+            if (forecast.IsSessions && !double.IsNaN(yesterday))
+                yesterday = FindActual(period - MeasuredSeries.YesterdayLag(period - pending.Origin, forecast.PeriodMs)) ?? yesterday;
+            scores += ForecastScores.Of(value, yesterday, actual, mean);
         }
 
         if (position == 0) return scores;
@@ -184,7 +193,8 @@ internal sealed class ForecastLedger
     private void AddActual(long period, double value)
     {
         // A period becomes final a second time if "lateness" was increased.
-        if (double.IsNaN(value) || state.ActualPeriods.Count >= ValuesMax || (HasActuals && period <= state.ActualPeriods[^1])) return;
+        if (state.ActualPeriods is [.., var newest] && period <= newest) return;
+        if (double.IsNaN(value) || state.ActualPeriods.Count >= ValuesMax + BaselinePeriods) return;
         state.ActualPeriods.Add(period);
         state.ActualValues.Add(value);
     }

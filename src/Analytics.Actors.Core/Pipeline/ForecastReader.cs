@@ -25,6 +25,9 @@ internal sealed record ForecastConfiguration(string Values, string Of)
     /// <summary>The length of the grid's periods.</summary>
     public long PeriodMs { get; init; }
 
+    /// <summary>True for a series of sessions. An input lacks the running sessions, so the baselines use final values instead.</summary>
+    public bool IsSessions { get; init; }
+
     /// <summary>How many of the grid's newest periods are not final. See <see cref="SessionSeries"/>.</summary>
     public long ProvisionalPeriods { get; init; } = 1;
 
@@ -67,8 +70,8 @@ internal static class ForecastReader
             var identity = FormattableString.Invariant($"{grid.Name}\n{forecast.Of}\n{forecast.Values}\n{periodMs}\n{horizon}");
             if (forecast.Mean is { } mean) identity += $"\n{mean}";
             var isSessions = SessionSeries.Is(grid, forecast.Of);
-            // Released versions scored sessions without the idle periods, so their totals must not continue.
-            if (isSessions) identity += "\nsessions";
+            // Released versions scored sessions without the idle periods, or with a baseline that lacked running sessions. Their totals must not continue.
+            if (isSessions) identity += "\nfinal sessions";
             if (isSessions && grid.TtlMs < grid.LatenessMs + 2 * periodMs)
             {
                 draft.Section.Find("forecast")!.Warn($"loses the last labels of a silent station, because \"ttl\" of {grid.Name} removes sessions before their "
@@ -77,7 +80,10 @@ internal static class ForecastReader
 
             var hash = BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(identity)));
             var provisional = isSessions ? SessionSeries.ProvisionalPeriodsOf(grid) : 1;
-            return forecast with { Topic = grid.Name, Horizon = horizon, PeriodMs = periodMs, ProvisionalPeriods = provisional, Hash = hash };
+            return forecast with
+            {
+                Topic = grid.Name, Horizon = horizon, PeriodMs = periodMs, IsSessions = isSessions, ProvisionalPeriods = provisional, Hash = hash,
+            };
         }
 
         List<string> names = [.. grids.SelectMany(SeriesNames).Distinct()];

@@ -60,9 +60,13 @@ internal sealed class MeasuredSeries(PeriodAxis axis, long newestMs, int count, 
     /// Returns the baseline forecast "same time yesterday" for a period after the newest one: the measured value a whole number of days earlier, on
     /// the latest day that the window contains. Returns NaN if that period has no measured value.
     /// </summary>
-    public double Yesterday(long periodMs)
+    public double Yesterday(long periodMs) => At(periodMs - YesterdayLag((periodMs - newestMs) / PeriodMs, PeriodMs) * PeriodMs);
+
+    /// <summary>Returns the number of periods from the period that "same time yesterday" reads to the period that it forecasts.</summary>
+    /// <param name="lead">The number of periods from the origin to the forecast period.</param>
+    public static long YesterdayLag(long lead, long periodMs)
     {
-        var dayMs = Math.Max(1, TimeSpan.MillisecondsPerDay / PeriodMs) * PeriodMs;
-        return At(periodMs - (periodMs - newestMs + dayMs - 1) / dayMs * dayMs);
+        var day = Math.Max(1, TimeSpan.MillisecondsPerDay / periodMs);
+        return (lead + day - 1) / day * day;
     }
 }

@@ -20,11 +20,14 @@ internal sealed class SeriesScorer
     private readonly ActualValues<Origin> actuals;
     private readonly Dictionary<(string Station, long OriginMs), Origin> open = [];
     private readonly Dictionary<string, PastWeek> weeks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, FinalValues> finals = new(StringComparer.Ordinal);
+    private readonly int horizonMax;
 
     public SeriesScorer(IReadOnlyList<ModuleEvaluation> modules, ForecastFile? file)
     {
         (this.modules, this.file) = (modules, file);
-        actuals = new ActualValues<Origin>(modules.Max(module => module.Forecast.Horizon), Complete);
+        horizonMax = modules.Max(module => module.Forecast.Horizon);
+        actuals = new ActualValues<Origin>(horizonMax, Complete);
     }
 
     public ForecastConfiguration Series => modules[0].Forecast;
@@ -34,6 +37,12 @@ internal sealed class SeriesScorer
 
     public void Observe(string station, MeasuredSeries current)
     {
+        if (Series.IsSessions)
+        {
+            if (!finals.TryGetValue(station, out var values)) finals.Add(station, values = new FinalValues(horizonMax));
+            values.Observe(current);
+        }
+
         actuals.Observe(station, current);
         if (!PastWeek.IsNeeded(current)) return;
         if (!weeks.TryGetValue(station, out var week)) weeks.Add(station, week = new PastWeek());
@@ -60,11 +69,20 @@ internal sealed class SeriesScorer
             new BaselineForecasts(basis, values.Length, periodMs => week?.At(periodMs) ?? double.NaN));
     }
 
-    public void Finish(bool isCutOff) => actuals.Finish(isCutOff);
+    public void Finish(bool isCutOff)
+    {
+        foreach (var values in finals.Values) values.Finish();
+        actuals.Finish(isCutOff);
+    }
 
     private void Complete(string station, Origin origin, double[] actual)
     {
         open.Remove((station, origin.NewestMs));
+        if (finals.TryGetValue(station, out var values))
+        {
+            foreach (var made in origin.Predictions) made?.Baselines.Use(values);
+        }
+
         for (var index = 0; index < modules.Count; index++)
         {
             if (origin.Predictions[index] is not { } prediction) continue;
