@@ -11,6 +11,13 @@ internal readonly record struct ForecastScores(ErrorSums All, ErrorSums Compared
     /// <summary>The fraction by which the module's MAE is below the baseline's in the same periods. Null if the baseline has no error.</summary>
     public double? Skill => ErrorSums.Skill(Compared.AbsoluteError, Yesterday.AbsoluteError);
 
+    /// <summary>The better of "same time yesterday" and "always zero". Null without values.</summary>
+    public BestBaseline? Best => BestBaseline.Of(
+    [
+        (Baseline.Yesterday, new ComparedErrors(Compared, Yesterday)),
+        (Baseline.Zero, new ComparedErrors(All, new ErrorSums(All.Count, All.AbsoluteActual, 0, All.AbsoluteActual))),
+    ]);
+
     /// <param name="baseline">NaN if the baseline has no value for the period.</param>
     /// <param name="mean">As for <see cref="ErrorSums.Of"/>. If it is missing, the baseline's RMSE leaves out the period too.</param>
     public static ForecastScores Of(double forecast, double baseline, double actual, double? mean = null)

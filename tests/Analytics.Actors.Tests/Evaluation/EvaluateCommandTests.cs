@@ -45,8 +45,8 @@ public sealed class EvaluateCommandTests : IDisposable
         var run = await EvaluateAsync("--module", "high", "--module", "last", "--report", PathOf("report.html"));
         run.Code.ShouldBe(0, run.Error);
         run.Output.ShouldContain("Calls: 49 scored; not scored: 23 window not yet full\nPeriods: 48 scored; not scored: 1 no measured value");
-        run.Output.ShouldMatch(@"Comparison on the 48 periods .*\n.*\nlast +48 +1.00 .* -1.00 +95.8%\nhigh +48 +3.00 .* 3.00 +87.5%\n"
-            + "same time yesterday +48 +24.00");
+        run.Output.ShouldMatch(@"Comparison on the 48 periods .*\n.*\nlast +48 +1.00 .* -1.00 +95.8% +same time yesterday\n"
+            + @"high +48 +3.00 .* 3.00 +87.5% +same time yesterday\nsame time yesterday +48 +24.00");
         (await File.ReadAllTextAsync(PathOf("report.html"))).ShouldContain("<svg");
     }
 

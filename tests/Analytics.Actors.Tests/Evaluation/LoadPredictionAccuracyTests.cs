@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Samples;

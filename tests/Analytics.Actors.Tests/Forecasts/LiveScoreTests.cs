@@ -93,6 +93,9 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
                 var expected = ReferenceScores.Of(sent);
                 cells[0].ShouldBe(expected.Count.ToString("N0", CultureInfo.InvariantCulture));
                 double.Parse(cells[1], CultureInfo.InvariantCulture).ShouldBe(expected.Average(value => Math.Abs(value.Forecast - value.Actual)), 0.5);
+                var best = await shown.Page.EvaluateExpressionAsync<string[]>(
+                    "[...document.querySelectorAll('td[data-name=\"Best baseline\"]')].map(cell => cell.textContent).filter(Boolean)");
+                best.ShouldHaveSingleItem().ShouldBeOneOf("same time yesterday", "always zero");
                 (await shown.Page.EvaluateExpressionAsync<int>("document.documentElement.scrollWidth - innerWidth")).ShouldBeLessThanOrEqualTo(0);
                 shown.Errors.ShouldBeEmpty();
             }
@@ -141,7 +144,8 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
             {"of":"kw","version":"new","since":5,"count":2,"mae":4,"wape":0.2,"bias":-2,"mean_actual":20,
             "mean_count":2,"rmse":4.47213595499958,"mean_bias":-2,"skill":0.5,
             "yesterday":{"count":1,"mae":4,"wape":0.4,"bias":4,"mean_actual":10,"mean_count":1,"rmse":4,"mean_bias":4},
-            "beside_yesterday":{"count":1,"mae":2,"wape":0.2,"bias":2,"mean_actual":10,"mean_count":1,"rmse":2,"mean_bias":2}}
+            "beside_yesterday":{"count":1,"mae":2,"wape":0.2,"bias":2,"mean_actual":10,"mean_count":1,"rmse":2,"mean_bias":2},
+            "best_baseline":{"name":"yesterday","count":1,"mae":4,"skill":0.5}}
             """.ReplaceLineEndings(""));
     }
 

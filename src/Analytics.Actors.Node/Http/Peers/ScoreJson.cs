@@ -16,8 +16,14 @@ internal static class ScoreJson
         json["skill"] = scores.Skill;
         json["yesterday"] = AddErrors([], scores.Yesterday);
         json["beside_yesterday"] = AddErrors([], scores.Compared);
+        json["best_baseline"] = Of(scores.Best);
         return json;
     }
+
+    public static JsonObject? Of(BestBaseline? best) => best is null ? null : new JsonObject
+    {
+        ["name"] = best.Baseline.Code, ["count"] = best.Errors.Baseline.Count, ["mae"] = best.Errors.Baseline.Mae, ["skill"] = best.Skill,
+    };
 
     /// <summary>Merges the scores that nodes report for one module. See <see cref="VersionScores.Merge"/>.</summary>
     public static JsonObject Merge(IReadOnlyList<JsonObject> reported) => Of(

@@ -44,7 +44,8 @@ internal sealed class ModuleCommands(CliContext context)
             The version is a hash of the module's code, files and settings. All nodes should report the same version.
             A row named MODULE.handler shows the module's batch handler.
             The "mean" column is the mean duration of a call since the nodes started.
-            A second table compares each module that declares a "forecast" with the measured values and with "same time yesterday".
+            A second table compares each module that declares a "forecast" with the measured values. Its skill is relative to the better of
+            the baselines "same time yesterday" and "always zero".
             """);
         return command;
     }

@@ -2,14 +2,6 @@ using Analytics.Actors.Core.Forecasts;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
-/// <summary>The errors of a module and of a baseline for the same values.</summary>
-internal readonly record struct ComparedErrors(ErrorSums Module, ErrorSums Baseline)
-{
-    public double? Skill => ErrorSums.Skill(Module.AbsoluteError, Baseline.AbsoluteError);
-
-    public double? RmseSkill => ErrorSums.Skill(Module.Mean.Rmse, Baseline.Mean.Rmse);
-}
-
 /// <summary>The errors of a module for a set of periods or days, and its comparison with each baseline where that baseline has a value.</summary>
 internal sealed class BaselineScores
 {
@@ -19,6 +11,21 @@ internal sealed class BaselineScores
 
     /// <summary>One entry per entry of <see cref="Baseline.All"/>.</summary>
     public IReadOnlyList<ComparedErrors> Compared => compared;
+
+    /// <summary>Null without values.</summary>
+    public BestBaseline? Best => BestBaseline.Of(Baseline.All.Zip(compared));
+
+    public static BaselineScores Sum(IEnumerable<BaselineScores> parts)
+    {
+        var sum = new BaselineScores();
+        foreach (var part in parts)
+        {
+            sum.All += part.All;
+            foreach (var (index, pair) in part.compared.Index()) sum.Add(index, pair.Module, pair.Baseline);
+        }
+
+        return sum;
+    }
 
     public void Add(double forecast, double mean, double actual, ReadOnlySpan<double> baselines)
     {

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Forecasts;
+using Analytics.Actors.Node.Http.Peers;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
@@ -36,20 +37,22 @@ internal static class EvaluationJson
 
     private static JsonObject AddBreakdown(JsonObject json, ScoreBreakdown scores)
     {
-        json["overall"] = AddDetails(AddScore([], scores.Overall), scores.Details);
+        json["overall"] = AddDetails(AddScore([], scores.Overall, scores.Details.Periods), scores.Details);
         json["fleet_daily_energy"] = DailyEnergy(scores.FleetDays());
-        json["by_lead"] = new JsonArray([.. scores.ByLead.Select((score, index) => AddScore(new JsonObject { ["lead"] = index + 1 }, score))]);
+        json["by_lead"] = new JsonArray([.. scores.ByLead.Select((score, index) =>
+            AddScore(new JsonObject { ["lead"] = index + 1 }, score, scores.BaselinesByLead[index]))]);
         json["by_station"] = new JsonArray([.. scores.ByStation.Select(one =>
-            AddDetails(AddScore(new JsonObject { ["station"] = one.Key }, one.Value), scores.DetailsOf(one.Key)))]);
+            AddDetails(AddScore(new JsonObject { ["station"] = one.Key }, one.Value, scores.DetailsOf(one.Key).Periods), scores.DetailsOf(one.Key)))]);
         return json;
     }
 
-    private static JsonObject AddScore(JsonObject json, ForecastScores score)
+    private static JsonObject AddScore(JsonObject json, ForecastScores score, BaselineScores baselines)
     {
         AddErrors(json, score.All);
         json["skill"] = score.Skill;
         json["yesterday"] = AddErrors([], score.Yesterday);
         json["beside_yesterday"] = AddErrors([], score.Compared);
+        json["best_baseline"] = ScoreJson.Of(baselines.Best);
         return json;
     }
 

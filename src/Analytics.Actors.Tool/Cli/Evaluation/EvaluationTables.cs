@@ -12,14 +12,14 @@ internal static class EvaluationTables
 {
     private const int LeadRowsMax = 24;
 
-    private static readonly string[] BreakdownColumns = [">PERIODS", ">MAE", "?>RMSE", ">WAPE", ">BIAS", ">YESTERDAY MAE", ">SKILL"];
+    private static readonly string[] BreakdownColumns = [">PERIODS", ">MAE", "?>RMSE", ">WAPE", ">BIAS", "?>BASELINE MAE", ">SKILL", "BEST BASELINE"];
 
-    public static string Yesterday => Baseline.All[0].Name;
+    public static string Yesterday => Baseline.Yesterday.Name;
 
     /// <summary>Returns the sentences that explain the tables of these modules.</summary>
     public static IEnumerable<string> Legend(IReadOnlyList<ModuleEvaluation> modules)
     {
-        yield return $"BIAS is forecast minus actual value. SKILL is how much lower the MAE is than that of \"{Yesterday}\" in the same periods.";
+        yield return "BIAS is forecast minus actual value. SKILL is how much lower the MAE is than that of the BEST BASELINE in the same periods.";
         if (modules.Any(module => module.Scores.Details.Days.All.Count > 0))
             yield return "DAILY ENERGY sums 24 hours of each station's first forecast of a day. FLEET first adds up the stations.";
         if (modules.Any(module => module.Scores.Details.Quantiles.Count > 0))
@@ -41,8 +41,8 @@ internal static class EvaluationTables
         yield return $"Calls: {Count(module[CallFate.Scored])} scored{Unscored(module.UnscoredCalls)}";
         yield return $"Periods: {Count(periods)} scored{Unscored(module.UnscoredPeriods)}";
         if (module.FirstFailure is { } failure) yield return $"First failed call: {failure}";
-        if (periods - scores.Overall.Yesterday.Count is > 0 and var missing)
-            yield return $"Periods without a value for \"{Yesterday}\", which SKILL leaves out: {Count(missing)}";
+        if (scores.Details.Periods.Best is { } best && periods - best.Errors.Baseline.Count is > 0 and var missing)
+            yield return $"Periods without a value for \"{best.Baseline.Name}\", which SKILL leaves out: {Count(missing)}";
         if (periods == 0) yield break;
         if (module.Forecast.Mean is { } mean)
             yield return $"RMSE, MEAN BIAS and daily energy score \"{mean}\". MAE, WAPE and BIAS per period score \"{module.Forecast.Values}\".";
@@ -63,10 +63,10 @@ internal static class EvaluationTables
     public static ScoreTable ByLead(ModuleEvaluation module)
     {
         var size = (module.Forecast.Horizon + LeadRowsMax - 1) / LeadRowsMax;
-        return new ScoreTable(["LEAD", .. BreakdownColumns], [.. module.Scores.ByLead.Index().Chunk(size).Select(range => (string[])
+        return new ScoreTable(["LEAD", .. BreakdownColumns], [.. module.Scores.BaselinesByLead.Index().Chunk(size).Select(range => (string[])
         [
             range.Length == 1 ? Lead(range[0].Index) : $"{Lead(range[0].Index)} to {Lead(range[^1].Index)}",
-            .. Cells(range.Aggregate(default(ForecastScores), (sum, lead) => sum + lead.Item)),
+            .. Cells(BaselineScores.Sum(range.Select(lead => lead.Item))),
         ])]);
 
         string Lead(int index) => DurationText.Of((index + 1) * module.PeriodMs);
@@ -77,8 +77,9 @@ internal static class EvaluationTables
         string[] daily = module.Scores.Details.Days.All.Count > 0 ? ["?>DAILY MAE", "?>DAILY BIAS"] : [];
         return new ScoreTable(["STATION", .. BreakdownColumns, .. daily], [.. module.Scores.WorstStations.Take(count).Select(station =>
         {
-            var days = module.Scores.DetailsOf(station.Key).Days.All;
-            return (string[])[station.Key, .. Cells(station.Value), .. daily.Length > 0 ? (string[])[Number(days.Mae), Percent(days.RelativeBias)] : []];
+            var details = module.Scores.DetailsOf(station.Key);
+            var days = details.Days.All;
+            return (string[])[station.Key, .. Cells(details.Periods), .. daily.Length > 0 ? (string[])[Number(days.Mae), Percent(days.RelativeBias)] : []];
         })]);
     }
 
@@ -92,6 +93,12 @@ internal static class EvaluationTables
 
     public static string Percent(double? value) =>
         value is not { } number ? "-" : Math.Abs(number) >= 1e4 ? Number(number) : number.ToString("0.0%", CultureInfo.InvariantCulture);
+
+    /// <summary>Formats the skill against a best baseline. It has no finite value if only the module has an error.</summary>
+    public static string Skill(double? skill) => skill is null ? "worse" : Percent(skill);
+
+    /// <summary>Returns the cells of the columns SKILL and BEST BASELINE.</summary>
+    public static string[] SkillCells(BestBaseline? best) => best is null ? ["-", "-"] : [Skill(best.Skill), best.Baseline.Name];
 
     private static string Unscored(IEnumerable<(string Code, string Text, long Count)> reasons) =>
         string.Join(", ", reasons.Where(reason => reason.Count > 0).Select(reason => $"{Count(reason.Count)} {reason.Text}")) is { Length: > 0 } list
@@ -112,9 +119,9 @@ internal static class EvaluationTables
             yield return $"Warning: No quantile of {module.Name} was scored. \"{field}\" must map levels between 0 and 1 to lists, as in {{\"0.9\": [4, 7]}}.";
     }
 
-    private static string[] Cells(ForecastScores scores) =>
+    private static string[] Cells(BaselineScores scores) =>
     [
         Count(scores.All.Count), Number(scores.All.Mae), Number(scores.All.Mean.Rmse), Percent(scores.All.Wape), Number(scores.All.Bias),
-        Number(scores.Yesterday.Mae), Percent(scores.Skill),
+        Number(scores.Best?.Errors.Baseline.Mae), .. SkillCells(scores.Best),
     ];
 }

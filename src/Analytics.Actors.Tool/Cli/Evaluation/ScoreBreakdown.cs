@@ -26,6 +26,9 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
     /// <summary>The scores by lead time. Index 0 is the first period after the input.</summary>
     public IReadOnlyList<ForecastScores> ByLead => byLead;
 
+    /// <summary>The comparisons with all baselines, in the order of <see cref="ByLead"/>.</summary>
+    public IReadOnlyList<BaselineScores> BaselinesByLead { get; } = [.. Enumerable.Range(0, horizon).Select(_ => new BaselineScores())];
+
     /// <summary>The scores by station id.</summary>
     public IEnumerable<KeyValuePair<string, ForecastScores>> ByStation => byStation.OrderBy(station => station.Key, StringComparer.Ordinal);
 

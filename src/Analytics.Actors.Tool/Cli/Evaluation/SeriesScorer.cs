@@ -116,6 +116,7 @@ internal sealed class SeriesScorer
             prediction.Baselines.CopyTo(baselines, lead);
             own.Periods.Add(value, mean, actual[lead], baselines);
             scores.Details.Periods.Add(value, mean, actual[lead], baselines);
+            scores.BaselinesByLead[lead].Add(value, mean, actual[lead], baselines);
             foreach (var (level, quantiles) in prediction.Quantiles)
             {
                 if (double.IsNaN(quantiles[lead])) continue;

@@ -37,14 +37,15 @@ internal static class SummaryTables
     private static IEnumerable<ScoreTable> Of(IReadOnlyList<ScoredModule> modules)
     {
         var hasMean = modules.Any(one => one.Module.Forecast.Mean is not null);
-        List<string> columns = ["FORECAST", ">PERIODS", ">MAE", ">RMSE", ">WAPE", ">BIAS", .. hasMean ? (string[])["?>MEAN BIAS"] : [], ">SKILL"];
+        List<string> columns =
+            ["FORECAST", ">PERIODS", ">MAE", ">RMSE", "?>WAPE", ">BIAS", .. hasMean ? (string[])["?>MEAN BIAS"] : [], ">SKILL", "BEST BASELINE"];
         yield return new ScoreTable(columns, [.. Rows(modules).Select(row =>
         {
             var errors = row.Errors(row.Scores.Details.Periods);
             return (string[])
             [
                 row.Name, Count(errors.Count), Number(errors.Mae), Number(errors.Mean.Rmse), Percent(errors.Wape), Number(errors.Bias),
-                .. hasMean ? (string[])[Number(errors.Mean.Bias)] : [], Percent(row.HasSkill ? row.Scores.Overall.Skill : null),
+                .. hasMean ? (string[])[Number(errors.Mean.Bias)] : [], .. SkillCells(row.Best),
             ];
         })]);
         if (modules[0].Scores.Details.Days.All.Count == 0) yield break;
@@ -68,8 +69,13 @@ internal static class SummaryTables
         {
             var suffix = position == 0 ? "" : $", {Baseline.All[group.First()].Condition}";
             foreach (var (module, scores) in modules)
-                yield return new Row(module.Name + suffix, scores, all => all.Compared[group.First()].Module, HasSkill: group.Contains(0));
-            foreach (var index in group) yield return new Row(Baseline.All[index].Name, first, all => all.Compared[index].Baseline, HasSkill: false);
+            {
+                var best = scores.Details.Periods.Best;
+                var isBestHere = group.Any(index => Baseline.All[index] == best?.Baseline);
+                yield return new Row(module.Name + suffix, scores, all => all.Compared[group.First()].Module, isBestHere ? best : null);
+            }
+
+            foreach (var index in group) yield return new Row(Baseline.All[index].Name, first, all => all.Compared[index].Baseline, Best: null);
         }
     }
 
@@ -92,5 +98,5 @@ internal static class SummaryTables
     private static string[] QuantileRow(string name, QuantileSums own, double? baseline, double? skill) =>
         [name, Count(own.Count), Number(own.Pinball), Percent(own.Below), Percent(own.Coverage), Number(baseline), Percent(skill)];
 
-    private sealed record Row(string Name, ScoreBreakdown Scores, Func<BaselineScores, ErrorSums> Errors, bool HasSkill);
+    private sealed record Row(string Name, ScoreBreakdown Scores, Func<BaselineScores, ErrorSums> Errors, BestBaseline? Best);
 }

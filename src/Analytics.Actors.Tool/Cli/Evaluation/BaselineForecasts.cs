@@ -3,21 +3,6 @@ using Analytics.Actors.Core.Windows.Grids;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
-/// <summary>A naive forecast with which a backtest compares a module.</summary>
-/// <param name="Code">The name in JSON and in the columns of <c>--out</c>.</param>
-/// <param name="Condition">Describes the periods for which the baseline has a value.</param>
-internal sealed record Baseline(string Code, string Name, string Condition)
-{
-    public static IReadOnlyList<Baseline> All { get; } =
-    [
-        new("yesterday", "same time yesterday", "where yesterday is known"),
-        new("last_week", "same time last week", "where last week is known"),
-        new("mean_7d", "7-day mean", "where 7 days are known"),
-        new("median_7d", "7-day median", "where 7 days are known"),
-        new("zero", "always zero", ""),
-    ];
-}
-
 /// <summary>The baselines' forecasts from one origin. They use only periods that were known at that origin.</summary>
 internal sealed class BaselineForecasts
 {
