@@ -112,7 +112,7 @@ internal sealed class ReportCsv : IDisposable
         {
             WriteRow(csv,
             [
-                gun.Station, gun.Gun, Time(outage.StartMs), Time(outage.EndMs), ReportFormat.Minutes(report.DurationOf(outage)),
+                gun.Station, gun.Gun, Time(outage.StartMs), Time(outage.EndMs), ReportFormat.OutageMinutes(report.DurationOf(outage)),
                 ReliabilityJson.NameOf(outage.Cause), outage.ErrorCodes,
             ]);
         }

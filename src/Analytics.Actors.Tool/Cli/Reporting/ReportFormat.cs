@@ -21,6 +21,9 @@ internal static class ReportFormat
 
     public static decimal Minutes(long ms) => Math.Round((decimal)ms / Milliseconds.MinuteMs, 2);
 
+    /// <summary>A short outage counts as 0.01 minutes, because 0 would mean that it did not happen.</summary>
+    public static decimal OutageMinutes(long ms) => Math.Max(Minutes(ms), 0.01m);
+
     /// <summary>Rounds down, so that a gun with an outage never shows a limit such as 97% or 100% that it has missed.</summary>
     public static double? Uptime(Totals totals, int digits = 6) =>
         totals.Uptime is { } uptime ? (double)Math.Round((decimal)uptime, digits, MidpointRounding.ToZero) : null;
