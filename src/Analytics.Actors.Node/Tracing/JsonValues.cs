@@ -46,19 +46,30 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
     }
 
     /// <summary>Returns each non-blank line without its line ending.</summary>
-    public IEnumerable<FileValue> Lines()
+    /// <param name="isText">True if a carriage return without a line feed also ends a line. Otherwise it is part of the line's bytes.</param>
+    public IEnumerable<FileValue> Lines(bool isText = false)
     {
+        var otherEnd = (byte)(isText ? '\r' : '\n');
+        var followsReturn = false;
         while (begin < end || Fill())
         {
+            if (followsReturn && buffer[begin] == '\n')
+            {
+                followsReturn = false;
+                begin++;
+                continue;
+            }
+
             var scanned = 0;
             int at;
-            while ((at = buffer.AsSpan(begin + scanned, end - begin - scanned).IndexOf((byte)'\n')) < 0)
+            while ((at = buffer.AsSpan(begin + scanned, end - begin - scanned).IndexOfAny((byte)'\n', otherEnd)) < 0)
             {
                 scanned = end - begin;
                 if (!Fill()) break;
             }
 
             var length = at < 0 ? end - begin : scanned + at;
+            followsReturn = at >= 0 && buffer[begin + length] == '\r';
             var text = buffer.AsSpan(begin, length).TrimEnd((byte)'\r').ToArray();
             if (text.AsSpan().ContainsAnyExcept(" \t\r"u8)) yield return new FileValue(text, line);
             begin += Math.Min(length + 1, end - begin);

@@ -120,7 +120,7 @@ internal sealed partial class InputFile : IDisposable
     {
         var isDecoded = encoding is not null || JsonValues.IsWide(Beginning());
         var text = isDecoded ? new ChunkStream(Text(TextLimit.Row).Select(Encoding.UTF8.GetBytes)) : Guarded(Bytes);
-        using var lines = new JsonValues(text, Name, "", TextLimit.Row).Lines().GetEnumerator();
+        using var lines = new JsonValues(text, Name, "", TextLimit.Row).Lines(isText: true).GetEnumerator();
         while (Guarded(lines.MoveNext)) yield return lines.Current;
     }
 

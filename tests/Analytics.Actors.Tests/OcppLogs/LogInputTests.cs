@@ -119,6 +119,16 @@ public sealed class LogInputTests : IDisposable
         messages.ToString().Split("has a quoted value").Length.ShouldBe(2, messages.ToString());
     }
 
+    [Theory]
+    [InlineData("\r")]
+    [InlineData("\r\n")]
+    public void A_carriage_return_ends_a_line(string lineEnd)
+    {
+        var records = Read(files.Write("out.txt", Encoding.UTF8.GetBytes(string.Join(lineEnd, LogFiles.Lines(LogFiles.Python)))));
+        ShouldBeTheFrames(records);
+        records.Max(record => record.Line).ShouldBe(LogFiles.Frames.Count);
+    }
+
     [Fact]
     public void A_log_in_utf16_is_read() =>
         ShouldBeTheFrames(Read(files.Write("out.txt", Encoding.Unicode.GetBytes($"\uFEFF{string.Join("\r\n", LogFiles.Lines(LogFiles.Python))}"))));
