@@ -102,6 +102,7 @@ internal static partial class FieldNameHints
     /// <summary>Splits a name into lower-case words. stationId, station_id, StationID and station.id have the same words.</summary>
     public static List<string> Words(string path)
     {
+        path = SpacedUnit().Replace(path, unit => $"_{(unit.Value[0] is 'k' or 'K' ? 'k' : 'm')}w{(unit.Groups["hours"].Success ? "h" : "")}_");
         path = PrefixedUnit().Replace(path, unit => $"_{unit.Value.ToLowerInvariant()}_");
         List<string> words = [];
         var begin = 0;
@@ -117,7 +118,11 @@ internal static partial class FieldNameHints
         return words.Count == 0 ? [path] : words;
     }
 
+    // Without its prefix, as in "k Wh" or "kilo watt hours", a unit is wrong by a factor of 1,000.
+    [GeneratedRegex(@"(?:(?<![\p{L}\p{N}])[kKM][\s_·-]+|(?i:kilo|mega)[\s_-]*)(?i:W(?:atts?)?(?<hours>[\s_·-]*h(?:ours?|rs?)?)?)(?!\p{L})")]
+    private static partial Regex SpacedUnit();
+
     // The capital W of a unit does not start a word, except after a word that ends in k, as in peakWh.
-    [GeneratedRegex("(?:(?<![Pp]ea|[Ww]ee|[Pp]ac|[Bb]an)kWh?|[KM]Wh)(?![a-z])")]
+    [GeneratedRegex("(?:(?<![Pp]ea|[Ww]ee|[Pp]ac|[Bb]an)kW[hH]?|[KM]Wh)(?![a-z])")]
     private static partial Regex PrefixedUnit();
 }

@@ -63,11 +63,35 @@ public sealed class SessionFaultTests : IDisposable
     [InlineData("Energy [kW.h]", "kWh")]
     [InlineData("Energy..W.h.", "Wh")]
     [InlineData("Energy (MW·h)", "MWh")]
+    [InlineData("Energy (k Wh)", "kWh")]
+    [InlineData("ENERGY_K_W_H", "kWh")]
+    [InlineData("Total kWH", "kWh")]
+    [InlineData("Energy (kilo watt-hours)", "kWh")]
+    [InlineData("EnergyKiloWattHours", "kWh")]
+    [InlineData("Energy (M Wh)", "MWh")]
+    [InlineData("Energy peak Wh", "Wh")]
     public async Task A_unit_may_have_a_sign_between_its_parts(string name, string unit)
     {
-        var run = await CommandRun.RunAsync("report", "--records", files.Write("t.csv", $"Station,Start,End,{name}", "A,2024-01-01 08:00,2024-01-01 09:10,1"));
+        var file = files.Write("t.csv", $"Station,Start,End,{name}", $"A,2024-01-01 08:00,2024-01-01 09:10,{(unit == "Wh" ? 1000 : 1)}");
+        var run = await CommandRun.RunAsync("report", "--records", file);
         run.Error.ShouldContain($"\" in {unit}");
         run.Output.ShouldNotContain("uncertain");
+    }
+
+    [Theory]
+    [InlineData("Power (k W)", 1)]
+    [InlineData("power_kilo_watts", 1)]
+    [InlineData("Block K West (W)", 0.001)]
+    public void A_power_keeps_the_prefix_of_its_unit(string name, double scale) => ChargingHints.ScaleOf(name).ShouldBe(scale);
+
+    [Theory]
+    [InlineData("10:00,14", "0.014 kWh and a mean power of 7 W")]
+    [InlineData("08:20,60", "0.06 kWh and a mean power of 180 W")]
+    public async Task An_implausibly_low_energy_is_reported(string cells, string figures)
+    {
+        var file = files.Write("t.csv", "Station,Start,End,Energy (Wh)", $"A,2024-01-01 08:00,2024-01-01 {cells}", $"A,2024-01-02 08:00,2024-01-02 {cells}");
+        (await CommandRun.RunAsync("report", "--records", file)).Output.ShouldContain($"uncertain: A typical row has {figures}, which is implausibly low.");
+        (await files.SuggestAsync(file)).ShouldContain($"Uncertain: A typical row has {figures}");
     }
 
     [Fact]

@@ -7,6 +7,9 @@ namespace Analytics.Actors.Tool.Suggest.Sessions;
 /// <summary>Describes the rows of a table that would make the load wrong.</summary>
 internal static class SessionChecks
 {
+    // Energies in kWh that are read as Wh stay below one of these medians, even for fast chargers.
+    private const double TypicalKwMin = 0.1, TypicalKwhMin = 0.4;
+
     /// <summary>Returns what is wrong with a row, as the end of a sentence about rows.</summary>
     public static string Describe(SessionFault fault) => fault switch
     {
@@ -58,6 +61,17 @@ internal static class SessionChecks
         var swapped = layout.Lengths.Count(ms => ms is >= 27 * DayMs and <= 32 * DayMs);
         if (swapped >= 3 && swapped > layout.Lengths.Count(ms => ms is >= 7 * DayMs and < 27 * DayMs))
             yield return Invariant($"{swapped:N0} sessions last about one month. The file probably has dates in which the day and the month are swapped.");
+    }
+
+    /// <summary>Returns a sentence if the energies are too small for charging, which suggests a wrong unit or column.</summary>
+    public static IEnumerable<string> EnergyDoubts(SessionLayout layout)
+    {
+        var charging = layout.Sessions.FindAll(session => session.Kwh > 0);
+        var kwh = SessionRows.Median(charging.Select(session => session.Kwh));
+        var kw = SessionRows.Median(charging.Where(session => session.LengthMs > 0).Select(session => session.Kwh * HourMs / session.LengthMs));
+        if (kw is not (> 0 and < TypicalKwMin) && (layout.AreIntervals || kwh is not (> 0 and < TypicalKwhMin))) yield break;
+        yield return Invariant($"A typical row has {kwh:0.####} kWh{(kw > 0 ? Invariant($" and a mean power of {kw * 1000:#,0.#} W") : "")}, ")
+            + $"which is implausibly low. {layout.Energy.Label} is read as {layout.Energy.Unit}. If that is wrong, correct the unit in its name.";
     }
 
     private static string EffectOf(SessionFault fault) => fault switch

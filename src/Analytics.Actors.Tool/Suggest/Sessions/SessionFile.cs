@@ -103,7 +103,7 @@ internal sealed class SessionFile : IDisposable
         }
 
         if (count > last.Count) rows.Doubts.Add(FormattableString.Invariant($"The columns were chosen from the last {last.Count:N0} of {count:N0} rows."));
-        rows.Doubts.AddRange(SessionChecks.TimeDoubts(layout));
+        rows.Doubts.AddRange(SessionChecks.TimeDoubts(layout).Concat(SessionChecks.EnergyDoubts(layout)));
         var offsets = PipelineZone.OfOffsets(layout.Span.Start.Columns.SelectMany(column => column.Values));
         return new FoundSessions(layout, [.. last], Selection, layout.NamedZone ?? Zone ?? offsets);
     }
