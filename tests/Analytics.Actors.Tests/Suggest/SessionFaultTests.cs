@@ -100,7 +100,7 @@ public sealed class SessionFaultTests : IDisposable
         var output = await files.SuggestAsync(files.Write("t.csv", $"Session id,{Header}", "1,A,2024-01-01 08:00,2024-01-11 09:00,5",
             "7,0,2024-01-02 08:00,2024-01-02 09:00,-1", "1,A,2024-01-12 08:00,2024-01-12 09:10,5", "2,A,2024-01-13 08:00,2024-01-13 09:20,6"), "--last", "2");
         output.ShouldContain("\"Session id\" is not used as the id of a session, because it is missing or reused in line 4");
-        output.ShouldContain("Equal rows count once.");
+        output.ShouldContain("Rows that are equal in all columns count once.");
         output.ShouldContain("with a negative energy: 1, with -1 kWh, first in line 3");
         var written = PipelineFiles.Valid(await File.ReadAllTextAsync(files.Pipeline)).Topics[ShippedNames.Power];
         (written.LatenessMs / 86_400_000, written.AllowsZeroId).ShouldBe((12, true));

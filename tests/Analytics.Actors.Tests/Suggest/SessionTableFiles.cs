@@ -71,6 +71,9 @@ internal sealed class SessionTableFiles : IDisposable
         return Lines(load.Select(entry => (entry.Key.Station, entry.Key.Hour, entry.Value)));
     }
 
+    /// <summary>Returns the total energy that the written pipeline gives to its module.</summary>
+    public async Task<double> TotalAsync(string file, params string[] options) => (await LoadAsync(file, options)).Sum(Kwh);
+
     /// <summary>Spreads each session minute by minute.</summary>
     public static List<string> LoadOf(IEnumerable<KnownSession> sessions) => Lines(
         from session in sessions
@@ -83,9 +86,9 @@ internal sealed class SessionTableFiles : IDisposable
     {
         actual.Select(line => line.Split('=')[0]).ShouldBe(expected.Select(line => line.Split('=')[0]));
         foreach (var (one, other) in actual.Zip(expected)) Kwh(one).ShouldBe(Kwh(other), 0.002, other);
-
-        static double Kwh(string line) => double.Parse(line.Split('=')[1], CultureInfo.InvariantCulture);
     }
+
+    private static double Kwh(string line) => double.Parse(line.Split('=')[1], CultureInfo.InvariantCulture);
 
     private static List<string> Lines(IEnumerable<(string Station, DateTime Hour, double Kwh)> parts) =>
     [

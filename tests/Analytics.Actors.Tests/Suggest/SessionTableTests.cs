@@ -146,7 +146,7 @@ public sealed class SessionTableTests : IDisposable
         foreach (var warning in (string[])
         [
             "that end before they start: 1, with 2.5 kWh, first in line 5", "with a negative energy: 1", "that last more than 45 days: 1", "without a valid end: 1",
-            "without a station: 1", "of another row: 1, with 5 kWh, first in line 3. They count once.",
+            "without a station: 1", "that repeat a session: 1, with 5 kWh, first in line 3.",
         ]) output.ShouldContain(warning);
         var written = PipelineFiles.Valid(await File.ReadAllTextAsync(files.Pipeline));
         (written.TimeZone.Text, written.Topics[ShippedNames.Power].LatenessMs / 86_400_000, written.Topics[ShippedNames.Power].AllowsZeroId)
@@ -181,7 +181,7 @@ public sealed class SessionTableTests : IDisposable
         report["guns"]![0]!.ToJsonString(DeclaredValue.Readable).ShouldBe(FormattableString.Invariant(
             $$"""{"station":"<North>","gun":null,"energyKwh":{{Sessions.Where(row => row.Station == "North").Sum(row => row.Kwh):0.###}},"sessions":12,""")
             + """ "attempts":null,"failedAttempts":null,"uptime":null,"minutes":null}""".TrimStart());
-        report["warnings"]!.AsArray().ShouldHaveSingleItem()!.ToString().ShouldStartWith("repeated-session: Rows that repeat a session: 24.");
+        report["warnings"]!.AsArray().ShouldHaveSingleItem()!.ToString().ShouldStartWith("repeated-session: Rows that repeat a session: 24, with ");
         var page = await File.ReadAllTextAsync(files.PathOf("report.html"));
         page.ShouldContain("&lt;North&gt;");
         page.ShouldNotContain("Uptime", Shouldly.Case.Sensitive);

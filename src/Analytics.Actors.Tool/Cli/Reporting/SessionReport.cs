@@ -12,9 +12,8 @@ namespace Analytics.Actors.Tool.Cli.Reporting;
 /// <param name="rowZone">The zone of times without an offset.</param>
 internal sealed class SessionReport(SessionLayout layout, LocalClock zone, LocalClock rowZone)
 {
-    private readonly Dictionary<TableSession, TableSession> sessions = [];
-    private readonly Dictionary<SessionFault, (long Count, double Kwh, string Place)> faults = [];
-    private long repeats;
+    private readonly SessionSet sessions = new(layout);
+    private readonly SortedDictionary<SessionFault, RowTally> faults = [];
 
     /// <summary>Takes the rows of a file. A session that is already known counts once, as it does in a pipeline.</summary>
     public void Add(SessionFile file, CancellationToken cancellation)
@@ -29,17 +28,16 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
         foreach (var record in file.Records)
         {
             cancellation.ThrowIfCancellationRequested();
-            var session = SessionCells.Of(layout, file.RowOf(record), record.Line).In(rowZone);
+            var row = file.RowOf(record);
+            var session = SessionCells.Of(layout, row, record.Line).In(rowZone);
+            var place = () => Invariant($"at {file.Name}:{record.Line}");
             if (session.Fault is not SessionFault.None and var fault)
             {
-                var (count, kwh, place) = faults.GetValueOrDefault(fault, (0, 0, Invariant($"{file.Name}:{record.Line}")));
-                faults[fault] = (count + 1, kwh + (session.Kwh ?? 0), place);
+                faults.TryAdd(fault, new RowTally());
+                faults[fault].Add(session.Kwh, place);
             }
 
-            if (IsSkipped(session.Fault)) continue;
-            var identity = session.Id is null ? session : session with { EndMs = null, ChargedMs = null, Kwh = null, HasInvalidEnergy = false };
-            if (sessions.TryGetValue(identity, out var known)) repeats++;
-            if (known is null || ChargedMs(session) >= ChargedMs(known)) sessions[identity] = session;
+            if (session.IsUsable) sessions.Add(session, layout.Identity.HashOf(row), place);
         }
     }
 
@@ -49,7 +47,8 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
     {
         var hours = new FleetHours(zone);
         var (fromMs, toMs) = (sinceMs is { } ms ? hours.Periods.Floor(ms) : long.MinValue, untilMs ?? long.MaxValue);
-        var covered = sessions.Values.Where(session => EndMs(session) >= fromMs && session.StartMs < toMs).OrderBy(EndMs).ToList();
+        var covered = sessions.Sessions.Where(session => session.PlausibleEndMs >= fromMs && session.StartMs < toMs)
+            .OrderBy(session => session.PlausibleEndMs).ToList();
         if (covered.Count == 0)
             throw new BadArgumentsException(string.Join('\n', Warnings().Prepend($"{layout.Rows.Name} has no valid session in the requested time.")));
 
@@ -58,12 +57,12 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
         {
             var totals = CollectionsMarshal.GetValueRefOrAddDefault(guns, (session.Station!, session.Gun), out _) ??= new Totals();
             totals.EnergyKwh += Spread(session, fromMs, toMs, hours);
-            if (EndMs(session) >= toMs) continue;
+            if (session.PlausibleEndMs >= toMs) continue;
             totals.Sessions++;
-            hours.At(EndMs(session)).Sessions++;
+            hours.At(session.PlausibleEndMs).Sessions++;
             string[] warnings = session.Fault == SessionFault.None ? [] : [KindOf(session.Fault)];
             takeSession?.Invoke(new ReportedSession(
-                session.Station!, session.Gun, session.Id ?? "", session.StartMs!.Value, EndMs(session), session.Kwh, null, null, [], warnings));
+                session.Station!, session.Gun, session.Id ?? "", session.StartMs!.Value, session.PlausibleEndMs, session.Kwh, null, null, [], warnings));
         }
 
         List<GunReport> reports =
@@ -72,26 +71,18 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
                 .ThenBy(gun => gun.Key.Gun, StringComparer.Ordinal)
                 .Select(gun => new GunReport(gun.Key.Station, gun.Key.Gun, gun.Value, null) { HasStatuses = false }),
         ];
-        return new FleetReport(
-            Math.Max(fromMs, covered.Min(session => session.StartMs!.Value)), Math.Min(toMs, EndMs(covered[^1])), zone, reports, hours.All, [], [.. Warnings()])
+        var firstMs = Math.Max(fromMs, covered.Min(session => session.StartMs!.Value));
+        return new FleetReport(firstMs, Math.Min(toMs, covered[^1].PlausibleEndMs), zone, reports, hours.All, [], [.. Warnings()])
         {
             Assumptions = assumptions,
         };
     }
 
-    private static long ChargedMs(TableSession session) => Plausible(session, session.ChargedMs);
-
-    private static long EndMs(TableSession session) => Math.Max(Plausible(session, session.EndMs), ChargedMs(session));
-
-    // A wrong year must not stretch the report or create millions of hours, so such a session counts at its start.
-    private static long Plausible(TableSession session, long? endMs) =>
-        endMs - session.StartMs <= SessionLayout.PlausibleMs ? endMs!.Value : session.StartMs!.Value;
-
     // Returns the energy within the range.
     private static double Spread(TableSession session, long fromMs, long toMs, FleetHours hours)
     {
         var (startMs, kwh) = (session.StartMs!.Value, session.Kwh ?? 0);
-        var endMs = Math.Max(ChargedMs(session), startMs + 1);
+        var endMs = Math.Max(session.PlausibleChargedMs, startMs + 1);
         var within = 0.0;
         for (var atMs = Math.Max(startMs, fromMs); atMs < Math.Min(endMs, toMs);)
         {
@@ -104,22 +95,20 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
         return within;
     }
 
-    private static bool IsSkipped(SessionFault fault) => fault is SessionFault.NoStation or SessionFault.NoStart or SessionFault.EndBeforeStart;
-
     private static string KindOf(SessionFault fault) => JsonNamingPolicy.KebabCaseLower.ConvertName(fault.ToString());
 
     private IEnumerable<string> Warnings()
     {
-        foreach (var (fault, (count, kwh, place)) in faults.OrderBy(entry => entry.Key))
+        foreach (var (fault, rows) in faults)
         {
-            var effect = IsSkipped(fault) ? "They were skipped."
+            var effect = fault is SessionFault.NoStation or SessionFault.NoStart or SessionFault.EndBeforeStart ? "They were skipped."
                 : fault is SessionFault.NoEnd or SessionFault.TooLong ? "They count in the hour of their start."
                 : fault is SessionFault.NoEnergy or SessionFault.InvalidEnergy ? "They count as sessions without energy."
                 : "They count as they are.";
-            yield return Invariant($"{KindOf(fault)}: Rows {SessionChecks.Describe(fault)}: {count:N0}, {SessionChecks.Energy(kwh)}first at {place}. {effect}");
+            yield return $"{KindOf(fault)}: Rows {SessionChecks.Describe(fault)}: {rows}. {effect}";
         }
 
-        if (repeats > 0) yield return Invariant($"repeated-session: Rows that repeat a session: {repeats:N0}. Each session counts once.");
+        foreach (var (kind, text) in sessions.Warnings) yield return $"{kind}: {text}";
         foreach (var doubt in layout.Rows.Doubts.Distinct()) yield return $"uncertain: {doubt}";
     }
 }

@@ -11,6 +11,9 @@ internal sealed record SessionCells(long Line, string? Station, string? Gun, str
     // A larger number is no measurement, and sums of such numbers can overflow.
     private const double KwhMax = 1e9;
 
+    /// <summary>The hash of all columns of the row. Only the cells of <see cref="SessionLayout.Sessions"/> have it.</summary>
+    public UInt128 RowHash { get; init; }
+
     public bool HasStation => Station is not null && !TimeParts.IsMissing(Station);
 
     public long? LengthMs => (End ?? Charged)?.Ms - Start?.Ms;
@@ -33,6 +36,7 @@ internal sealed record SessionCells(long Line, string? Station, string? Gun, str
         return new TableSession(HasStation ? Station : null, Gun, Id, startMs, EndOf(End), EndOf(Charged), isInvalid ? null : Kwh)
         {
             HasInvalidEnergy = isInvalid,
+            HasOnlyDates = Start?.Ms % Milliseconds.DayMs == 0 && End?.Ms % Milliseconds.DayMs == 0,
         };
 
         // A session may end in the hour that repeats at the end of daylight saving time.

@@ -24,25 +24,32 @@ internal static class SessionChecks
         _ => "with a mean power that no charger delivers",
     };
 
-    /// <summary>Returns the part of a sentence that gives the energy of faulty rows. It is empty if they have none.</summary>
-    public static string Energy(double kwh) => kwh == 0 ? "" : Invariant($"with {kwh:#,0.#} kWh, ");
-
     /// <summary>Returns sentences about the faults of the rows, and about their effect in a pipeline.</summary>
     public static IEnumerable<string> Faults(SessionLayout layout, LocalClock zone)
     {
-        var sessions = layout.Sessions.Select(cells => (Session: cells.In(zone), cells.Line)).ToList();
-        foreach (var rows in sessions.GroupBy(row => row.Session.Fault).Where(rows => rows.Key != SessionFault.None).OrderBy(rows => rows.Key))
-            yield return Tally($"Rows {Describe(rows.Key)}", [.. rows], EffectOf(rows.Key));
-        var repeats = sessions.Where(row => row.Session is { Fault: SessionFault.None, Kwh: > 0 }).GroupBy(row => row.Session with { Id = null })
-            .SelectMany(same => layout.Id is null ? same.Skip(1) : same.DistinctBy(row => row.Session.Id).Skip(1)).ToList();
-        if (repeats.Count > 0)
+        SortedDictionary<SessionFault, RowTally> faults = [];
+        var sessions = new SessionSet(layout);
+        HashSet<(string? Station, string? Gun, long? StartMs)> intervals = [];
+        var replacing = new RowTally();
+        foreach (var cells in layout.Sessions)
         {
-            yield return Tally("Rows with the station, gun, times and energy of another row", repeats,
-                layout.Id is null ? "They count once." : $"They count, because their {layout.Id.Label} differs.");
+            var session = cells.In(zone);
+            var place = () => Invariant($"in line {cells.Line}");
+            if (session.Fault is not SessionFault.None and var fault)
+            {
+                faults.TryAdd(fault, new RowTally());
+                faults[fault].Add(session.Kwh, place);
+            }
+
+            if (!session.IsUsable) continue;
+            if (!layout.AreIntervals) sessions.Add(session, cells.RowHash, place);
+            else if (!intervals.Add((session.Station, session.Gun, session.StartMs))) replacing.Add(session.Kwh, place);
         }
 
-        static string Tally(string what, List<(TableSession Session, long Line)> rows, string effect) =>
-            Invariant($"{what}: {rows.Count:N0}, {Energy(rows.Sum(row => row.Session.Kwh ?? 0))}first in line {rows.Min(row => row.Line)}. {effect}");
+        foreach (var (fault, rows) in faults) yield return $"Rows {Describe(fault)}: {rows}. {EffectOf(fault)}";
+        foreach (var (_, text) in sessions.Warnings) yield return text;
+        if (replacing.Count > 0)
+            yield return $"Intervals with the station, gun and start of another row: {replacing}. They replace that row. If they are other guns, pass --gun.";
     }
 
     /// <summary>Returns sentences about times that may mean something else than they seem to.</summary>

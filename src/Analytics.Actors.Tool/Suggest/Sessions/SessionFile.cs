@@ -95,7 +95,11 @@ internal sealed class SessionFile : IDisposable
             while (last.Count > (limit ?? RowsMax) || (bytes > BytesMax && last.Count > 1)) bytes -= last.Dequeue().Value!.Length;
         }
 
-        var rows = new SessionRows(Name, [.. last.Select(RowOf)], choices, isTable: true) { All = Records.Select(record => (RowOf(record), record.Line)) };
+        var rows = new SessionRows(Name, [.. last.Select(RowOf)], choices, isTable: true)
+        {
+            All = Records.Select(record => (RowOf(record), record.Line)),
+            Header = table?.Paths,
+        };
         if (SessionLayout.Find(rows) is not { } layout)
         {
             foreach (var doubt in rows.Doubts) error.WriteLine($"{Name}: {doubt}");

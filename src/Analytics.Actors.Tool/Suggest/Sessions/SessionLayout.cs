@@ -20,7 +20,8 @@ internal sealed class SessionLayout
         (Rows, Span, Energy, Place) = (rows, span, energy, place);
         Id = rows.Columns.Except([.. span.Columns, .. energy.Columns, .. place.Keys]).Where(column => column != place.Station && MayBeId(column))
             .OrderByDescending(column => column.Has(Hint.Session)).ThenBy(column => column.Path == "id").FirstOrDefault();
-        Sessions = [.. rows.All.Select(row => SessionCells.Of(this, row.Item, row.Line))];
+        Identity = new RowIdentity([.. rows.Header ?? FieldProfile.Of(rows.Items).Select(found => found.Path)]);
+        Sessions = [.. rows.All.Select(row => SessionCells.Of(this, row.Item, row.Line) with { RowHash = Identity.HashOf(row.Item) })];
         if (Id is not null && Sessions.Count > rows.Count && FirstUnidentified() is { } line)
         {
             rows.Doubts.Add(Invariant($"{Id.Label} is not used as the id of a session, because it is missing or reused in line {line}."));
@@ -41,6 +42,9 @@ internal sealed class SessionLayout
 
     /// <summary>Null if no column identifies a session.</summary>
     public SessionColumn? Id { get; }
+
+    /// <summary>Identifies a session if <see cref="Id"/> is null.</summary>
+    public RowIdentity Identity { get; }
 
     /// <summary>All rows, including those before the rows from which the columns were chosen.</summary>
     public List<SessionCells> Sessions { get; }

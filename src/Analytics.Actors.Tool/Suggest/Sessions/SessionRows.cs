@@ -46,6 +46,9 @@ internal sealed class SessionRows
     /// <summary>All rows with their lines. For a long file, <see cref="Items"/> has only the last ones, and the file must still be open.</summary>
     public IEnumerable<(JsonElement Item, long Line)> All { get; init; }
 
+    /// <summary>The path of each column of a table's header, or null if the rows have no header.</summary>
+    public IEnumerable<string>? Header { get; init; }
+
     public SessionChoices Choices { get; }
     public bool IsTable { get; }
     public List<SessionColumn> Columns { get; }

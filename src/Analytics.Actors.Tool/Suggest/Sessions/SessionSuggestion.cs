@@ -35,9 +35,8 @@ internal sealed class SessionSuggestion
         if (span.Charged != span.End) parts.Add(("chargingEnd", span.Charged.Expression, span.Charged.Path));
         parts.Add(("energy", energy.Expression, energy.Path));
         if (sent is not null) parts.Add(("sent", JmesText.Path(sent), sent));
-        var content = place.Keys.Concat(span.Columns).Concat(energy.Columns).Distinct().Select(column => column.Expression);
         if (layout.Id is { } id) parts.Add(("id", id.Expression, id.Path));
-        else if (layout is { Rows.IsTable: true, AreIntervals: false }) parts.Add(("id", $"to_string([{string.Join(", ", content)}])", null));
+        else if (layout is { Rows.IsTable: true, AreIntervals: false }) parts.Add(("id", layout.Identity.Expression, null));
 
         var condition = energy.First is null ? "" : $"{energy.Column.Expression} && {energy.First.Expression} && ";
         selection = IsPlain ? items : items.Then(condition + JmesText.Object(parts.Select(part => (part.Name, (string?)part.Expression))),
@@ -99,7 +98,8 @@ internal sealed class SessionSuggestion
         if (!layout.AreIntervals)
         {
             if (PathOf("id") is not { } id) grid.Remark("Uncertain: no field identifies a session, so sessions with the same gun and start count once.");
-            else grid.Set("id", id, layout.Id is null ? "Equal rows count once." : "A session that is sent again replaces its earlier version.");
+            else if (layout.Id is null) grid.Set("id", id, "Rows that are equal in all columns count once.");
+            else grid.Set("id", id, "A session that is sent again replaces its earlier version.");
             var longestMs = layout.Lengths.Where(ms => ms <= SessionLayout.PlausibleMs).DefaultIfEmpty().Max();
             grid.Set("lateness", DurationText.Of(Math.Max(LatenessMinMs, (longestMs / DayMs + 2) * DayMs)),
                 FormattableString.Invariant($"A session arrives at its end. The longest plausible session lasts {(double)longestMs / HourMs:0.#} hours."));

@@ -18,6 +18,18 @@ internal sealed record TableSession(string? Station, string? Gun, string? Id, lo
     /// <summary>True if the energy is too large to be a measurement. <see cref="Kwh"/> is then null.</summary>
     public bool HasInvalidEnergy { get; init; }
 
+    /// <summary>True if the start and the end are at midnight. The session may then have lasted up to a day longer.</summary>
+    public bool HasOnlyDates { get; init; }
+
+    /// <summary>False if the row cannot be assigned to a station and a time.</summary>
+    public bool IsUsable => Fault is not (SessionFault.NoStation or SessionFault.NoStart or SessionFault.EndBeforeStart);
+
+    /// <summary>The end of charging of a usable session.</summary>
+    public long PlausibleChargedMs => Plausible(ChargedMs);
+
+    /// <summary>The end of a usable session.</summary>
+    public long PlausibleEndMs => Math.Max(Plausible(EndMs), PlausibleChargedMs);
+
     public SessionFault Fault =>
         Station is null ? SessionFault.NoStation
         : StartMs is null ? SessionFault.NoStart
@@ -27,6 +39,9 @@ internal sealed record TableSession(string? Station, string? Gun, string? Id, lo
         : Kwh < 0 ? SessionFault.NegativeEnergy
         : ChargedMs is null ? SessionFault.NoEnd
         : ChargedMs - StartMs > SessionLayout.PlausibleMs ? SessionFault.TooLong
-        : Kwh > PowerMaxKw * Math.Max(ChargedMs.Value - StartMs.Value, 2 * MinuteMs) / HourMs ? SessionFault.TooMuchPower
+        : Kwh > PowerMaxKw * Math.Max(ChargedMs.Value - StartMs.Value, HasOnlyDates ? DayMs : 2 * MinuteMs) / HourMs ? SessionFault.TooMuchPower
         : SessionFault.None;
+
+    // A wrong year must not stretch a report or create millions of hours, so such a session counts at its start.
+    private long Plausible(long? endMs) => endMs - StartMs <= SessionLayout.PlausibleMs ? endMs!.Value : StartMs!.Value;
 }

@@ -1,0 +1,75 @@
+using Analytics.Actors.Tests.CommandLines;
+
+namespace Analytics.Actors.Tests.Suggest;
+
+/// <summary>Tests which rows of a table count as sessions and to which station they belong, in a report and in a suggested pipeline.</summary>
+public sealed class SessionRowTests : IDisposable
+{
+    private const string Morning = "2024-01-13 08:00,2024-01-13 09:10";
+
+    private readonly SessionTableFiles files = new();
+
+    public void Dispose() => files.Dispose();
+
+    [Fact]
+    public async Task Rows_that_differ_only_in_an_unused_column_are_different_sessions()
+    {
+        var file = Repository.Input("tables", "16-dates-only-sessions-dropped", "sessions.csv");
+        var report = await ReportAsync(file);
+        report.ShouldContain("120.0 kWh in 8 sessions");
+        report.ShouldMatch("similar-session: .*: 3, with 33 kWh, first at .*sessions.csv:3. They count");
+        report.ShouldNotContain("repeated-session");
+        (await files.SuggestAsync(file)).ShouldContain("3, with 33 kWh, first in line 3. They count");
+        (await files.TotalAsync(file)).ShouldBe(120, 0.05);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(400)]
+    public async Task Only_rows_that_are_equal_in_all_columns_count_once(int moreColumns)
+    {
+        var names = string.Concat(Enumerable.Range(0, moreColumns).Select(index => $",Remark of the operator {index}"));
+        var empty = new string(',', moreColumns);
+        var file = files.Write("t.csv", $"Station,Start,End,kWh{names},Paid",
+            $"A,{Morning},7.5{empty},true", $"A,{Morning},7.5{empty},false", $"A,{Morning},7.50{empty},true");
+        var report = await ReportAsync(file);
+        report.ShouldContain("15.0 kWh in 2 sessions");
+        report.ShouldMatch("repeated-session: Rows that repeat a session: 1, with 7.5 kWh, first at .*t.csv:4.");
+        (await files.SuggestAsync(file)).ShouldContain("Rows that repeat a session: 1, with 7.5 kWh, first in line 4.");
+        (await files.TotalAsync(file)).ShouldBe(15, 0.01);
+    }
+
+    [Fact]
+    public async Task A_row_in_two_files_counts_once_whatever_the_order_and_the_types_of_their_columns()
+    {
+        var first = files.Write("a.csv", "Station,Start,End,kWh,User", $"A,{Morning},7,12");
+        var second = files.Write("b.csv", "User,kWh,Station,Start,End,Remark", $"12,7,A,{Morning},x", $"guest,7,A,{Morning},x");
+        (await ReportAsync(first, "--records", second)).ShouldContain("14.0 kWh in 2 sessions");
+        await files.SuggestAsync(first);
+        (await files.TotalAsync(first, "--records", second)).ShouldBe(14, 0.01);
+    }
+
+    [Fact]
+    public async Task The_energy_of_a_replaced_version_is_reported()
+    {
+        var file = files.Write("t.csv", "Session id,Station,Start,End,kWh",
+            "1,A,2024-01-13 08:00,2024-01-13 08:30,3", $"1,A,{Morning},7", $"2,B,{Morning},5", $"3,C,{Morning},5");
+        (await ReportAsync(file)).ShouldMatch("Rows that repeat a session: 1, with 3 kWh, first at .*t.csv:3.");
+        (await files.SuggestAsync(file)).ShouldContain("Rows that repeat a session: 1, with 3 kWh, first in line 3.");
+    }
+
+    [Fact]
+    public async Task Intervals_that_replace_each_other_are_reported()
+    {
+        var file = files.Write("t.csv", "Station,Start,End,kWh",
+            "A,2024-01-13 08:00,2024-01-13 09:00,3", "A,2024-01-13 09:00,2024-01-13 10:00,4", "A,2024-01-13 09:00,2024-01-13 10:00,5");
+        (await files.SuggestAsync(file)).ShouldContain("start of another row: 1, with 5 kWh, first in line 4. They replace that row.");
+    }
+
+    private static async Task<string> ReportAsync(string file, params string[] options)
+    {
+        var run = await CommandRun.RunAsync(["report", "--records", file, .. options]);
+        run.Code.ShouldBe(0, run.Error);
+        return run.Output;
+    }
+}
