@@ -66,6 +66,19 @@ public sealed class SessionRowTests : IDisposable
         (await files.SuggestAsync(file)).ShouldContain("start of another row: 1, with 5 kWh, first in line 4. They replace that row.");
     }
 
+    [Theory]
+    [InlineData("Charger", "Quick", "Normal", true)]
+    [InlineData("Station", "DC 50 kW", "AC 22 kW", true)]
+    [InlineData("Charger", "Gyors", "Lassú", true)]
+    [InlineData("Charger", "CP1", "CP2", false)]
+    [InlineData("Station", "North", "South", false)]
+    public async Task A_station_that_may_be_a_type_of_charger_is_uncertain(string name, string first, string second, bool isUncertain)
+    {
+        var file = files.Write("t.csv", $"{name},Start,End,kWh", $"{first},{Morning},7", $"{second},{Morning},5");
+        (await ReportAsync(file)).Contains($"\"{first}\" and \"{second}\" may be types of chargers", StringComparison.Ordinal).ShouldBe(isUncertain);
+        (await ReportAsync(file, "--station", name)).ShouldNotContain("uncertain");
+    }
+
     private static async Task<string> ReportAsync(string file, params string[] options)
     {
         var run = await CommandRun.RunAsync(["report", "--records", file, .. options]);

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.RecordFiles;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Suggest.Sessions;
@@ -49,7 +50,17 @@ internal sealed class PlaceFinder
             : ByName(named) ?? ByValues();
         groupings.RemoveAll(column => column == station);
         var keys = choices.Gun is SessionChoices.None ? [] : KeysOf(station, gun);
+        if (choices.Station is null && station is not null && named.Contains(station) && ChargerTypes.MayBeIn(station))
+            DoubtTypes(station, "station", "--station");
+        foreach (var key in keys.Where(key => key != gun && !key.Has(Hint.Gun) && ChargerTypes.AreIn(key))) DoubtTypes(key, "gun", "--gun");
         return new SessionPlace(station, keys) { Others = choices.Station is null ? [.. named.Where(column => column != station).Except(keys)] : [] };
+    }
+
+    private void DoubtTypes(SessionColumn column, string role, string option)
+    {
+        var examples = string.Join(" and ", column.Values.Distinct().Take(2).Select(value => $"\"{TableColumn.Shorten(value)}\""));
+        rows.Doubts.Add($"{column.Label} is used for the {role}, but values such as {examples} may be types of chargers. "
+            + $"If they are, pass {option} with another column, or {option} none.");
     }
 
     private bool MayGroup(SessionColumn column)
@@ -78,7 +89,7 @@ internal sealed class PlaceFinder
     private SessionColumn? ByName(List<SessionColumn> named)
     {
         var complete = named.Count == 0 ? 0 : named.Max(column => column.Values.Count) * 0.98;
-        var ranked = named.Where(column => column.Values.Count >= complete).OrderBy(IsAddress)
+        var ranked = named.Where(column => column.Values.Count >= complete).OrderBy(ChargerTypes.AreIn).ThenBy(IsAddress)
             .ThenBy(column => column.Has(Hint.Station) && !column.Has(Hint.Charger) ? 0 : column.Has(Hint.Site) ? 1 : 2)
             .ThenByDescending(column => column.Has(Hint.Id)).ToList();
         if (ranked is not [var best, ..]) return null;
