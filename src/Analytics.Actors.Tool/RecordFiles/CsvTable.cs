@@ -52,14 +52,15 @@ internal sealed class CsvTable : ITable
             // Concatenated files repeat their header.
             if (values.AsSpan().SequenceEqual(header) || !values.AsSpan().ContainsAnyExcept("")) continue;
             // If all rows have the header's columns without a name, a value in these columns is not the result of a stray separator.
-            if (values.Length < width || (values.AsSpan(width).ContainsAnyExcept("") && !(isRegular && values.Length == header.Length)))
+            var isMalformed = values.Length < width || (values.AsSpan(width).ContainsAnyExcept("") && !(isRegular && values.Length == header.Length));
+            if (isMalformed && !CleanedTable.IsLeftover(values))
             {
                 throw new BadArgumentsException($"{Name}:{line}: the row has {values.Length} values, but the header in line {headerLine} has {width}. "
                     + (values.Length < width ? "Complete the row or remove it." : "Put values that contain the separator in quotes.")
                     + $" If the separator is not {(separator == '\t' ? "a tab" : $"\"{separator}\"")}, pass --separator.");
             }
 
-            if (!hasWarnedOfUnnamed && values.AsSpan(width).ContainsAnyExcept(""))
+            if (!hasWarnedOfUnnamed && !isMalformed && values.AsSpan(width).ContainsAnyExcept(""))
             {
                 error.WriteLine($"{Name}:{line}: values in columns without a name are ignored. If they belong to the column before them, "
                     + "put values that contain the separator in quotes.");
@@ -93,7 +94,7 @@ internal sealed class CsvTable : ITable
             }
         }
 
-        return rows;
+        return rows.FindAll(row => !CleanedTable.IsLeftover(row.Values));
     }
 
     // The separator of a list within a cell also splits most rows, but not the header. It makes the real header look like a title.

@@ -66,5 +66,15 @@ internal sealed record FileSettings
     /// <summary>Receives warnings and shows the progress of reading.</summary>
     public TextWriter Error { get; init; } = TextWriter.Null;
 
+    /// <summary>If it is not null, this list receives the warnings of <see cref="Warn"/> in place of <see cref="Error"/>. Each begins with its kind.</summary>
+    public List<string>? Warnings { get; init; }
+
     public CancellationToken Cancellation { get; init; }
+
+    /// <summary>Reports rows or cells that may make a result wrong.</summary>
+    public void Warn(string kind, string text)
+    {
+        if (Warnings is null) Error.WriteLine(text);
+        else Warnings.Add($"{kind}: {text}");
+    }
 }

@@ -71,12 +71,12 @@ internal sealed partial class InputFile : IDisposable
 
     /// <param name="format">The format of a table.</param>
     /// <param name="isField">Returns true for a name that the pipeline reads. Such names identify the header.</param>
-    public ITable Table(FileFormat format, Func<string, bool> isField, FileSettings settings) => format switch
+    public ITable Table(FileFormat format, Func<string, bool> isField, FileSettings settings) => new CleanedTable(format switch
     {
         FileFormat.Parquet => IsFolder(path) ? Guarded(() => new ParquetFolder(path, settings.Error)) : new ParquetTable(this, settings.Error),
         FileFormat.Workbook => new SheetTable(this, isField, settings),
         _ => new CsvTable(this, isField, settings),
-    };
+    }, settings);
 
     /// <summary>Returns true if the file does not begin as JSON does, and its name does not say that it is JSON or a table.</summary>
     public bool IsPlainText() => IsPlainText(path, Beginning());

@@ -79,6 +79,56 @@ public sealed class SessionRowTests : IDisposable
         (await ReportAsync(file, "--station", name)).ShouldNotContain("uncertain");
     }
 
+    [Fact]
+    public async Task Rows_with_only_error_values_are_skipped_and_counted()
+    {
+        var file = Repository.Input("tables", "17-leftover-formula-rows", "sessions.csv");
+        var report = await ReportAsync(file);
+        report.ShouldContain("2 stations, 78.0 kWh in 6 sessions");
+        report.ShouldMatch(@"leftover-rows: Rows with only error values: \d+, first at .*sessions.csv:8 .#N/A in column .Borough... They were skipped.");
+        (await files.TrySuggestAsync(file)).Error.Split("Rows with only error values").Length.ShouldBe(2);
+        var trace = await CommandRun.RunAsync("trace", "--records", file, "--pipeline", files.Pipeline);
+        trace.Error.ShouldContain("Rows with only error values");
+        trace.Output.ShouldNotContain("dead-letter");
+    }
+
+    [Theory]
+    [InlineData("#REF!,#VALUE!,#DIV/0!,#NAME?,#NUM!", "leftover-rows")]
+    [InlineData("#NULL!,#SPILL!,#CALC!,#GETTING_DATA,-", "leftover-rows")]
+    [InlineData("#NV,#WERT!,#¡VALOR!,#Н/Д,Err:502", "leftover-rows")]
+    [InlineData("#N/A", "leftover-rows")]
+    [InlineData(",,,,0", "no-station")]
+    [InlineData(",Unknown,,,#N/A", "no-start")]
+    public async Task Formulas_below_the_data_do_not_decide_the_columns(string leftover, string warning)
+    {
+        var file = files.Write("t.csv",
+            ["Session id,Station,Start,End,kWh", $"1,A,{Morning},7", $"2,B,{Morning},5", .. Enumerable.Repeat(leftover, 60)]);
+        var report = await ReportAsync(file);
+        report.ShouldContain("2 stations, 12.0 kWh in 2 sessions");
+        report.ShouldMatch($"{warning}: [^:]*: 60, first at .*t.csv:4");
+        report.ShouldNotContain("uncertain");
+    }
+
+    [Fact]
+    public async Task An_error_value_is_neither_a_station_nor_an_energy()
+    {
+        var report = await ReportAsync(files.Write("t.csv", "Station,Start,End,kWh",
+            $"#1,{Morning},7", $"#REF!,{Morning},5", $"B,{Morning},#DIV/0!", $"C,{Morning},2"));
+        report.ShouldContain("3 stations, 9.0 kWh in 3 sessions");
+        report.ShouldMatch("error-values: Rows with an error value: 2, first at .*t.csv:3 .#REF! in column .Station.");
+    }
+
+    [Theory]
+    [InlineData(6, "only 4 of 24 rows have a value")]
+    [InlineData(1, "each row has another value")]
+    public async Task An_ignored_candidate_for_the_station_is_reported(int step, string reason)
+    {
+        var file = files.Write("t.csv", "Chargepoint ID,Start,End,kWh",
+            row => $"{(row.Number % step == 0 ? $"CP{row.Number}" : "")},{row.Start:s},{row.End:s},{row.Kwh}");
+        (await ReportAsync(file)).ShouldContain($"uncertain: \"Chargepoint ID\" is not used as the station, because {reason}.");
+        (await ReportAsync(file, "--station", "none")).ShouldNotContain("uncertain");
+    }
+
     private static async Task<string> ReportAsync(string file, params string[] options)
     {
         var run = await CommandRun.RunAsync(["report", "--records", file, .. options]);

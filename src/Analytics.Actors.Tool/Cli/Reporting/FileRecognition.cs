@@ -29,7 +29,7 @@ internal static class FileRecognition
         {
             Topics = new Dictionary<string, TopicConfiguration>(), Sources = new Dictionary<string, SourceConfiguration>(),
         };
-        using var table = TableRecords.Read(undeclared, file, format, quiet with { Topic = topic });
+        using var table = TableWarnings.Collect(quiet with { Topic = topic }, collecting => TableRecords.Read(undeclared, file, format, collecting));
         var rows = table.Records().Take(SampleSize).Select(row => row with { Key = null, TimestampMs = null });
         return ReportViews.Recognize(topic, rows);
     }

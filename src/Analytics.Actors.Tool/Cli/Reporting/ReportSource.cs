@@ -84,10 +84,10 @@ internal sealed class ReportSource
         var views = columns.Read(parse).AreSessions ? null
             : parse.GetValue(pipeline) is null && parse.GetValue<string?>("--config") is null ? FileRecognition.Recognize(first, settings)
             : ReportViews.Of(kafka.LocalFiles(parse).Pipeline, settings.Topic) ?? throw NoViews(settings.Topic);
-        if (views is null) return ReadSessions(parse, first, settings, takeSession, [.. files.Skip(1).Select(entry => RecordInput.Split(entry).Path)]);
+        string[] paths = [.. files.Select(entry => RecordInput.Split(entry).Path)];
+        if (views is null) return TableWarnings.Collect(settings, collecting => ReadSessions(parse, first, collecting, takeSession, paths[1..]));
         var reading = views.Pipeline(settings.TimeZone ?? views.Zone?.Zone ?? LocalClock.Utc, null);
         // The declarations of the user's pipeline are not part of the report's pipeline, so the files get the name of the topic itself.
-        string[] paths = [.. files.Select(entry => RecordInput.Split(entry).Path)];
         using var input = RecordInput.Open(reading, paths, settings with { Topic = views.Topic }, first);
 
         var warnings = new DataWarnings();
@@ -128,7 +128,7 @@ internal sealed class ReportSource
         }
 
         var range = times.Read(parse, zone.Zone, NowMs);
-        return report.Finish(range.SinceMs, range.UntilMs, assumptions, takeSession);
+        return report.Finish(range.SinceMs, range.UntilMs, assumptions, settings.Warnings ?? [], takeSession);
     }
 
     // A pipe has the length 0 too, but its path is a link or has no extension.

@@ -41,9 +41,11 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
         }
     }
 
+    /// <param name="fileWarnings">The warnings from reading the files.</param>
     /// <param name="takeSession">Receives each session of the report, in the order of their ends.</param>
     /// <exception cref="BadArgumentsException">No session is in the requested time.</exception>
-    public FleetReport Finish(long? sinceMs, long? untilMs, IReadOnlyList<string> assumptions, Action<ReportedSession>? takeSession)
+    public FleetReport Finish(
+        long? sinceMs, long? untilMs, IReadOnlyList<string> assumptions, IEnumerable<string> fileWarnings, Action<ReportedSession>? takeSession)
     {
         var hours = new FleetHours(zone);
         var (fromMs, toMs) = (sinceMs is { } ms ? hours.Periods.Floor(ms) : long.MinValue, untilMs ?? long.MaxValue);
@@ -72,7 +74,7 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
                 .Select(gun => new GunReport(gun.Key.Station, gun.Key.Gun, gun.Value, null) { HasStatuses = false }),
         ];
         var firstMs = Math.Max(fromMs, covered.Min(session => session.StartMs!.Value));
-        return new FleetReport(firstMs, Math.Min(toMs, covered[^1].PlausibleEndMs), zone, reports, hours.All, [], [.. Warnings()])
+        return new FleetReport(firstMs, Math.Min(toMs, covered[^1].PlausibleEndMs), zone, reports, hours.All, [], [.. fileWarnings, .. Warnings()])
         {
             Assumptions = assumptions,
         };

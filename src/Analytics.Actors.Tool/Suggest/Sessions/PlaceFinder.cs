@@ -25,13 +25,16 @@ internal sealed class PlaceFinder
     private readonly SessionRows rows;
     private readonly List<(int Row, long StartMs, long EndMs)> sessions;
     private readonly List<SessionColumn> groupings;
+    private readonly List<SessionColumn> unused;
 
     public PlaceFinder(SessionRows rows, SessionSpan span, SessionEnergy energy)
     {
         this.rows = rows;
         sessions = [.. Enumerable.Range(0, rows.Count).Where(row => span.End.Values[row] - span.Start.Values[row] is >= 0 and <= 2 * DayMs)
             .Select(row => (Row: row, StartMs: span.Start.Values[row]!.Value, EndMs: span.End.Values[row]!.Value)).OrderBy(session => session.StartMs)];
-        groupings = [.. rows.Columns.Except(span.Columns).Except(energy.Columns).Where(MayGroup)];
+        var free = rows.Columns.Except(span.Columns).Except(energy.Columns).ToList();
+        groupings = free.FindAll(MayGroup);
+        unused = [.. free.Except(groupings)];
     }
 
     /// <param name="known">The place that the names of a Kafka topic's fields suggest, if nothing contradicts it.</param>
@@ -50,10 +53,25 @@ internal sealed class PlaceFinder
             : ByName(named) ?? ByValues();
         groupings.RemoveAll(column => column == station);
         var keys = choices.Gun is SessionChoices.None ? [] : KeysOf(station, gun);
-        if (choices.Station is null && station is not null && named.Contains(station) && ChargerTypes.MayBeIn(station))
-            DoubtTypes(station, "station", "--station");
+        if (choices.Station is null) CheckStation(station, named);
         foreach (var key in keys.Where(key => key != gun && !key.Has(Hint.Gun) && ChargerTypes.AreIn(key))) DoubtTypes(key, "gun", "--gun");
         return new SessionPlace(station, keys) { Others = choices.Station is null ? [.. named.Where(column => column != station).Except(keys)] : [] };
+    }
+
+    private void CheckStation(SessionColumn? station, List<SessionColumn> named)
+    {
+        var isNamed = station is not null && named.Contains(station);
+        if (isNamed && ChargerTypes.MayBeIn(station!)) DoubtTypes(station!, "station", "--station");
+        // A mostly empty column is worth a warning beside a charger too, because merged cells lose their values when a sheet is saved as CSV.
+        foreach (var column in unused.Where(column => column.Has(Hint.Station | Hint.Site | Hint.Charger) && !column.Has(Hint.Gun) && !IsAttribute(column)))
+        {
+            if (IsSparse(column) && station?.Has(Hint.Station | Hint.Site) != true)
+                Ignore(column, FormattableString.Invariant($"only {column.Values.Count:N0} of {rows.Count:N0} rows have a value. Fill in its cells, or pass"));
+            else if (!isNamed && !column.Has(Hint.Session)) Ignore(column, "each row has another value. To use it, pass");
+        }
+
+        void Ignore(SessionColumn column, string reason) =>
+            rows.Doubts.Add($"{column.Label} is not used as the station, because {reason} --station {column.Label}.");
     }
 
     private void DoubtTypes(SessionColumn column, string role, string option)
@@ -65,9 +83,8 @@ internal sealed class PlaceFinder
 
     private bool MayGroup(SessionColumn column)
     {
-        if (column.Has(Hint.Property | Hint.Time | Hint.Duration | Hint.NotDelivered | Hint.Calendar) && !IsAddress(column)) return false;
+        if (IsAttribute(column) || IsSparse(column)) return false;
         if (column.Has(Hint.Session) && (!column.Has(Places) || column.Distinct.Count * 2 > column.Values.Count)) return false;
-        if (column.Values.Count * 2 <= rows.Count || column.Has(Hint.Energy | Hint.Meter)) return false;
         if (column.Has(Places)) return column.Distinct.Count < column.Values.Count || rows.Count < RowsMin || !rows.IsTable;
         return !column.Has(Hint.Unrelated) && column.Distinct.Count > 1 && column.Distinct.Count * 3 <= column.Values.Count && !column.HasFractions
             && !column.Distinct.All(value => value is "0" or "1") && !column.Mostly(cell => cell.Contains(':', StringComparison.Ordinal) && IsTimeLike(cell))
@@ -75,6 +92,11 @@ internal sealed class PlaceFinder
 
         static bool IsTimeLike(string cell) => TimeParts.Seconds(cell, "s") is not null || TimeParts.Read(cell, out _) is not null;
     }
+
+    private bool IsSparse(SessionColumn column) => column.Values.Count * 2 <= rows.Count;
+
+    private static bool IsAttribute(SessionColumn column) => column.Has(Hint.Energy | Hint.Meter)
+        || (column.Has(Hint.Property | Hint.Time | Hint.Duration | Hint.NotDelivered | Hint.Calendar) && !IsAddress(column));
 
     // A street address is the only name of a station in some tables.
     private static bool IsAddress(SessionColumn column) => ChargingHints.Has(column.Name, "address", "adresse", "adres") && !column.Has(Hint.Unrelated);

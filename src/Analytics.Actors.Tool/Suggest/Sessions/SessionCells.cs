@@ -16,6 +16,8 @@ internal sealed record SessionCells(long Line, string? Station, string? Gun, str
 
     public bool HasStation => Station is not null && !TimeParts.IsMissing(Station);
 
+    public bool HasTime => (Start ?? End) is not null;
+
     public long? LengthMs => (End ?? Charged)?.Ms - Start?.Ms;
 
     public static SessionCells Of(SessionLayout layout, JsonElement item, long line)

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
@@ -88,7 +89,9 @@ internal sealed class SessionFile : IDisposable
     {
         Queue<RecordedLine> last = [];
         var (bytes, count) = (0L, 0L);
-        foreach (var record in Records)
+        // Totals, remarks and formulas below the data have no time. They may outnumber the sessions, so they must not decide the columns.
+        var timed = Records.Where(record => HasTime(RowOf(record)));
+        foreach (var record in timed.Any() ? timed : Records)
         {
             last.Enqueue(record);
             (bytes, count) = (bytes + record.Value!.Length, count + 1);
@@ -117,6 +120,15 @@ internal sealed class SessionFile : IDisposable
         table?.Dispose();
         values.Dispose();
     }
+
+    // A number is a time only from the size of a date such as 20240113.
+    private static bool HasTime(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Object => value.EnumerateObject().Any(property => HasTime(property.Value)),
+        JsonValueKind.String or JsonValueKind.Number => value.ToString() is var cell && TimeParts.ReadNumber(cell) is null or >= 2e7
+            && TimeColumn.LooksLikeTime(cell) && !TimeParts.IsUnset(cell),
+        _ => false,
+    };
 }
 
 /// <summary>The sessions of a file.</summary>

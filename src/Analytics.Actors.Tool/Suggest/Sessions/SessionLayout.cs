@@ -85,7 +85,8 @@ internal sealed class SessionLayout
     public IEnumerable<string> Describe()
     {
         var stations = Stations.Count;
-        yield return Invariant($"Read {Sessions.Count:N0} {(AreIntervals ? "interval" : "session")}{(Sessions.Count == 1 ? "" : "s")}")
+        var count = Sessions.Count(session => session.HasTime);
+        yield return Invariant($"Read {count:N0} {(AreIntervals ? "interval" : "session")}{(count == 1 ? "" : "s")}")
             + $" of {Rows.Name} with these columns:";
         yield return Invariant($"  --station  {Place.Station?.Label ?? SessionChoices.None} ({stations:N0} station{(stations == 1 ? "" : "s")})")
             + (Place.Others.Count > 0 ? $". Other candidates: {SessionRows.List(Place.Others)}" : "");
@@ -115,8 +116,9 @@ internal sealed class SessionLayout
     private long? FirstUnidentified()
     {
         Dictionary<(string? Station, string Id), SessionCells> known = [];
-        return Sessions.Find(session => session.Id is null || TimeParts.IsMissing(session.Id) || (!known.TryAdd((session.Station, session.Id), session)
-            && known[(session.Station, session.Id)] is var first && (first.Start?.Ms != session.Start?.Ms || first.Gun != session.Gun)))?.Line;
+        return Sessions.Where(session => session.HasTime).FirstOrDefault(session => session.Id is null || TimeParts.IsMissing(session.Id)
+            || (!known.TryAdd((session.Station, session.Id), session)
+                && known[(session.Station, session.Id)] is var first && (first.Start?.Ms != session.Start?.Ms || first.Gun != session.Gun)))?.Line;
     }
 
     // In a table, an id that two different sessions share would make one replace the other.
