@@ -31,7 +31,7 @@ internal sealed class TableRecords : IFileRecords
         writer = new RowWriter(layout.Table.Name, layout.Columns, layout.Topic.Declaration);
         try
         {
-            DecideNotations();
+            DecideNotations(pipeline.IdCase);
             if (layout.Station is not null && !layout.Columns.Any(column => column.Field.IsPerKey && column.HasLists))
                 gunColumns = [.. layout.Columns.Where(column => column.Field is { IsPerKey: true, Kind: FieldKind.Id })];
             Sort(pipeline);
@@ -66,11 +66,18 @@ internal sealed class TableRecords : IFileRecords
         writer.Dispose();
     }
 
-    private void DecideNotations()
+    private void DecideNotations(IdCase idCase)
     {
         var columns = layout.Columns.ToArray();
+        var spellings = new StationSpellings();
         foreach (var (line, cells) in Rows("checked"))
+        {
             foreach (var column in columns) column.Observe(cells[column.Index], line);
+            if (layout.Station is { } station && cells[station.Index] is { Length: > 0 } id)
+                spellings.Add(StationIds.InCase(id, idCase), () => FormattableString.Invariant($"at {layout.Table.Name}:{line}"));
+        }
+
+        if (spellings.Warning is { } alike) settings.Warn(StationSpellings.Kind, alike);
         var (point, comma) = (columns.Any(column => column.IsNumeric && column.Numbers.ShowsPoint),
             columns.Any(column => column.IsNumeric && column.Numbers.ShowsComma));
         foreach (var column in columns) column.Decide(point == comma ? null : point ? '.' : ',');

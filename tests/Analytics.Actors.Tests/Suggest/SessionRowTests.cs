@@ -129,6 +129,22 @@ public sealed class SessionRowTests : IDisposable
         (await ReportAsync(file, "--station", "none")).ShouldNotContain("uncertain");
     }
 
+    [Theory]
+    [InlineData("North Gate", "NORTH GATE", "letter case")]
+    [InlineData("S\u00FCd", "Su\u0308d", "spaces, accents")]
+    [InlineData("\uAC15\uB0A8", "\u1100\u1161\u11BC\u1102\u1161\u11B7", "spaces, accents")]
+    [InlineData("North Gate", "North\u00A0 Gate", "spaces, accents")]
+    public async Task Two_spellings_of_a_station_are_reported(string first, string second, string difference)
+    {
+        var file = files.Write("t.csv", "Station,Start,End,kWh", $"{first},{Morning},7", $"South,{Morning},6", $"{second},{Morning},5");
+        (await ReportAsync(file)).ShouldMatch($"station-spelling: .*: 1. .* at .*t.csv:4 differs from \"{first}\" only in {difference}");
+        (await files.SuggestAsync(file)).ShouldContain($"in line 4 differs from \"{first}\"");
+
+        var readings = files.Write("load.csv", "stationId,time,kw", $"{first},2024-01-13 08:00,7", $"{second},2024-01-13 09:00,5");
+        var trace = await CommandRun.RunAsync("trace", "--records", readings, "--pipeline", Repository.Input("tables", "12-repeated-autumn-hour", "pipeline.json"));
+        trace.Error.ShouldContain($"load.csv:3 differs from \"{first}\"");
+    }
+
     private static async Task<string> ReportAsync(string file, params string[] options)
     {
         var run = await CommandRun.RunAsync(["report", "--records", file, .. options]);

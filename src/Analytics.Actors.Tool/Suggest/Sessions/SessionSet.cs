@@ -1,3 +1,5 @@
+using Analytics.Actors.Tool.RecordFiles;
+
 namespace Analytics.Actors.Tool.Suggest.Sessions;
 
 /// <summary>The sessions of tables, in which a repeated session counts once, as it does in a suggested pipeline.</summary>
@@ -7,10 +9,11 @@ internal sealed class SessionSet(SessionLayout layout)
     private readonly HashSet<TableSession> withoutIds = [];
     private readonly RowTally repeated = new();
     private readonly RowTally similar = new();
+    private readonly StationSpellings spellings = new();
 
     public IEnumerable<TableSession> Sessions => byIdentity.Values;
 
-    /// <summary>The warnings about repeats, with their kinds.</summary>
+    /// <summary>The warnings about repeats and station ids, with their kinds.</summary>
     public IEnumerable<(string Kind, string Text)> Warnings
     {
         get
@@ -27,6 +30,8 @@ internal sealed class SessionSet(SessionLayout layout)
                 var effect = $"They count, because {(layout.Id is null ? "another column" : $"their {layout.Id.Label}")} differs.";
                 yield return ("similar-session", $"Rows with the station, gun, times and energy of another row: {similar}. {effect}");
             }
+
+            if (spellings.Warning is { } alike) yield return (StationSpellings.Kind, alike);
         }
     }
 
@@ -34,6 +39,7 @@ internal sealed class SessionSet(SessionLayout layout)
     /// <param name="place">Returns the place of the row, such as "in line 3".</param>
     public void Add(TableSession session, UInt128 row, Func<string> place)
     {
+        spellings.Add(session.Station!, place);
         if (layout.Id is null) session = session with { Id = null };
         var identity = session.Id is null
             ? (session, row)
