@@ -6,6 +6,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.RecordFiles.Logs;
+using Analytics.Actors.Tool.RecordFiles.Workbooks;
 
 namespace Analytics.Actors.Tool.RecordFiles;
 
