@@ -17,18 +17,19 @@ DESCRIPTORS_MAX = 1 << 16
 
 def prepare(terminal: Collection[int]) -> None:
     """Detach the worker from the node's resources and signals. ``terminal`` has the descriptors of a debugger, and is usually empty."""
-    _close_inherited({0, 1, 2, *terminal})
-    _yield_to_node()
+    close_inherited({0, 1, 2, *terminal})
+    lower_priority()
+    raise_oom_score()
     # Ctrl-C in the node's terminal is meant for the node, which then stops its workers. A debugger can read the terminal only in the node's group.
     if not terminal:
         os.setpgid(0, 0)
     # A service manager sends SIGTERM to all processes of the node at once.
     signal.signal(signal.SIGTERM, lambda *_: None)
-    if not _request_death_signal():
+    if not request_death_signal():
         _start_watchdog()
 
 
-def _close_inherited(kept: Collection[int]) -> None:
+def close_inherited(kept: Collection[int]) -> None:
     """Close the connections that the node's native libraries leave open in child processes. A worker would keep them alive."""
     for descriptor in _open_descriptors():
         if descriptor not in kept:
@@ -43,17 +44,21 @@ def _open_descriptors() -> Collection[int]:
     return range(DESCRIPTORS_MAX)
 
 
-def _yield_to_node() -> None:
-    """Give the node priority for the processor. On Linux, also make the out-of-memory killer prefer this process."""
+def lower_priority() -> None:
+    """Give the node priority for the processor."""
     with contextlib.suppress(OSError):
         os.nice(5)
+
+
+def raise_oom_score() -> None:
+    """Make the out-of-memory killer of Linux prefer this process to the node."""
     with contextlib.suppress(OSError, ValueError), open("/proc/self/oom_score_adj", "r+") as score:
         current = int(score.read())
         score.seek(0)
         score.write(str(min(1000, current + 500)))
 
 
-def _request_death_signal() -> bool:
+def request_death_signal() -> bool:
     """Ask Linux to kill this process when the node ends. A module that holds the interpreter lock would never see the end of the pipe."""
     try:
         import ctypes
@@ -73,7 +78,7 @@ def _start_watchdog() -> None:
     try:
         if os.fork() == 0:
             signal.signal(signal.SIGINT, signal.SIG_IGN)
-            _close_inherited(())
+            close_inherited(())
             while _exists(node) and _exists(worker):
                 time.sleep(WATCH_INTERVAL_SECONDS)
             if not _exists(node):
