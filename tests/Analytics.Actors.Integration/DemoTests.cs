@@ -111,6 +111,18 @@ public class DemoTests
         await RunUntilAsync(Signal.Interrupt, line => Progress(line, "uploads") > 0, "--stations", "50", "--pipeline", Pipeline(folder));
     }
 
+    [Fact]
+    [Trait(Tier.Trait, Tier.Full)]
+    public async Task The_dashboard_listens_on_the_given_port()
+    {
+        using var folder = new TestFolder();
+        using var port = new ReservedPort();
+        using var demo = AnalyticsProcess.Start(folder.Path, ["demo", "--duration", "10min", "--stations", "5", "--port", $"{port.Number}"]);
+        (await demo.LineAsync(line => line.Contains("dashboard http", StringComparison.Ordinal), StartLimit)).ShouldContain($"127.0.0.1:{port.Number}/");
+        demo.Send(Signal.Interrupt);
+        await demo.ExitAsync(EndLimit);
+    }
+
     [SharedDataFact]
     [Trait(Tier.Trait, Tier.Full)]
     public async Task Real_data_are_neither_lost_nor_duplicated()
@@ -167,6 +179,7 @@ public class DemoTests
     [InlineData("demo --duration 30", "30")]
     [InlineData("demo --stations 0", "--stations 0")]
     [InlineData("demo --nodes 0", "--nodes 0")]
+    [InlineData("demo --port 70000", "--port 70000")]
     [InlineData("demo --nodes 2 --fault drop=1", "--fault drop=1")]
     [InlineData("demo --stations many", "many")]
     [InlineData("demo --fault drop", "--fault drop")]

@@ -166,11 +166,15 @@ internal static class CommandRoot
             Description = "Simulate OCPP chargers with pipeline.ocpp.json. Verify the energy of every hour and gun, the outages and the failed attempts. "
                 + $"--stations defaults to {OcppDemo.DefaultChargers}.",
         };
+        var port = new Option<int?>("--port")
+        {
+            Description = $"Port of the dashboard and the API. [default: {DemoOptions.DefaultPort}, or a free port if that one is in use]",
+        };
         var command = new Command("demo",
             "Run the whole system on this machine: a Kafka broker, nodes, simulated stations and a live view. "
             + "Then verify that no record was lost or duplicated.")
         {
-            duration, stations, rate, nodes, data, report, fault, seed, pipeline, keep, bootstrap, ocpp,
+            duration, stations, rate, nodes, data, report, fault, seed, pipeline, keep, bootstrap, ocpp, port,
         };
         command.SetAction(async (parse, cancellation) =>
         {
@@ -178,6 +182,7 @@ internal static class CommandRoot
             if (isOcpp) CheckOcppDemo(parse, stations, nodes, rate, data, pipeline, bootstrap);
             var pipelineFile = isOcpp ? OcppDemo.PipelineFile : parse.GetValue(pipeline);
             OptionRange.Require("--nodes", parse.GetValue(nodes), 8);
+            OptionRange.Require("--port", parse.GetValue(port), ushort.MaxValue);
             if (parse.GetValue(nodes) > 1 && parse.GetValue(fault) is { } planted)
                 throw new BadArgumentsException($"--fault {planted} requires a single node that runs inside the demo process. Remove --nodes.");
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));
@@ -197,6 +202,7 @@ internal static class CommandRoot
                     Seed = parse.GetValue(seed),
                     Keep = parse.GetValue(keep),
                     Nodes = parse.GetValue(nodes),
+                    Port = parse.GetValue(port),
                     BootstrapServers = isOcpp ? null : parse.GetValue(bootstrap),
                     Code = NodeConfiguration.CodeFor(pipelineFile ?? InputFiles.DefaultPipeline),
                 },

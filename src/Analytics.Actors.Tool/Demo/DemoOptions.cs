@@ -6,6 +6,11 @@ namespace Analytics.Actors.Tool.Demo;
 /// <summary>The parsed arguments of the <c>demo</c> command.</summary>
 internal sealed record DemoOptions
 {
+    public const int DefaultPort = 8000;
+
+    /// <summary>The HTTP port of the first node. Null selects <see cref="DefaultPort"/>, or a free port if that one is in use.</summary>
+    public int? Port { get; init; }
+
     /// <summary>How long records are produced.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
     public int Stations { get; init; } = 200;

@@ -152,7 +152,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
     private JsonObject Configuration(int number, string directory, string pipelineFile, DemoBroker broker)
     {
-        JsonObject Listening(int usual) => new() { ["host"] = "127.0.0.1", ["port"] = number == 1 ? usual : 0, ["orAnyPort"] = true };
+        JsonObject Listening(int usual, int? chosen = null) =>
+            new() { ["host"] = "127.0.0.1", ["port"] = number == 1 ? chosen ?? usual : 0, ["orAnyPort"] = chosen is null };
         return new JsonObject
         {
             ["group"] = broker.Group,
@@ -171,7 +172,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
                 ["pythons"] = JsonSerializer.SerializeToNode(options.Code.Pythons),
                 ["variables"] = JsonSerializer.SerializeToNode(options.Code.Variables),
             },
-            ["http"] = Listening(8000),
+            ["http"] = Listening(DemoOptions.DefaultPort, options.Port),
             ["metrics"] = Listening(8001),
             ["grpc"] = Listening(50051),
             ["log"] = new JsonObject { ["file"] = Path.Combine(directory, $"demo-{number}.log"), ["format"] = "json" },
