@@ -11,7 +11,13 @@ namespace Analytics.Actors.Core.Configuration;
 /// <param name="Rule">The rule that the value violates.</param>
 internal sealed record ConfigurationProblem(string File, string Path, string Value, string Rule)
 {
-    public override string ToString() => $"{File}: {Path}: value \"{Value}\": {Rule}";
+    /// <summary>The <see cref="Path"/> of a problem that concerns the whole file. Its <see cref="Rule"/> consists of complete sentences.</summary>
+    public const string WholeFile = "(file)";
+
+    public override string ToString() => Path == WholeFile ? $"{File}: {Rule}"
+        // A position in the text has no value if the text cannot be decoded.
+        : Value.Length == 0 && Path.StartsWith("line ", StringComparison.Ordinal) ? $"{File}: {Path}: {Rule}"
+        : $"{File}: {Path}: value \"{Value}\": {Rule}";
 }
 
 /// <summary>A value that overrides the configuration file. It comes from an environment variable, an argument or the embedding application.</summary>
@@ -55,6 +61,9 @@ internal sealed class ConfigurationProblems(string file)
     public Func<string, string>? Mask { get; init; }
 
     public void Add(string path, string value, string rule) => AddFrom(File, path, value, rule);
+
+    /// <summary>Adds a problem of the whole file. The message says what is wrong and what to do.</summary>
+    public void AddForFile(string message, string value = "") => Add(ConfigurationProblem.WholeFile, value, message);
 
     public void AddFrom(string origin, string path, string value, string rule) => errors.Add(Problem(origin, path, value, rule));
 

@@ -18,7 +18,7 @@ internal static class ConfigurationText
         if (utf8.Span.StartsWith("\uFEFF"u8)) utf8 = utf8[3..];
         if (!Utf8.IsValid(utf8.Span))
         {
-            problems.Add("(file)", "", "must be UTF-8 text");
+            problems.AddForFile("The file must be UTF-8 text. Save it as UTF-8.");
             return null;
         }
 

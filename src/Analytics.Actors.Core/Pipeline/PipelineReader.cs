@@ -30,7 +30,7 @@ internal static class PipelineReader
         if (document is null) return new PipelineReadResult(null, problems.Errors);
         if (document.RootElement.ValueKind != JsonValueKind.Object)
         {
-            problems.Add("(file)", ConfigurationProblems.Show(document.RootElement), "must be an object with the keys \"topics\" and \"modules\"");
+            problems.AddForFile("The content must be an object with the keys \"topics\" and \"modules\".", ConfigurationProblems.Show(document.RootElement));
             return new PipelineReadResult(null, problems.Errors);
         }
 

@@ -11,6 +11,8 @@ internal static class ConfigurationFile
     /// <summary>The size limit of a configuration file. A mistyped path may name an arbitrarily large file.</summary>
     private const long BytesMax = 16 * 1024 * 1024;
 
+    private const string Missing = "The file does not exist. Check the path.";
+
     /// <summary>Reads the text of a configuration file in any format.</summary>
     /// <param name="encoding">The encoding that the user specified, or null to detect it.</param>
     /// <param name="hasOption">Whether the command has an option to specify the encoding.</param>
@@ -19,9 +21,9 @@ internal static class ConfigurationFile
         try
         {
             var info = new FileInfo(file);
-            if (Directory.Exists(file)) problems.Add("(file)", "", "is a directory, not a file");
-            else if (!info.Exists) problems.Add("(file)", "", "does not exist");
-            else if (info.Length > BytesMax) problems.Add("(file)", "", $"exceeds the limit of {BytesMax} bytes for a configuration file");
+            if (Directory.Exists(file)) problems.AddForFile("The path is a directory. Specify a file in it.");
+            else if (!info.Exists) problems.AddForFile(Missing);
+            else if (info.Length > BytesMax) problems.AddForFile($"The file exceeds the limit of {BytesMax} bytes for a configuration file. Check the path.");
             else return UserFile.Read(file, encoding);
         }
         catch (NotReadableException wrong)
@@ -30,7 +32,7 @@ internal static class ConfigurationFile
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
-            problems.Add("(file)", "", $"cannot be read: {exception.Message}");
+            problems.AddForFile($"The file cannot be read. Check the path and the permissions. Cause: {exception.Message}");
         }
 
         return null;
@@ -41,7 +43,7 @@ internal static class ConfigurationFile
     {
         if (!Path.Exists(file))
         {
-            problems.Add("(file)", "", "does not exist. Check the path. For a new project, run \"analytics config init\"");
+            problems.AddForFile($"{Missing} For a new project, run \"analytics config init\".");
             return null;
         }
 

@@ -110,7 +110,7 @@ internal static class NodeConfiguration
         if (document is null) return null;
         if (document.RootElement.ValueKind != JsonValueKind.Object)
         {
-            problems.Add("(file)", ConfigurationProblems.Show(document.RootElement), "must be an object, { ... }");
+            problems.AddForFile("The content must be an object. Enclose the keys in { and }.", ConfigurationProblems.Show(document.RootElement));
             return null;
         }
 

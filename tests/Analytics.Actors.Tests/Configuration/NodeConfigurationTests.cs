@@ -209,7 +209,7 @@ public class NodeConfigurationTests
     [InlineData("{ \"kafka\": { \"bootstrapServers\": \"k1:1\" } }", "store.path", "DATABASE_URL")]
     [InlineData("{ \"kafka\": { \"bootstrapServers\": \"k1:1\" }, \"store\": { \"path\": \"a\", \"url\": \"postgres://h/d\" } }", "store.url",
         "cannot be combined with")]
-    [InlineData("[]", "(file)", "must be an object")]
+    [InlineData("[]", "The content", "must be an object")]
     [InlineData("{", "line 1", "must be valid JSON")]
     public void Missing_required_options_are_reported(string text, string path, string rule)
     {

@@ -184,7 +184,8 @@ public class WrongPipelineTests
 
         run.ExitCode.ShouldBe(2);
         run.Output.ShouldBeEmpty();
-        run.Lines.ShouldContain(line => line.StartsWith($"{run.File}: {path}: value \"{value}\": ") && line.Contains(rule), run.Error);
+        var place = path == "(file)" ? "The content " : $"{path}: value \"{value}\": ";
+        run.Lines.ShouldContain(line => line.StartsWith($"{run.File}: {place}") && line.Contains(rule), run.Error);
     }
 
     [Fact]

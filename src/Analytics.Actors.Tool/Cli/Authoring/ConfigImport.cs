@@ -32,7 +32,7 @@ internal static class ConfigImport
         var problems = new ConfigurationProblems(file);
         var text = ConfigurationFile.ReadText(file, problems, encoding, hasOption: true);
         // A Python file that cannot be decoded may declare its own encoding.
-        if (text is null && (!IsPython(file) || encoding is not null || problems.Errors[0].Path == "(file)")) throw Unreadable(problems);
+        if (text is null && (!IsPython(file) || encoding is not null || problems.Errors[0].Path == ConfigurationProblem.WholeFile)) throw Unreadable(problems);
         foreach (var written in new[] { nodeFile, pipelineFile })
         {
             if (!force && File.Exists(written)) throw new BadArgumentsException($"{written} already exists. Use --force to overwrite it.");
