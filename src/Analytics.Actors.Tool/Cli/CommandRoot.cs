@@ -106,7 +106,7 @@ internal static class CommandRoot
         root.AddSection("records",
             ([new SendCommand().Command()], "Send records from a file or a pipe to Kafka."),
             ([new ResultsCommand().Command(), new RecordsCommand().Command()], "Print the latest results or records."),
-            ([new ReportCommand().Command()], "Report uptime from an OCPP log or topic."),
+            ([new ReportCommand().Command(), SampleFiles.Command()], "Report uptime and energy; copy sample files."),
             ([Trace()], "Show how records are processed, step by step."),
             ([Simulate(), FromWorkshop("replay")], "Send simulated or real station data to Kafka."));
         root.AddSection("modules",

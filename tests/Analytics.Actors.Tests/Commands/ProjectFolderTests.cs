@@ -88,6 +88,30 @@ public sealed class ProjectFolderTests : IDisposable
         options.Code.Folders.ShouldBe([Path.Combine(folder, "modules")]);
     }
 
+    [Theory]
+    [Trait("Tier", "Full")]
+    [InlineData("config init", "America/Denver", "the zone of this machine")]
+    [InlineData("config init --ocpp", "America/Denver", "the zone of this machine")]
+    [InlineData("modules new peak_power", "America/Denver", "the zone of this machine")]
+    [InlineData("config init --time-zone +05:30", "+05:30", "as --time-zone specifies")]
+    public async Task A_new_pipeline_gets_the_local_time_zone_unless_one_is_given(string command, string zone, string origin)
+    {
+        var (code, output) = await RunAsync(command.Split(' '));
+        code.ShouldBe(0, output);
+        output.ShouldContain($"Set \"timeZone\" to \"{zone}\", {origin}.");
+        InputFiles.Pipeline(Path.Combine(folder, InputFiles.PipelinePath)).TimeZone.Text.ShouldBe(zone);
+    }
+
+    [Fact]
+    public async Task The_samples_are_copied_without_overwriting_a_file()
+    {
+        await File.WriteAllTextAsync(Path.Combine(folder, "sessions.csv"), "mine");
+        (await RunAsync("samples")).Output.ShouldContain("Kept sessions.csv");
+        (await File.ReadAllTextAsync(Path.Combine(folder, "sessions.csv"))).ShouldBe("mine");
+        (await File.ReadAllTextAsync(Path.Combine(folder, "chargers.log")))
+            .ShouldBe(await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "samples", "chargers.log")));
+    }
+
     public void Dispose() => Directory.Delete(folder, true);
 
     private async Task<(int Code, string Output)> RunAsync(params string[] arguments)

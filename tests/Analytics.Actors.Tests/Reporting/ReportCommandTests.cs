@@ -16,12 +16,16 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
     [Fact]
     public async Task The_sample_log_gives_the_summary_in_the_manual()
     {
-        var run = await CommandRun.RunAsync("report", "--records", Path.Combine(Repository.Root, "docs", "samples", "chargers.log"));
+        var run = await CommandRun.RunAsync("report", "--sample");
         run.Code.ShouldBe(0, run.Error);
         run.Output.ShouldContain("1,058.0 kWh in 35 sessions");
         (await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "report.md"))).ShouldContain($"\n{run.Output}```");
         run.Error.ShouldContain("Days and hours are in +00:00");
     }
+
+    [Fact]
+    public async Task The_sample_cannot_be_combined_with_a_file() =>
+        (await CommandRun.RunAsync("report", "--sample", "--records", "mine.log")).Error.ShouldContain("--sample cannot be combined with --records");
 
     [Fact]
     public async Task Wrapped_records_are_recognized_and_give_the_same_report_as_the_log()

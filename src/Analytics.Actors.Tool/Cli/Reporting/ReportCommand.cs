@@ -28,7 +28,7 @@ internal sealed class ReportCommand
         command.SetAction((parse, cancellation) => RunAsync(parse, source, cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
-              analytics report --records steve.log
+              analytics report --sample
               analytics report --records steve.log --out report.html
               analytics report --records sessions.xlsx
               analytics report --since 30d --out reports/

@@ -25,6 +25,7 @@ internal sealed class ReportSource
             + "Repeat the option to merge files by time.",
         HelpName = "FILE",
     };
+    private readonly Option<bool> sample = new("--sample") { Description = "Read the synthetic OCPP log that ships with the program." };
     private readonly Option<string?> topic = new("--topic")
     {
         Description = $"Topic of the OCPP messages. [default: the topic of the pipeline's OCPP views, else {ReportViews.DefaultTopic}]",
@@ -48,7 +49,7 @@ internal sealed class ReportSource
 
     public ReportSource(Command command)
     {
-        foreach (var option in (Option[])[records, times.Since, times.Until, offlineAfter, topic, pipeline, encoding]) command.Add(option);
+        foreach (var option in (Option[])[records, sample, times.Since, times.Until, offlineAfter, topic, pipeline, encoding]) command.Add(option);
         columns.AddTo(command);
         TableOptions.AddTo(command, "Time zone of the report's days and hours, and of a file's times unless the backend's results show it. "
             + "[default: the pipeline's timeZone, else detected, else UTC]");
@@ -58,7 +59,7 @@ internal sealed class ReportSource
     private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Returns the paths of the input files.</summary>
-    public IEnumerable<string> Files(ParseResult parse) => (parse.GetValue(records) ?? []).Select(entry => RecordInput.Split(entry).Path);
+    public IEnumerable<string> Files(ParseResult parse) => Entries(parse).Select(entry => RecordInput.Split(entry).Path);
 
     /// <summary>Opens the records, prints what it assumes, and builds the report.</summary>
     /// <param name="takeSession">Receives each session of the report.</param>
@@ -66,13 +67,24 @@ internal sealed class ReportSource
     {
         // An invalid option must fail before a long file is read.
         times.Read(parse, TableOptions.ReadZone(parse) ?? LocalClock.Utc, NowMs);
-        if (parse.GetValue(records) is [_, ..] files) return ReadFiles(parse, files, takeSession, cancellation);
+        if (Entries(parse) is [_, ..] files) return ReadFiles(parse, files, takeSession, cancellation);
         if (parse.GetValue(times.Since) is null)
-            throw new BadArgumentsException("Pass --records FILE to read a file, or --since TIME to read from Kafka, such as --since 30d.");
+        {
+            throw new BadArgumentsException(
+                "Pass --records FILE to read a file, or --since TIME to read from Kafka, such as --since 30d. To see an example, pass --sample.");
+        }
+
         if (parse.GetValue(encoding) is not null) throw new BadArgumentsException("--encoding applies only to a file. Remove it, or add --records FILE.");
         if (columns.Read(parse).AreSessions) throw new BadArgumentsException("The options that name columns apply only to a file. Add --records FILE.");
         return await ReadKafkaAsync(parse, takeSession, cancellation).ConfigureAwait(false);
     }
+
+    private string[] Entries(ParseResult parse) => (parse.GetValue(sample), parse.GetValue(records) ?? []) switch
+    {
+        (false, var given) => given,
+        (true, []) => [SampleFiles.Log],
+        _ => throw new BadArgumentsException("--sample cannot be combined with --records. Remove one of them."),
+    };
 
     private FleetReport ReadFiles(ParseResult parse, string[] files, Action<ReportedSession>? takeSession, CancellationToken cancellation)
     {
