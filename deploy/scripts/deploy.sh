@@ -73,8 +73,11 @@ require_command curl curl
 
 # Create the configuration at the first installation. An upgrade does not overwrite it.
 [ -f "$configuration/production.json" ] || install -m 0644 "$built/deploy/production.json" "$configuration/production.json"
-[ -f "$configuration/pipeline.json" ] || install -m 0644 "$built/deploy/pipeline.json" "$configuration/pipeline.json"
-[ -f "$configuration/pipeline.ocpp.json" ] || install -m 0644 "$built/deploy/pipeline.ocpp.json" "$configuration/pipeline.ocpp.json"
+for pipeline in pipeline.json pipeline.ocpp.json; do
+  [ ! -f "$configuration/$pipeline" ] || continue
+  install -m 0644 "$built/deploy/$pipeline" "$configuration/$pipeline"
+  say "Created $configuration/$pipeline with $(grep -m 1 -o '"timeZone": "[^"]*"' "$configuration/$pipeline"). Set it to the zone of your stations."
+done
 [ -f "$configuration/node.env" ] || install -m 0600 /dev/null "$configuration/node.env"
 keep() { # keep NAME VALUE: adds the variable to node.env unless it is already set there
   if [ -n "$2" ] && [ -z "$(setting "$1")" ]; then printf '%s=%s\n' "$1" "$2" >>"$configuration/node.env"; fi

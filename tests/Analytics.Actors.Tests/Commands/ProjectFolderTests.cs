@@ -118,6 +118,7 @@ public sealed class ProjectFolderTests : IDisposable
     {
         var start = SelfLauncher.With(arguments);
         start.WorkingDirectory = folder;
+        start.Environment["TZ"] = "America/Denver";
         using var process = Process.Start(start)!;
         process.StandardInput.Close();
         var error = process.StandardError.ReadToEndAsync();

@@ -207,6 +207,12 @@ public sealed class ConfigImportTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(false, "The pipeline has the \"timeZone\" \"+08:00\", which is not imported.")]
+    [InlineData(true, "\"time_zone\": \"+08:00\"")]
+    public void The_report_names_the_time_zone_of_the_written_pipeline(bool json, string expected) =>
+        Import("config.yaml", "kafka: {bootstrap_servers: 'a:1'}", json).ShouldContain(expected);
+
     private string NodeFile => Path.Combine(folder.FullName, "node.json");
     private string PipelineFile => Path.Combine(folder.FullName, "pipeline.json");
 

@@ -3,6 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Import;
@@ -135,6 +136,7 @@ internal static class ConfigImport
         if (rest.Count > 0) output.WriteLine("Could not be parsed:");
         foreach (var part in rest) output.WriteLine($"  line {part.Line}: {part.Why}");
         output.WriteLine($"Wrote {nodeFile} and {pipelineFile}.");
+        output.WriteLine($"The pipeline has the \"timeZone\" \"{ZoneOf(imported)}\", which is not imported. Set it to the zone of your stations.");
         if (!hasBrokers)
             output.WriteLine($"A node cannot start without Kafka brokers. Set {Brokers}, or add \"bootstrapServers\" under \"kafka\" in {nodeFile}.");
         output.WriteLine(HelpText.AsTyped(
@@ -142,12 +144,15 @@ internal static class ConfigImport
             + "  Configure \"store\", or set DATABASE_URL to use PostgreSQL.\n  Enable the modules that have code."));
     }
 
+    private static string ZoneOf(ImportResult imported) => (string?)imported.Pipeline[ZoneKey.Name] ?? PipelineReader.DefaultTimeZone.Text;
+
     private static JsonObject Report(
         string nodeFile, string pipelineFile, ImportResult imported, IReadOnlyList<UnparsedLine> rest, IReadOnlyList<ImportRemark> remarks, bool hasBrokers) =>
         new()
     {
         ["node"] = nodeFile,
         ["pipeline"] = pipelineFile,
+        ["time_zone"] = ZoneOf(imported),
         ["keys"] = new JsonArray([.. imported.Keys.Select(key => (JsonNode)new JsonObject
         {
             ["key"] = key.Key,

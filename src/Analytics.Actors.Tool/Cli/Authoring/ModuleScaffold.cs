@@ -25,21 +25,22 @@ internal static class ModuleScaffold
     public static string Write(string name, ModuleLanguage language, string? named, bool isVectorized = false)
     {
         var pipelineFile = named ?? InputFiles.LocalPipeline;
-        if (pipelineFile is not null) return Write(name, language, isVectorized, pipelineFile, pipelineFile);
-        var written = Write(name, language, isVectorized, InputFiles.ShippedPipeline, InputFiles.PipelinePath);
+        if (pipelineFile is not null)
+            return Write(name, language, isVectorized, InputFiles.Pipeline(pipelineFile), InputFiles.Json(pipelineFile), pipelineFile);
+        var text = ZoneKey.Set(InputFiles.Json(InputFiles.ShippedPipeline), ZoneKey.Local);
+        var written = Write(name, language, isVectorized, InputFiles.Pipeline(InputFiles.ShippedPipeline), text, InputFiles.PipelinePath);
         ProjectFiles.AddNodeFiles();
-        return $"Created {InputFiles.PipelinePath} (topics and modules) and {InputFiles.NodeConfigPath} (a local node).\n{written}";
+        return $"Created {InputFiles.PipelinePath} (topics and modules) and {InputFiles.NodeConfigPath} (a local node).\n"
+            + $"{ProjectFiles.DescribeLocalZone()}\n{written}";
     }
 
-    // The pipeline is read from one file and written to another, which may be the same.
-    private static string Write(string name, ModuleLanguage language, bool isVectorized, string source, string pipelineFile)
+    private static string Write(string name, ModuleLanguage language, bool isVectorized, PipelineConfiguration pipeline, string original, string pipelineFile)
     {
         if (name.Length is 0 or > 100 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') || !char.IsAsciiLetter(name[0]))
             throw new BadArgumentsException(
                 $"\"{name}\" is not a valid module name. It is used in file names, so use 1 to 100 letters, digits and underscores, starting with a letter.");
         if (language == ModuleLanguage.Python && IsTaken(name))
             throw new BadArgumentsException($"\"{name}\" would shadow a Python module of the same name for all other modules. Choose another name.");
-        var pipeline = InputFiles.Pipeline(source);
         if (pipeline.Modules.ContainsKey(name)) throw new BadArgumentsException($"Module \"{name}\" already exists in {pipelineFile}.");
         var topic = pipeline.Topics.ContainsKey(Topic)
             ? Topic
@@ -52,7 +53,7 @@ internal static class ModuleScaffold
         var entry = $$"""
             "{{name}}": { "topics": ["{{topic}}"], "code": "{{code}}"{{(isVectorized ? ", \"vectorized\": true" : "")}} }
             """;
-        var text = AddEntry(InputFiles.Json(source), "modules", $"    {entry}", pipeline.Modules.Count > 0);
+        var text = AddEntry(original, "modules", $"    {entry}", pipeline.Modules.Count > 0);
         var wrong = ConfigurationFile.ReadPipeline(text, pipelineFile).Problems;
         if (wrong.Count > 0)
             throw new BadArgumentsException($"Cannot add the module to {pipelineFile}: {wrong[0].Rule}\nAdd this entry under \"modules\":\n{entry}");

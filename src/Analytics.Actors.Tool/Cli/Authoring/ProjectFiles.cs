@@ -13,22 +13,36 @@ internal static class ProjectFiles
     public static Command InitCommand()
     {
         var ocpp = new Option<bool>("--ocpp") { Description = "Create the pipeline for OCPP chargers instead of the sample pipeline." };
-        var command = new Command("init", "Create a pipeline and a node configuration in the current folder. Existing files are kept.") { ocpp };
+        var zone = new Option<string?>("--time-zone")
+        {
+            Description = "Time zone of your stations, such as Europe/Berlin or +01:00. [default: the zone of this machine]",
+            HelpName = "ZONE",
+        };
+        var command = new Command("init", "Create a pipeline and a node configuration in the current folder. Existing files are kept.") { ocpp, zone };
         command.SetAction(parse =>
         {
             var output = parse.InvocationConfiguration.Output;
             var existing = InputFiles.LocalPipeline;
             if (existing is not null && parse.GetValue(ocpp))
                 throw new BadArgumentsException($"{existing} already exists. To get the OCPP pipeline, run the command in an empty folder.");
+            var given = TableOptions.ReadZone(parse);
+            if (existing is not null && given is not null)
+                throw new BadArgumentsException($"{existing} already exists, so --time-zone has no effect. Set \"timeZone\" in that file.");
             Directory.CreateDirectory(Path.GetDirectoryName(InputFiles.PipelinePath)!);
-            if (existing is null)
-                File.WriteAllText(InputFiles.PipelinePath, File.ReadAllText(parse.GetValue(ocpp) ? OcppDemo.PipelineFile : InputFiles.ShippedPipeline));
+            var shipped = parse.GetValue(ocpp) ? OcppDemo.PipelineFile : InputFiles.ShippedPipeline;
+            if (existing is null) File.WriteAllText(InputFiles.PipelinePath, ZoneKey.Set(File.ReadAllText(shipped), given ?? ZoneKey.Local));
             output.WriteLine($"{(existing is null ? "Created" : "Kept")} {existing ?? InputFiles.PipelinePath} (topics and modules).");
             output.WriteLine($"{(File.Exists(InputFiles.NodeConfigPath) ? "Kept" : "Created")} {InputFiles.NodeConfigPath} (a local node).");
             AddNodeFiles();
+            if (existing is null) output.WriteLine(given is null ? DescribeLocalZone() : $"Set \"timeZone\" to \"{given.Text}\", as --time-zone specifies.");
+            output.WriteLine(HelpText.AsTyped("Next step:\n  analytics modules new NAME"));
         });
         return command;
     }
+
+    /// <summary>Returns the message for a new pipeline that has got the time zone of this machine.</summary>
+    public static string DescribeLocalZone() =>
+        $"Set \"timeZone\" to \"{ZoneKey.Local.Text}\", the zone of this machine. Change it if your stations are in another zone.";
 
     /// <summary>Creates the node configuration for the folder's pipeline, and the schemas for editors. Existing files are kept.</summary>
     public static void AddNodeFiles()

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
@@ -12,8 +11,6 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 /// <summary>The pipeline file of <c>config suggest --write</c>. Its comments and its other content stay as they are.</summary>
 internal sealed class SuggestedPipeline
 {
-    private const string ZoneKey = "timeZone";
-
     private readonly string file;
     private readonly string text;
     private readonly JsonObject root;
@@ -31,7 +28,7 @@ internal sealed class SuggestedPipeline
     public IEnumerable<string> TopicNames => topics.Select(topic => topic.Key);
 
     /// <summary>The time zone on which the file's content relies. Null if the file has neither a time zone nor topics.</summary>
-    public LocalClock? Zone => root[ZoneKey] is { } given && LocalClock.TryParse(given.ToString(), out var zone) ? zone
+    public LocalClock? Zone => root[ZoneKey.Name] is { } given && LocalClock.TryParse(given.ToString(), out var zone) ? zone
         : topics.Count > 0 ? PipelineReader.DefaultTimeZone
         : null;
 
@@ -62,7 +59,7 @@ internal sealed class SuggestedPipeline
         }
 
         report.AddRange(DescribeUnusedViews(modules, [.. missing.Select(added => added.Name)]));
-        if (given is not null || Zone is null) changed = WithZone(changed, given ?? found?.Zone ?? LocalClock.Utc);
+        if (given is not null || Zone is null) changed = ZoneKey.Set(changed, given ?? found?.Zone ?? LocalClock.Utc);
         report.Add(DescribeZone(given, found));
         report.AddRange(suggested.Advice.Where(advice => same[advice.Key] is null).Select(advice => advice.Value));
 
@@ -89,7 +86,7 @@ internal sealed class SuggestedPipeline
     // New views of a source must have the stations of its other views.
     private static string Like(JsonNode? sibling, string entry)
     {
-        var shared = ((string[])["station", ZoneKey]).Where(key => sibling?[key] is not null)
+        var shared = ((string[])["station", ZoneKey.Name]).Where(key => sibling?[key] is not null)
             .Select(key => $"\"{key}\": {sibling![key]!.ToJsonString(DeclaredValue.Readable)}, ");
         return entry.Replace("\"ocpp\": ", $"{string.Concat(shared)}\"ocpp\": ", StringComparison.Ordinal);
     }
@@ -107,7 +104,7 @@ internal sealed class SuggestedPipeline
             return $"Set \"timeZone\" to \"{given.Text}\", as --time-zone specifies.{(Zone is { } old && old != given ? $" It was \"{old.Text}\"." : "")}";
         if (Zone is { } kept)
         {
-            return root.ContainsKey(ZoneKey)
+            return root.ContainsKey(ZoneKey.Name)
                 ? $"Kept the \"timeZone\" of the file, \"{kept.Text}\".{DescribeConflict(kept, found)}"
                 : $"The file has no \"timeZone\", so its topics use the default \"{kept.Text}\".{DescribeConflict(kept, found)} {Advice}";
         }
@@ -116,26 +113,6 @@ internal sealed class SuggestedPipeline
             ? $"Set \"timeZone\" to \"+00:00\", because the sample shows no local time zone. Modules get their times in this zone. {Advice}"
             : $"Set \"timeZone\" to \"{found.Zone.Text}\", {found.Origin}.{found.Doubt}"
                 + (found.Zone.IsFixed ? " For daylight saving time, use a zone name such as \"Europe/Berlin\"." : "");
-    }
-
-    private static string WithZone(string pipeline, LocalClock zone)
-    {
-        var bytes = Encoding.UTF8.GetBytes(pipeline);
-        var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
-        reader.Read();
-        var contentStart = reader.BytesConsumed;
-        while (reader.Read())
-        {
-            if (reader.CurrentDepth != 1 || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(ZoneKey) || !reader.Read()) continue;
-            var valueStart = reader.TokenStartIndex;
-            reader.Skip();
-            return Replace(valueStart, reader.BytesConsumed, $"\"{zone.Text}\"");
-        }
-
-        return Replace(contentStart, contentStart, $"\n  \"{ZoneKey}\": \"{zone.Text}\",");
-
-        string Replace(long start, long end, string added) =>
-            Encoding.UTF8.GetString(bytes.AsSpan(0, (int)start)) + added + Encoding.UTF8.GetString(bytes.AsSpan((int)end));
     }
 
     private static JsonObject? Parse(string json) =>
