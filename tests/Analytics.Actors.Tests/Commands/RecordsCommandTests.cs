@@ -140,8 +140,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
             """);
         var run = await RunAsync("config", "suggest", unknown, "--write", file);
         run.Code.ShouldBe(0, run.Error);
-        run.Output.ShouldContain("// 5 stations. The field is present in all 50 items");
-        run.Lines.Count(line => line.StartsWith("Window of station S", StringComparison.Ordinal)).ShouldBe(3);
+        (await File.ReadAllTextAsync(file)).ShouldContain("// 5 stations. The field is present in all 50 items");
         run.Output.ShouldContain($"analytics config plan {file}");
         (await File.ReadAllTextAsync(file)).ShouldContain("// mine");
         var topics = Analytics.Actors.Tests.Pipeline.PipelineFiles.Valid(await File.ReadAllTextAsync(file)).Topics;
@@ -149,7 +148,8 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
         topics[unknown].StationPaths.ShouldBe(["siteId"]);
         (await RunAsync("config", "suggest", unknown, "--write", file)).Error.ShouldContain($"already declares {unknown}");
         var byFile = await RunAsync("config", "suggest", Path.Combine(folder.FullName, "sent.jsonl"), "--topic", unknown);
-        byFile.Output.ShouldStartWith(run.Output[..run.Output.IndexOf("Window of", StringComparison.Ordinal)]);
+        byFile.Lines.Count(line => line.StartsWith("Window of station S", StringComparison.Ordinal)).ShouldBe(3);
+        (await File.ReadAllTextAsync(file)).ShouldContain(byFile.Output[..byFile.Output.IndexOf("Window of", StringComparison.Ordinal)].Trim());
         (await RunAsync("config", "suggest", fixture.NewTopic(1))).Error.ShouldContain("contains no records to sample");
     }
 

@@ -42,11 +42,12 @@ internal sealed class SessionTableFiles : IDisposable
         return CommandRun.RunAsync(["config", "suggest", file, "--write", Pipeline, .. options]);
     }
 
+    /// <summary>Returns the output of the command, followed by the pipeline that it wrote.</summary>
     public async Task<string> SuggestAsync(string file, params string[] options)
     {
         var run = await TrySuggestAsync(file, options);
         run.Code.ShouldBe(0, run.Error);
-        return run.Output;
+        return run.Output + await File.ReadAllTextAsync(Pipeline);
     }
 
     /// <summary>Returns the energy by station and local hour that the written pipeline gives to its module.</summary>

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Rendering;
@@ -32,7 +33,7 @@ internal sealed class SuggestCommand
     private readonly LimitOption limit = new("--last", $"Number of latest records to sample. [default: {DefaultLimit}, or 50000 rows of sessions]");
     private readonly Option<string?> write = new("--write")
     {
-        Description = "Add the declaration to this pipeline file. The file is created if it does not exist.",
+        Description = "Add the declaration to this pipeline file, and print only a summary. The file is created if it does not exist.",
         HelpName = "FILE",
     };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
@@ -54,15 +55,16 @@ internal sealed class SuggestCommand
             var given = parse.GetValue(source)!;
             var zone = TableOptions.ReadZone(parse);
             var target = parse.GetValue(write) is { } file ? new SuggestedPipeline(file) : null;
-            var sampled = given == "-" || File.Exists(given) || IsParquetFolder(given)
+            var isFile = given == "-" || File.Exists(given) || IsParquetFolder(given);
+            var sampled = isFile
                 ? OfFile(parse, kafka.PipelineFile(parse), given, target)
                 : await OfKafkaAsync(parse, kafka, given, cancellation).ConfigureAwait(false);
             var (pipeline, name) = (sampled.Pipeline, sampled.Topic);
             var inEffect = zone ?? (target is null ? pipeline.TimeZone : target.Zone);
             var (suggested, found, ownZone) = Suggest(parse, sampled, inEffect, target is null && zone is null, target?.TopicNames ?? []);
             var output = parse.InvocationConfiguration.Output;
-            await output.WriteLineAsync($"{suggested.Text}\n").ConfigureAwait(false);
-            foreach (var (declaration, input) in suggested.Inputs)
+            await output.WriteLineAsync($"{(target is null ? suggested.Text : Findings(suggested))}\n").ConfigureAwait(false);
+            foreach (var (declaration, input) in target is null ? suggested.Inputs : suggested.Inputs.Take(1))
             {
                 var fields = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
                 fields.Remove("_data_quality");
@@ -76,6 +78,8 @@ internal sealed class SuggestCommand
                 ?? DescribeUnwritten(suggested, zone ?? pipeline.TimeZone, zone is not null, found, ownZone);
             if (sampled.Sessions is not null && TableOptions.Given(parse).ToList() is [_, ..] needed)
                 report += $"\nThe pipeline does not store how a file is read. Pass {string.Join(" and ", needed)} to each command that reads this file.";
+            if (parse.GetValue(write) is { } written)
+                report += $"\nReview the comments in {written}. Then run:\n  {NextCommand(parse, written, isFile, name, suggested)}";
             await output.WriteLineAsync(HelpText.AsTyped(report)).ConfigureAwait(false);
             return CommandRoot.Done;
         });
@@ -91,6 +95,24 @@ internal sealed class SuggestCommand
             also prints the shipped modules that need no other data. --write adds them, unless the file has modules.
             """);
         return command;
+    }
+
+    /// <summary>Returns the comments on whole declarations, and the comments that mark a guess. The report prints the advice itself.</summary>
+    private static string Findings(SuggestedTopic suggested) => string.Join('\n', suggested.Text.Split('\n')
+        .Where(line => line.StartsWith("    // ", StringComparison.Ordinal) || line.Contains("Uncertain", StringComparison.Ordinal))
+        .Select(line => line.Trim().TrimStart('/', ' ')).Except(suggested.Advice.Values));
+
+    /// <summary>Returns the command that uses the written pipeline with the same input. Only the records of a topic need a running node.</summary>
+    private string NextCommand(ParseResult parse, string pipelineFile, bool isFile, string name, SuggestedTopic suggested)
+    {
+        var pipeline = CommandText.Quote(pipelineFile);
+        if (!isFile) return $"analytics config plan {pipeline}\n  analytics config apply {pipeline}";
+        var forecast = suggested.SessionPower is null ? null : suggested.Modules(declaration => declaration)[0].Name;
+        var canEvaluate = forecast is not null && ConfigurationFile.ReadPipeline(pipelineFile).Configuration?.Modules.ContainsKey(forecast) == true;
+        var command = canEvaluate ? $"evaluate --module {forecast}" : suggested.OcppViews.Count > 0 ? "report" : "trace";
+        var options = TableOptions.Given(parse).Select(option => $" {option} {CommandText.Quote(parse.GetValue<string>(option)!)}");
+        return $"analytics {command} --records {CommandText.Quote(parse.GetValue(source)!)} --pipeline {pipeline}"
+            + (parse.GetValue(topic) is null ? "" : $" --topic {CommandText.Quote(name)}") + string.Concat(options);
     }
 
     private int SampleSize(ParseResult parse) => limit.Read(parse) ?? DefaultLimit;
@@ -127,7 +149,7 @@ internal sealed class SuggestCommand
             : $"The declaration assumes \"timeZone\": \"{zone.Text}\", {(isGiven ? "as --time-zone specifies" : "as in the current pipeline")}.")
             + SuggestedPipeline.DescribeConflict(zone, found));
         lines.AddRange(suggested.Advice.Values);
-        lines.Add("Review the declaration and add it to \"topics\" in your pipeline file, or use --write FILE. Then run \"analytics config apply FILE\".");
+        lines.Add("Review the declaration. Then add it to \"topics\" in your pipeline file, or repeat this command with --write FILE.");
         return string.Join('\n', lines);
     }
 

@@ -67,11 +67,11 @@ internal sealed class SuggestedPipeline
         if (after.Configuration is null && (before.Configuration is not null || after.Problems.Count > before.Problems.Count))
         {
             throw new BadArgumentsException(
-                $"The declarations above conflict with {file}, so the file was not changed. Add them by hand.\n{string.Join('\n', after.Problems)}");
+                $"{suggested.Text}\n\nThe declarations above conflict with {file}, so the file was not changed. Add them by hand.\n"
+                + string.Join('\n', after.Problems));
         }
 
         File.WriteAllText(file, changed);
-        report.Add($"Review the declaration, then run \"analytics config plan {file}\" and \"analytics config apply {file}\".");
         return string.Join('\n', report);
     }
 
