@@ -92,10 +92,10 @@ public class BacktestProperties
     private static void ShouldMatch(ScoreBreakdown scores, List<Value> values)
     {
         ShouldMatch(scores.Overall, values);
-        ShouldMatch(scores.OverTime.Select(bucket => bucket.Value).Aggregate((sum, score) => sum + score), values);
-        foreach (var (index, score) in scores.ByLead.Index()) ShouldMatch(score, [.. values.Where(value => value.Key.Lead == index + 1)]);
+        ShouldMatch(BaselineScores.Sum(scores.OverTime.Select(bucket => bucket.Value)).AgainstYesterday, values);
+        foreach (var (index, score) in scores.ByLead.Index()) ShouldMatch(score.AgainstYesterday, [.. values.Where(value => value.Key.Lead == index + 1)]);
         scores.StationCount.ShouldBe(3);
-        foreach (var (station, score) in scores.ByStation) ShouldMatch(score, [.. values.Where(value => value.Key.Station == station)]);
+        foreach (var (station, score) in scores.ByStation) ShouldMatch(score.AgainstYesterday, [.. values.Where(value => value.Key.Station == station)]);
     }
 
     private static void ShouldMatch(ForecastScores score, List<Value> values)

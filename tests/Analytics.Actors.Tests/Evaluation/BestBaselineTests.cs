@@ -27,6 +27,20 @@ public class BestBaselineTests
     }
 
     [Fact]
+    public void The_error_charts_show_the_best_baseline()
+    {
+        var rig = new BacktestRig(60, 24, [new TestForecast("m", 1, _ => new { next = Enumerable.Repeat(1, 1) })]);
+        for (var hour = 0; hour < 74; hour++) rig.Send("S1", hour, hour % 5 == 0 ? 20 : 0);
+
+        var charts = EvaluationReport.Of(rig.Finish()).Split("<figcaption>").Where(chart => chart.StartsWith("MAE ", StringComparison.Ordinal)).ToList();
+
+        charts.Count.ShouldBe(3);
+        foreach (var chart in charts) chart.ShouldContain("</i>m</span><span><i class=\"baseline\"></i>always zero</span></div>");
+        charts[0].ShouldContain("<title>always zero, 1h: 4.00</title>");
+        charts[0].ShouldContain("<title>m, 1h: 4.60</title>");
+    }
+
+    [Fact]
     [Trait("Tier", "Full")]
     public void A_backtest_finds_the_best_baseline_overall_by_lead_and_by_station()
     {

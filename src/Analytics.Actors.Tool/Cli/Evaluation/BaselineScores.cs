@@ -15,6 +15,9 @@ internal sealed class BaselineScores
     /// <summary>Null without values.</summary>
     public BestBaseline? Best => BestBaseline.Of(Baseline.All.Zip(compared));
 
+    /// <summary>The comparison with "same time yesterday", in the form of the live scores.</summary>
+    public ForecastScores AgainstYesterday => new(All, compared[0].Module, compared[0].Baseline);
+
     public static BaselineScores Sum(IEnumerable<BaselineScores> parts)
     {
         var sum = new BaselineScores();
@@ -26,6 +29,8 @@ internal sealed class BaselineScores
 
         return sum;
     }
+
+    public ComparedErrors Against(Baseline baseline) => Baseline.All.Zip(compared).First(pair => pair.First == baseline).Second;
 
     public void Add(double forecast, double mean, double actual, ReadOnlySpan<double> baselines)
     {

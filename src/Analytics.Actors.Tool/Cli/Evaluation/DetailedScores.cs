@@ -2,7 +2,7 @@ using Analytics.Actors.Core.Forecasts;
 
 namespace Analytics.Actors.Tool.Cli.Evaluation;
 
-/// <summary>The scores that a backtest keeps only per station and overall: those against all baselines, of daily energy and of quantiles.</summary>
+/// <summary>The scores of periods, of daily energy and of quantiles, for one station or for all stations.</summary>
 internal sealed class DetailedScores
 {
     public BaselineScores Periods { get; } = new();

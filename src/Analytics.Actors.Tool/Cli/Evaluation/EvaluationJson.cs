@@ -37,17 +37,17 @@ internal static class EvaluationJson
 
     private static JsonObject AddBreakdown(JsonObject json, ScoreBreakdown scores)
     {
-        json["overall"] = AddDetails(AddScore([], scores.Overall, scores.Details.Periods), scores.Details);
+        json["overall"] = AddDetails(AddScore([], scores.Details.Periods), scores.Details);
         json["fleet_daily_energy"] = DailyEnergy(scores.FleetDays());
-        json["by_lead"] = new JsonArray([.. scores.ByLead.Select((score, index) =>
-            AddScore(new JsonObject { ["lead"] = index + 1 }, score, scores.BaselinesByLead[index]))]);
+        json["by_lead"] = new JsonArray([.. scores.ByLead.Select((score, index) => AddScore(new JsonObject { ["lead"] = index + 1 }, score))]);
         json["by_station"] = new JsonArray([.. scores.ByStation.Select(one =>
-            AddDetails(AddScore(new JsonObject { ["station"] = one.Key }, one.Value, scores.DetailsOf(one.Key).Periods), scores.DetailsOf(one.Key)))]);
+            AddDetails(AddScore(new JsonObject { ["station"] = one.Key }, one.Value), scores.DetailsOf(one.Key)))]);
         return json;
     }
 
-    private static JsonObject AddScore(JsonObject json, ForecastScores score, BaselineScores baselines)
+    private static JsonObject AddScore(JsonObject json, BaselineScores baselines)
     {
+        var score = baselines.AgainstYesterday;
         AddErrors(json, score.All);
         json["skill"] = score.Skill;
         json["yesterday"] = AddErrors([], score.Yesterday);

@@ -36,7 +36,7 @@ internal static class EvaluationReport
         .grid { stroke: var(--rule); }
         .line { fill: none; stroke: currentColor; stroke-width: 1.6; stroke-linejoin: round; }
         rect, circle { fill: currentColor; }
-        .yesterday { color: #8b9199; } .yesterday .line { stroke-dasharray: 4 3; stroke-width: 1.2; }
+        .baseline { color: #8b9199; } .baseline .line { stroke-dasharray: 4 3; stroke-width: 1.2; }
         .mean { color: #8a5cd6; }
         .m0 { color: #1f7fd1; } .m1 { color: #e0700f; } .m2 { color: #12a078; } .m3 { color: #c262a4; } .m4 { color: #b39800; }
         </style></head><body>
@@ -122,21 +122,24 @@ internal static class EvaluationReport
                     new ChartSeries(module.Name, charted.Style, [.. points.Select(point => point.Forecast)]),
                     .. mean,
                     new ChartSeries("actual", "actual", [.. points.Select(point => point.Actual)]),
-                    new ChartSeries(EvaluationTables.Yesterday, "yesterday", [.. points.Select(point => point.Yesterday)]),
+                    new ChartSeries(Baseline.Yesterday.Name, "baseline", [.. points.Select(point => point.Yesterday)]),
                 ]);
         }
     }
 
-    // The modules of one chart cover the same periods, so they have the same baseline.
-    private static List<ChartSeries> Errors(IReadOnlyList<ChartedModule> modules, Func<ScoreBreakdown, IEnumerable<ForecastScores>> select) =>
-    [
-        .. modules.Select(module =>
-            new ChartSeries(module.Name, module.Style, [.. select(module.Scores).Select(score => BesideYesterday(score).Mae ?? double.NaN)])),
-        new(EvaluationTables.Yesterday, "yesterday", [.. select(modules[0].Scores).Select(score => score.Yesterday.Mae ?? double.NaN)]),
-    ];
+    // The modules of one chart cover the same periods, so they share a baseline.
+    private static List<ChartSeries> Errors(IReadOnlyList<ChartedModule> modules, Func<ScoreBreakdown, IEnumerable<BaselineScores>> select)
+    {
+        var best = modules[0].Scores.Details.Periods.Best!.Baseline;
+        return
+        [
+            .. modules.Select(module => new ChartSeries(module.Name, module.Style, [.. select(module.Scores).Select(ModuleMae)])),
+            new(best.Name, "baseline", [.. select(modules[0].Scores).Select(scores => scores.Against(best).Baseline.Mae ?? double.NaN)]),
+        ];
 
-    // A line is comparable with the baseline's line only if both cover the same periods.
-    private static ErrorSums BesideYesterday(ForecastScores scores) => scores.Yesterday.Count > 0 ? scores.Compared : scores.All;
+        // A line is comparable with the baseline's line only if both cover the same periods.
+        double ModuleMae(BaselineScores scores) => scores.Against(best).Module.Mae ?? scores.All.Mae ?? double.NaN;
+    }
 
     private static string Charts(IEnumerable<string> figures) => $"<div class=\"charts\">\n{string.Concat(figures)}</div>\n";
 

@@ -14,8 +14,6 @@ internal static class EvaluationTables
 
     private static readonly string[] BreakdownColumns = [">PERIODS", ">MAE", "?>RMSE", ">WAPE", ">BIAS", "?>BASELINE MAE", ">SKILL", "BEST BASELINE"];
 
-    public static string Yesterday => Baseline.Yesterday.Name;
-
     /// <summary>Returns the sentences that explain the tables of these modules.</summary>
     public static IEnumerable<string> Legend(IReadOnlyList<ModuleEvaluation> modules)
     {
@@ -63,7 +61,7 @@ internal static class EvaluationTables
     public static ScoreTable ByLead(ModuleEvaluation module)
     {
         var size = (module.Forecast.Horizon + LeadRowsMax - 1) / LeadRowsMax;
-        return new ScoreTable(["LEAD", .. BreakdownColumns], [.. module.Scores.BaselinesByLead.Index().Chunk(size).Select(range => (string[])
+        return new ScoreTable(["LEAD", .. BreakdownColumns], [.. module.Scores.ByLead.Index().Chunk(size).Select(range => (string[])
         [
             range.Length == 1 ? Lead(range[0].Index) : $"{Lead(range[0].Index)} to {Lead(range[^1].Index)}",
             .. Cells(BaselineScores.Sum(range.Select(lead => lead.Item))),

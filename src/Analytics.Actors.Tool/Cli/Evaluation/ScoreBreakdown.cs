@@ -8,14 +8,12 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
 {
     public const int TimeBucketsMax = 120;
 
-    private readonly ForecastScores[] byLead = new ForecastScores[horizon];
-    private readonly Dictionary<string, ForecastScores> byStation = new(StringComparer.Ordinal);
     private readonly Dictionary<string, DetailedScores> details = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> latestDays = new(StringComparer.Ordinal);
     private readonly SortedDictionary<long, BaselineScores> byDay = [];
-    private Dictionary<long, ForecastScores> byTime = [];
+    private Dictionary<long, BaselineScores> byTime = [];
 
-    public ForecastScores Overall { get; private set; }
+    public ForecastScores Overall => Details.Periods.AgainstYesterday;
 
     /// <summary>The detailed scores of all stations.</summary>
     public DetailedScores Details { get; } = new();
@@ -24,35 +22,32 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
     public int PeriodsPerDay { get; } = BaselineForecasts.PeriodsPerDay(periodMs);
 
     /// <summary>The scores by lead time. Index 0 is the first period after the input.</summary>
-    public IReadOnlyList<ForecastScores> ByLead => byLead;
-
-    /// <summary>The comparisons with all baselines, in the order of <see cref="ByLead"/>.</summary>
-    public IReadOnlyList<BaselineScores> BaselinesByLead { get; } = [.. Enumerable.Range(0, horizon).Select(_ => new BaselineScores())];
+    public IReadOnlyList<BaselineScores> ByLead { get; } = [.. Enumerable.Range(0, horizon).Select(_ => new BaselineScores())];
 
     /// <summary>The scores by station id.</summary>
-    public IEnumerable<KeyValuePair<string, ForecastScores>> ByStation => byStation.OrderBy(station => station.Key, StringComparer.Ordinal);
+    public IEnumerable<KeyValuePair<string, BaselineScores>> ByStation =>
+        details.Select(station => KeyValuePair.Create(station.Key, station.Value.Periods)).OrderBy(station => station.Key, StringComparer.Ordinal);
 
     /// <summary>The stations with the highest MAE first.</summary>
-    public IEnumerable<KeyValuePair<string, ForecastScores>> WorstStations => ByStation.OrderByDescending(station => station.Value.All.Mae);
+    public IEnumerable<KeyValuePair<string, BaselineScores>> WorstStations => ByStation.OrderByDescending(station => station.Value.All.Mae);
 
-    public int StationCount => byStation.Count;
+    public int StationCount => details.Count;
 
     /// <summary>The length of the intervals of <see cref="OverTime"/>. It grows with the evaluated time range.</summary>
     public long BucketMs { get; private set; } = periodMs;
 
     /// <summary>The scores by the local time at which their interval starts.</summary>
-    public IEnumerable<KeyValuePair<long, ForecastScores>> OverTime => byTime.OrderBy(bucket => bucket.Key);
+    public IEnumerable<KeyValuePair<long, BaselineScores>> OverTime => byTime.OrderBy(bucket => bucket.Key);
 
     /// <summary>The local times of the first and the last scored period.</summary>
     public (long FirstMs, long LastMs) Range { get; private set; } = (long.MaxValue, long.MinValue);
 
     /// <param name="localMs">The local time of the forecast period.</param>
-    public void Add(string station, int leadIndex, long localMs, in ForecastScores score)
+    public void Add(string station, int leadIndex, long localMs, double forecast, double mean, double actual, ReadOnlySpan<double> baselines)
     {
-        Overall += score;
-        byLead[leadIndex] += score;
-        CollectionsMarshal.GetValueRefOrAddDefault(byStation, station, out _) += score;
-        CollectionsMarshal.GetValueRefOrAddDefault(byTime, localMs - localMs % BucketMs, out _) += score;
+        var bucket = CollectionsMarshal.GetValueRefOrAddDefault(byTime, localMs - localMs % BucketMs, out _) ??= new BaselineScores();
+        foreach (var scores in (ReadOnlySpan<BaselineScores>)[Details.Periods, DetailsOf(station).Periods, ByLead[leadIndex], bucket])
+            scores.Add(forecast, mean, actual, baselines);
         Range = (Math.Min(Range.FirstMs, localMs), Math.Max(Range.LastMs, localMs));
         while (byTime.Count > TimeBucketsMax) WidenBuckets();
     }
@@ -92,8 +87,6 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
     private void WidenBuckets()
     {
         BucketMs = BucketMs < TimeSpan.MillisecondsPerDay && TimeSpan.MillisecondsPerDay % BucketMs == 0 ? TimeSpan.MillisecondsPerDay : BucketMs * 2;
-        Dictionary<long, ForecastScores> merged = [];
-        foreach (var (startMs, score) in byTime) CollectionsMarshal.GetValueRefOrAddDefault(merged, startMs - startMs % BucketMs, out _) += score;
-        byTime = merged;
+        byTime = byTime.GroupBy(bucket => bucket.Key - bucket.Key % BucketMs, bucket => bucket.Value).ToDictionary(group => group.Key, BaselineScores.Sum);
     }
 }

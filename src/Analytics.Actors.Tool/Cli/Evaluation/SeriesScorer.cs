@@ -111,12 +111,9 @@ internal sealed class SeriesScorer
         {
             var (value, mean) = (prediction.Values[lead], prediction.Means[lead]);
             if (double.IsNaN(actual[lead]) || double.IsNaN(value)) continue;
-            scores.Add(station, lead, origin.LocalMs(lead), ForecastScores.Of(value, prediction.Baselines.Yesterday(lead), actual[lead], mean));
-            var own = scores.DetailsOf(station);
             prediction.Baselines.CopyTo(baselines, lead);
-            own.Periods.Add(value, mean, actual[lead], baselines);
-            scores.Details.Periods.Add(value, mean, actual[lead], baselines);
-            scores.BaselinesByLead[lead].Add(value, mean, actual[lead], baselines);
+            scores.Add(station, lead, origin.LocalMs(lead), value, mean, actual[lead], baselines);
+            var own = scores.DetailsOf(station);
             foreach (var (level, quantiles) in prediction.Quantiles)
             {
                 if (double.IsNaN(quantiles[lead])) continue;
