@@ -177,6 +177,9 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
 
         var run = await cluster.RunAsync("export", "--module", "after_rare", "--since", Time(3), "--out", "-");
         run.Lines.Select(line => (int)JsonNode.Parse(line)!["input"]!["seen"]!).Order().ShouldBe([0, 1]);
+
+        ((int)(await TryAsync("rare", "S1", batches[3]))["result"]!["seen"]!).ShouldBe(1);
+        ((int)(await TryAsync("after_rare", "S1", batches[3]))["input"]!["seen"]!).ShouldBe(1);
     }
 
     [Fact]

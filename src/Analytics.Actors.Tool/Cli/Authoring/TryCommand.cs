@@ -174,7 +174,13 @@ internal sealed class TryCommand
         var batch = parse.GetValue(at) is not { } batchId ? null
             : target is null ? new PastBatch(batchId, long.MinValue)
             : await PastBatch.FindAsync(target, configured, configured.Modules[wanted], batchId, selected!, nowMs, cancellation).ConfigureAwait(false);
-        if (isPast) await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);
+        var repeatNote = $"{wanted} keeps private state. Repeating its earlier calls, from an empty state at the oldest record.";
+        if (isPast)
+        {
+            stateful.UnionWith((await modules.FindStateUseAsync(cancellation).ConfigureAwait(false)).Stateful);
+            if (debugged is null && stateful.Contains(wanted)) await error.WriteLineAsync(repeatNote).ConfigureAwait(false);
+            await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);
+        }
         else
         {
             var id = parse.GetValue(station)!;
@@ -205,8 +211,7 @@ internal sealed class TryCommand
         };
         using var interrupts = debugged is null ? null : StopSignals.LeaveInterruptsToChild();
         if (await call.RunAsync(module, given!, cancellation).ConfigureAwait(false) is { } code) return code;
-        await error.WriteLineAsync($"{wanted} keeps private state. Repeating its earlier calls, from an empty state at the oldest record.")
-            .ConfigureAwait(false);
+        await error.WriteLineAsync(repeatNote).ConfigureAwait(false);
         stateful.Add(wanted);
         await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);
         return (await (call with { StopsAtState = false, ShowsInput = false }).RunAsync(module, given!, cancellation).ConfigureAwait(false))!.Value;
