@@ -28,8 +28,24 @@ public sealed class StatefulRunTests
         error.ToString().TrimEnd().Split('\n')[^1].ShouldStartWith(lastLine);
     }
 
-    private static PastRecords From(int first) => new(
-        PipelineFiles.Valid("""{ "topics": { "T": {} }, "modules": { "m": { "topics": ["T"] } } }"""), CodeOptions.Beside("pipeline.json"),
+    [Theory]
+    [InlineData("csharp:M.dll#M.Module", false, true, true)]
+    [InlineData("csharp:M.dll#M.Module", true, true, false)]
+    [InlineData("csharp:M.dll#M.Module", true, false, false)]
+    [InlineData("python:m:f", false, true, false)]
+    public async Task A_note_names_a_CSharp_module_that_returned_no_state(string code, bool keepsState, bool canRepeat, bool hasNote)
+    {
+        using var error = new StringWriter();
+        var fields = $", \"code\": \"{code}\"";
+        var recent = From(3, fields) with { ReopenAsync = _ => Task.FromResult(From(0, fields)) };
+
+        await new StatefulRun(recent, [], error, default) { CanRepeat = () => canRepeat }.RunAsync(() => new CallCounter(keepsState));
+
+        error.ToString().Contains("Note: m returned no private state", StringComparison.Ordinal).ShouldBe(hasNote);
+    }
+
+    private static PastRecords From(int first, string fields = "") => new(
+        PipelineFiles.Valid($$"""{ "topics": { "T": {} }, "modules": { "m": { "topics": ["T"]{{fields}} } } }"""), CodeOptions.Beside("pipeline.json"),
         Enumerable.Range(first, RecordCount - first).Select(hour => new RecordedLine(0, "T", Encoding.UTF8.GetBytes($$"""{"stationId":"S1","kw":{{hour}}}"""))
         {
             Partition = 0, Offset = hour, TimestampMs = 1_762_214_400_000 + hour * 3_600_000L,

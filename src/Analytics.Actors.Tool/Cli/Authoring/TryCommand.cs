@@ -210,7 +210,13 @@ internal sealed class TryCommand
             StopsAtState = isPast && !stateful.Contains(wanted), InputFile = inputFile,
         };
         using var interrupts = debugged is null ? null : StopSignals.LeaveInterruptsToChild();
-        if (await call.RunAsync(module, given!, cancellation).ConfigureAwait(false) is { } code) return code;
+        if (await call.RunAsync(module, given!, cancellation).ConfigureAwait(false) is { } code)
+        {
+            if (log is not null && code == CommandRoot.Done && StatefulRun.UnknownStateNote(configured.Modules[wanted], stateful) is { } note)
+                await error.WriteLineAsync(note).ConfigureAwait(false);
+            return code;
+        }
+
         await error.WriteLineAsync(repeatNote).ConfigureAwait(false);
         stateful.Add(wanted);
         await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);

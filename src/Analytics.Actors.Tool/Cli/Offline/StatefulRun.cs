@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Offline;
@@ -14,6 +15,7 @@ namespace Analytics.Actors.Tool.Cli.Offline;
 internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, TextWriter error, CancellationToken cancellation)
 {
     private readonly HashSet<string> incomplete = new(StringComparer.Ordinal);
+    private readonly HashSet<string> withResult = new(StringComparer.Ordinal);
     private readonly Dictionary<string, long> firstCallMs = new(StringComparer.Ordinal);
 
     /// <summary>Returns false once the command has produced output that it cannot withdraw.</summary>
@@ -30,6 +32,12 @@ internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, Te
     public static string StartNote(string module, string cause, long firstCallMs) =>
         $"Note: {module} {cause}. It started empty at {RecordTimestamp.Format(firstCallMs)}, with the oldest records in Kafka. "
         + "The live state may have started at another time.";
+
+    /// <summary>Returns the note for a user's C# module that may keep state although no call has returned one. Returns null for other modules.</summary>
+    public static string? UnknownStateNote(ModuleConfiguration? module, IReadOnlySet<string> stateful) =>
+        module is { Code.Language: ModuleLanguage.CSharp } && !stateful.Contains(module.Name)
+            ? $"Note: {module.Name} returned no private state, so its results assume an empty state. If the module keeps state, return it with every call."
+            : null;
 
     /// <param name="start">Discards the results of an earlier attempt, and returns a new observer.</param>
     /// <returns>The observer of the attempt that has completed.</returns>
@@ -48,9 +56,15 @@ internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, Te
         foreach (var (module, firstMs) in firstCallMs)
         {
             if (stateful.Contains(module)) await error.WriteLineAsync(StartNote(module, "keeps private state", firstMs)).ConfigureAwait(false);
-            if (!incomplete.Contains(module)) continue;
-            await error.WriteLineAsync($"Warning: {module} keeps private state, which lacks the calls before {RecordTimestamp.Format(firstMs)}. "
-                + "Write to a file, so that the command can start again from the oldest records in Kafka.").ConfigureAwait(false);
+            if (incomplete.Contains(module))
+            {
+                await error.WriteLineAsync($"Warning: {module} keeps private state, which lacks the calls before {RecordTimestamp.Format(firstMs)}. "
+                    + "Write to a file, so that the command can start again from the oldest records in Kafka.").ConfigureAwait(false);
+            }
+            else if (withResult.Contains(module) && UnknownStateNote(past.Pipeline.Modules.GetValueOrDefault(module), stateful) is { } note)
+            {
+                await error.WriteLineAsync(note).ConfigureAwait(false);
+            }
         }
 
         return observer;
@@ -60,6 +74,7 @@ internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, Te
     {
         var module = call.Module.Name;
         firstCallMs.TryAdd(module, call.Input.TimeMs);
+        if (outcome is { Kind: CallOutcomeKind.Result }) withResult.Add(module);
         if (outcome is not { State.IsEmpty: false } || stateful.Contains(module)) return;
         if (CanRepeat()) throw new StateFoundException(module);
         incomplete.Add(module);

@@ -53,6 +53,7 @@ internal static class Recomputation
             var declared = request.Pipeline.Modules[name];
             if (stateful.Contains(name) || declared.ReadsOwnOutput)
                 yield return StatefulRun.StartNote(name, stateful.Contains(name) ? "keeps private state" : "reads its own previous result", firstMs);
+            if (StatefulRun.UnknownStateNote(declared, stateful) is { } note) yield return note;
             if (declared.IntervalMs is not null)
                 yield return $"Note: The interval of {name} starts with each station's oldest record in Kafka. The live calls may have had other times.";
         }
