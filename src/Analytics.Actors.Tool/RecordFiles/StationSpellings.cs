@@ -4,7 +4,7 @@ using static System.FormattableString;
 
 namespace Analytics.Actors.Tool.RecordFiles;
 
-/// <summary>Finds station ids that differ only in letter case, accents or spaces. A node treats such ids as different stations.</summary>
+/// <summary>Finds station ids that differ only in spelling, such as letter case. A node treats such ids as different stations.</summary>
 internal sealed class StationSpellings
 {
     public const string Kind = "station-spelling";
@@ -39,18 +39,19 @@ internal sealed class StationSpellings
         if (byPlainForm.TryAdd(plain, station)) return;
         count++;
         var earlier = byPlainForm[plain];
-        var difference = earlier.Equals(station, StringComparison.OrdinalIgnoreCase) ? "letter case" : "spaces, accents or the Unicode form of accents";
+        var difference = earlier.Equals(station, StringComparison.OrdinalIgnoreCase) ? "letter case" : "spaces, accents, Unicode form or a final period";
         example ??= $"\"{TableColumn.Shorten(station)}\" {place()} differs from \"{TableColumn.Shorten(earlier)}\" only in {difference}.";
     }
 
     private static string PlainForm(string station)
     {
         var plain = new StringBuilder(station.Length);
-        foreach (var sign in station.ToUpperInvariant())
+        foreach (var sign in station.TrimEnd('.').ToUpperInvariant())
         {
             if (char.IsWhiteSpace(sign) || char.GetUnicodeCategory(sign) == UnicodeCategory.Format) continue;
             if (sign is (>= '\u0300' and <= '\u036F') or '\u3099' or '\u309A') continue;
             if (sign is >= '\uAC00' and <= '\uD7A3') AppendJamo(plain, sign - '\uAC00');
+            else if (sign is >= '！' and <= '～') plain.Append((char)(sign - '！' + '!'));
             else plain.Append(BaseForms.GetValueOrDefault(sign, sign));
         }
 

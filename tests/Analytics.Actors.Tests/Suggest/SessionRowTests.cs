@@ -134,6 +134,7 @@ public sealed class SessionRowTests : IDisposable
     [InlineData("S\u00FCd", "Su\u0308d", "spaces, accents")]
     [InlineData("\uAC15\uB0A8", "\u1100\u1161\u11BC\u1102\u1161\u11B7", "spaces, accents")]
     [InlineData("North Gate", "North\u00A0 Gate", "spaces, accents")]
+    [InlineData("North 1", "Ｎｏｒｔｈ １.", "spaces, accents")]
     public async Task Two_spellings_of_a_station_are_reported(string first, string second, string difference)
     {
         var file = files.Write("t.csv", "Station,Start,End,kWh", $"{first},{Morning},7", $"South,{Morning},6", $"{second},{Morning},5");
