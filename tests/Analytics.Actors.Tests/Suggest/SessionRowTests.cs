@@ -120,6 +120,7 @@ public sealed class SessionRowTests : IDisposable
 
     [Theory]
     [InlineData(6, "only 4 of 24 rows have a value")]
+    [InlineData(9_999, "it has no values")]
     [InlineData(1, "each row has another value")]
     public async Task An_ignored_candidate_for_the_station_is_reported(int step, string reason)
     {

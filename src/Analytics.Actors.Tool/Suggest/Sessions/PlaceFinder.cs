@@ -63,12 +63,19 @@ internal sealed class PlaceFinder
         var isNamed = station is not null && named.Contains(station);
         if (isNamed && ChargerTypes.MayBeIn(station!)) DoubtTypes(station!, "station", "--station");
         // A mostly empty column is worth a warning beside a charger too, because merged cells lose their values when a sheet is saved as CSV.
-        foreach (var column in unused.Where(column => column.Has(Hint.Station | Hint.Site | Hint.Charger) && !column.Has(Hint.Gun) && !IsAttribute(column)))
+        foreach (var column in unused.Where(IsCandidate))
         {
             if (IsSparse(column) && station?.Has(Hint.Station | Hint.Site) != true)
                 Ignore(column, FormattableString.Invariant($"only {column.Values.Count:N0} of {rows.Count:N0} rows have a value. Fill in its cells, or pass"));
             else if (!isNamed && !column.Has(Hint.Session)) Ignore(column, "each row has another value. To use it, pass");
         }
+
+        var empty = (isNamed ? [] : rows.Header ?? []).Except(rows.Columns.Select(column => column.Path))
+            .Select(path => new SessionColumn(path, path, rows.Items));
+        foreach (var column in empty.Where(column => IsCandidate(column) && column.Values.Count == 0))
+            rows.Doubts.Add($"{column.Label} is not used as the station, because it has no values. Fill in its cells.");
+
+        static bool IsCandidate(SessionColumn column) => column.Has(Hint.Station | Hint.Site | Hint.Charger) && !column.Has(Hint.Gun) && !IsAttribute(column);
 
         void Ignore(SessionColumn column, string reason) =>
             rows.Doubts.Add($"{column.Label} is not used as the station, because {reason} --station {column.Label}.");
