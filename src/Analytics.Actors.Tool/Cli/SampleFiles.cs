@@ -2,19 +2,22 @@ using System.CommandLine;
 
 namespace Analytics.Actors.Tool.Cli;
 
-/// <summary>The synthetic input files that ship with the program, and the <c>samples</c> command, which copies them.</summary>
+/// <summary>The sample files that ship with the program, and the <c>samples</c> command, which copies them.</summary>
 internal static class SampleFiles
 {
     private const string LogName = "chargers.log";
 
-    private static readonly (string Name, string Content)[] Files = [(LogName, "an OCPP log of four chargers"), ("sessions.csv", "a table of sessions")];
+    private static readonly (string Name, string Content)[] Files =
+    [
+        (LogName, "an OCPP log of four chargers"), ("sessions.csv", "a table of sessions"), ("ev_chart.py", "a script that converts a report for EV-ChART"),
+    ];
 
     /// <summary>The path of the OCPP log.</summary>
     public static string Log => PathOf(LogName);
 
     public static Command Command()
     {
-        var command = new Command("samples", "Copy a synthetic OCPP log and a table of sessions to the current folder. Existing files are kept.");
+        var command = new Command("samples", "Copy synthetic input files and the EV-ChART converter to the current folder. Existing files are kept.");
         command.SetAction(parse =>
         {
             var output = parse.InvocationConfiguration.Output;

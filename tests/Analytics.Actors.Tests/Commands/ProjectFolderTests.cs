@@ -110,6 +110,8 @@ public sealed class ProjectFolderTests : IDisposable
         (await File.ReadAllTextAsync(Path.Combine(folder, "sessions.csv"))).ShouldBe("mine");
         (await File.ReadAllTextAsync(Path.Combine(folder, "chargers.log")))
             .ShouldBe(await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "samples", "chargers.log")));
+        Directory.GetFiles(Path.Combine(Repository.Root, "docs", "samples"))
+            .Where(sample => !File.Exists(Path.Combine(folder, Path.GetFileName(sample)))).ShouldBeEmpty();
     }
 
     public void Dispose() => Directory.Delete(folder, true);
