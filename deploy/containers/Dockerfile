@@ -8,7 +8,7 @@ COPY . .
 RUN --mount=type=cache,target=/root/.nuget/packages \
     case "$TARGETARCH" in amd64) runtime=linux-x64 ;; arm64) runtime=linux-arm64 ;; *) echo "Unsupported architecture $TARGETARCH. Use amd64 or arm64." >&2; exit 1 ;; esac \
     && dotnet publish src/Analytics.Actors.Tool -c Release -r "$runtime" --self-contained -o /program --nologo \
-    && rm -f /program/*.pdb /program/Analytics.*.xml
+    && rm -f /program/*.pdb /program/Analytics.*.xml /program/analytics.xml
 
 FROM debian:12-slim
 LABEL org.opencontainers.image.title="Analytics.Actors" \
