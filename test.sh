@@ -83,8 +83,9 @@ build() { step build "build" dotnet build Analytics.Actors.sln -c Release --nolo
 publish() { step publish "self-contained build" deploy/scripts/build.sh && export ANALYTICS_TEST_PROGRAM=$root/.run/build/analytics; }
 
 packaging() {
-  publish
-  step packages "packages and a fresh clone" deploy/check-packages.sh --venv "$results/venv"
+  publish || return
+  step packages "packages" deploy/check-packages.sh --build .run/build --venv "$results/venv"
+  step clone "a fresh clone" deploy/check-clone.sh
   # The tests of the manual then follow it with only the wheel.
   [ ! -x "$results/venv/bin/analytics" ] || export ANALYTICS_TEST_VENV=$results/venv
 }

@@ -1,23 +1,28 @@
 #!/usr/bin/env bash
-# Builds the packages, then uses them and a fresh clone as a new user would, in a directory outside the checkout.
+# Builds the packages, then uses them as a new user would, in a directory outside the checkout.
 set -uo pipefail
 root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
-case ${1-} in
-  "") ;;
-  --venv) venv=$(readlink -f "${2:?--venv requires a folder}") ;;
-  -h | --help)
-    cat <<END
+usage() {
+  cat <<END
 Build the packages for this platform and install the tool. Generate a Python module and a C# module, and run both with their tests.
-Then run the demo from a clone of the last commit, and run check-wheel.sh. All files are in a temporary directory, which is deleted afterwards.
+Then run check-wheel.sh. All files are in a temporary directory, which is deleted afterwards.
 
-Usage: check-packages.sh [--venv FOLDER]
+Usage: check-packages.sh [--build FOLDER] [--venv FOLDER]
 
-  --venv  Install the wheel in this virtual environment, and keep it.
+  --build  Output directory of build.sh for the current sources [default: build first]
+  --venv   Install the wheel in this virtual environment, and keep it.
 END
-    exit
-    ;;
-  *) echo "$0: Unknown option \"$1\". See --help." >&2; exit 2 ;;
-esac
+}
+build='' venv=''
+while [ $# -gt 0 ]; do
+  case $1 in
+    --build) build=$(readlink -f "${2:?--build requires a folder}"); shift ;;
+    --venv) venv=$(readlink -f "${2:?--venv requires a folder}"); shift ;;
+    -h | --help) usage; exit ;;
+    *) echo "$0: Unknown option \"$1\". See --help." >&2; exit 2 ;;
+  esac
+  shift
+done
 # shellcheck source=deploy/scripts/requirements.sh
 . "$root/deploy/scripts/requirements.sh"
 # shellcheck source=deploy/checks.sh
@@ -46,17 +51,6 @@ END
   export NUGET_PACKAGES=$work/cache
 }
 
-complete_by() { # complete_by PROGRAM: requests a completion as bash does
-  # The inner shell expands the text in single quotes.
-  # shellcheck disable=SC2016
-  has status bash -c '
-    source <("$1" completion bash)
-    COMP_LINE="$1 cluster sta" COMP_WORDS=("$1" cluster sta) COMP_CWORD=2
-    COMP_POINT=${#COMP_LINE}
-    _analytics
-    echo "${COMPREPLY[@]}"' bash "$1"
-}
-
 install_workshop() { # runs the command that the tool prints
   local said
   said=$(analytics bench mix 2>&1)
@@ -64,21 +58,38 @@ install_workshop() { # runs the command that the tool prints
   eval "${said#*Install it with: }" --source '"$work/packages"'
 }
 
-cloned() {
-  git clone -q "file://$root" "$work/clone" || return
-  mkdir "$work/path" "$work/empty"
-  ln -s "$work/clone/analytics" "$work/path/analytics"
-  cd "$work/empty" && has passed "$work/path/analytics" "${demo[@]}" && has shuffle "$work/path/analytics" bench --list || return
-  # A data file must be copied next to the program even if the file is older than the program.
-  touch -d yesterday "$work/clone/cluster-config/modules/data.txt"
-  has "$work/clone/analytics COMMAND" "$work/clone/analytics" --help && [ -n "$(find "$work/clone/src/Analytics.Actors.Tool/bin" -name data.txt)" ]
+# build.sh has already compiled the libraries, and the tool for this platform.
+compiles_nothing_again() {
+  ! find "$root"/src/Analytics.Actors.{Core,Kafka,Storage,Samples,Node}/obj/Release "$root/src/Analytics.Actors.Tool/obj/Release/net10.0/$runtime" \
+    -name '*.dll' -newer "$work/started" 2>&1 | grep .
 }
 
-check "build the packages" "$root/deploy/scripts/pack.sh" --runtime "$runtime" --output "$work/packages"
+has_documentation() {
+  local library
+  for library in Core Kafka Storage Node; do
+    has "lib/net10.0/Analytics.Actors.$library.xml" python3 -m zipfile -l "$work/packages/Analytics.Actors.$library".*.nupkg || return
+  done
+}
+
+tool_has_notices() { # tool_has_notices PACKAGE: takes the package id in lower case
+  has_notices "$work/tools/.store/$1"/*/"$1.$runtime"/*/tools/*/"$runtime"
+}
+
+if [ -z "$build" ]; then
+  build=$work/build
+  check "build the program" "$root/deploy/scripts/build.sh" --output "$build"
+fi
+check "the build has a notice for each library" has_notices "$build"
+touch "$work/started"
+check "build the packages" "$root/deploy/scripts/pack.sh" --runtime "$runtime" --build "$build" --output "$work/packages"
+check "packing reuses the compiled assemblies" compiles_nothing_again
+check "the libraries have their XML documentation" has_documentation
 prepare
 cd "$work/own" || exit 2
 check "install the tool" dotnet tool install Analytics.Actors.Tool --prerelease --source "$work/packages" --tool-path "$work/tools"
 PATH=$work/tools:$PATH
+check "the tool has a notice for each library" tool_has_notices analytics.actors.tool
+check "the tool has the samples" has uptime analytics report --sample
 check "generate a Python module" has cluster-config/pipeline.json analytics modules new peak_power
 check "test the Python module" python3 -B -m unittest discover cluster-config/modules
 check "generate a C# module" has TopPower.csproj analytics modules new top_power --csharp
@@ -86,13 +97,8 @@ check "test the C# module against the packages" dotnet test cluster-config/modul
 check "run both modules in the demo" has "ok     top_power was called" has "ok     peak_power was called" analytics "${demo[@]}"
 check "shell completion" complete_by "$work/tools/analytics"
 check "install the workshop tool" install_workshop
+check "the workshop tool has a notice for each library" tool_has_notices analytics.actors.workshop
 check "forward a benchmark to the workshop tool" has "records" analytics bench decode --runs 1
 unset NUGET_PACKAGES
-if [ -e "$root/.git" ]; then
-  check "run the demo and list the benchmarks of a clone through a symbolic link" cloned
-  check "shell completion in the clone" complete_by "$work/path/analytics"
-else
-  echo "skipped  fresh clone: this folder is not a git checkout"
-fi
 "$root/deploy/check-wheel.sh" "$work/packages" "${venv:-$work/venv}" || failed=1
 exit "$failed"

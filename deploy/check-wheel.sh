@@ -4,7 +4,7 @@ set -uo pipefail
 root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
 usage() {
   cat <<END
-Install the wheel in a new virtual environment, and run its commands without .NET. Then install the last commit from its Git URL.
+Install the wheel in a new virtual environment, and run its commands without .NET.
 
 Usage: check-wheel.sh PACKAGES VENV
 
@@ -27,10 +27,6 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 wheel=$(echo "$packages"/analytics_actors-*.whl)
 
-install() { # install VENV REQUIREMENT
-  /usr/bin/python3 -m venv --system-site-packages "$1" && "$1/bin/pip" install --quiet --no-index --no-cache-dir "$2"
-}
-
 # The environment is not activated, and the PATH has neither dotnet nor Python.
 alone() { env -i HOME="$work" PATH=/nonexistent "$venv/bin/$1" "${@:2}"; }
 
@@ -52,17 +48,27 @@ sees_the_environment() {
   has "factor: 2" alone analytics modules try peak_power --records records.jsonl
 }
 
-from_git() {
-  install "$work/from-git" "git+file://$root" && has passed "$work/from-git/bin/analytics" demo --duration 3s --stations 20
+wheel_has_notices() {
+  has_notices "$venv"/lib/python*/site-packages/analytics_actors/bin \
+    && grep -q librdkafka "$venv"/lib/python*/site-packages/analytics_actors-*.dist-info/THIRD-PARTY-NOTICES.txt
+}
+
+run_first_command() {
+  local words
+  read -ra words < <(grep -m 1 '^analytics ' "$root/README.md")
+  has uptime alone "${words[@]}" && [ -s report.html ]
 }
 
 mkdir "$work/empty" && cd "$work/empty" || exit 2
 check "the wheel is smaller than 100 MB" test "$(wc -c <"$wheel")" -lt 100000000
 check "the manual states the wheel's glibc" states_glibc
-check "install the wheel" install "$venv" "$wheel"
+check "install the wheel" pip_install "$venv" "$wheel"
 check "the wheel has the version of the NuGet packages" has_version
+check "the wheel has a notice for each library" wheel_has_notices
 check "run the demo" has passed alone analytics demo --duration 3s --stations 20
-check "write a report" has uptime alone analytics report --records "$root/docs/samples/chargers.log" --out report.html
+check "run the first command of the README" run_first_command
+check "copy the samples" has sessions.csv alone analytics samples
+check "write a report for a sample" has "106 sessions" alone analytics report --records sessions.csv
 cat >records.jsonl <<'END'
 {"realTimeData": [{"stationId": "S1", "sendTime": "2025-11-04T10:00:00Z", "gunPower": {"gunNo": ["01"], "outputPowerPerGunMax": [60]}}]}
 END
@@ -71,9 +77,4 @@ check "a module sees the packages of the environment" sees_the_environment
 check "the package finds the program" has "{'stationId'" \
   alone python -c 'from analytics_actors.examples import examples; print(next(examples("peak_power", "records.jsonl")).input)'
 check "the nodes of the demo use the environment" has "ok     peak_power was called" alone analytics demo --duration 3s --stations 20 --nodes 2
-if [ -e "$root/.git" ]; then
-  check "install from a Git URL, and run the demo" from_git
-else
-  echo "skipped  Git URL: this folder is not a git checkout"
-fi
 exit "$failed"

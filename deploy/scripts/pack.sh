@@ -10,16 +10,17 @@ root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
 
 tool=$root/src/Analytics.Actors.Tool
 all=$(sed -n 's:.*<ToolPackageRuntimeIdentifiers>\(.*\)</.*:\1:p' "$tool/Analytics.Actors.Tool.csproj")
-output=$root/.run/packages runtimes=$all
+output=$root/.run/packages runtimes=$all built=
 usage() {
   cat <<END
 Build the NuGet packages: the tool and the workshop tool (one package per platform each), and the libraries.
 Also build a Python wheel with the program for each platform except Windows.
 
-Usage: pack.sh [--output FOLDER] [--runtime RUNTIME]
+Usage: pack.sh [--output FOLDER] [--runtime RUNTIME [--build FOLDER]]
 
   --output   Output directory [default: .run/packages in the checkout]
   --runtime  Build the tools and the wheel for one platform only [default: all of $all]
+  --build    Output directory of build.sh for that platform, to put into the wheel [default: build first]
 
 The version comes from the latest tag, such as v1.2.3. Set MinVerVersionOverride=1.2.3 to override it. To install the program, run one of:
   pip install FOLDER/analytics_actors-*-manylinux_*_x86_64.whl    # or the wheel of your platform
@@ -30,6 +31,7 @@ while [ $# -gt 0 ]; do
   case $1 in
     --output) wants_value "$@"; output=$2; shift ;;
     --runtime) wants_value "$@"; runtimes=$2; shift ;;
+    --build) wants_value "$@"; built=$(readlink -m "$2"); shift ;;
     -h | --help) usage; exit ;;
     *) refuse "$1" ;;
   esac
@@ -37,6 +39,7 @@ while [ $# -gt 0 ]; do
 done
 
 case ";$all;" in *";$runtimes;"*) ;; *) refuse "--runtime $runtimes" ;; esac
+[ -z "$built" ] || [ "$runtimes" != "$all" ] || fail "--build $built: A build is for one platform. Add --runtime."
 require_dotnet
 require_command python3 python3
 mkdir -p "$output"
@@ -46,7 +49,7 @@ pack() { # pack WHAT ARGUMENT...
   local log
   say "Packing $1..."
   shift
-  log=$(dotnet pack "$@" -c Release -o "$output" --nologo -v quiet -p:RunAnalyzers=false 2>&1) || fail "$log"
+  log=$(dotnet pack "$@" -c Release -o "$output" --nologo -v quiet 2>&1) || fail "$log"
 }
 if [ -n "$(git status --porcelain -- cluster-config 2>/dev/null)" ]; then say "Note: The tool will include your uncommitted changes in cluster-config."; fi
 if [ "$runtimes" = "$all" ]; then
@@ -54,12 +57,12 @@ if [ "$runtimes" = "$all" ]; then
 else
   pack "the libraries and the tool for $runtimes" "-p:ToolPackageRuntimeIdentifiers=$runtimes"
   # These packages list all platforms, including those built elsewhere. dotnet tool install selects the matching one.
-  pack "the tool" "$tool" -p:CreateRidSpecificToolPackages=false
-  pack "the workshop tool" "$root/src/Analytics.Actors.Workshop" -p:CreateRidSpecificToolPackages=false
+  pack "the tool" "$tool" --no-build -p:CreateRidSpecificToolPackages=false
+  pack "the workshop tool" "$root/src/Analytics.Actors.Workshop" --no-build -p:CreateRidSpecificToolPackages=false
 fi
 for runtime in ${runtimes//;/ }; do
   [[ $runtime != win-* ]] || continue
   say "Packing the wheel for $runtime..."
-  log=$(python3 -B deploy/wheel/wheel_builder.py "$runtime" "$output" 2>&1) || fail "$log"
+  log=$(python3 -B deploy/wheel/wheel_builder.py "$runtime" "$output" ${built:+"$built"} 2>&1) || fail "$log"
 done
 say "Packages written to $output"

@@ -1,6 +1,7 @@
 """Builds the wheel that contains the package analytics_actors and the self-contained program.
 
-pack.sh runs this file with a runtime and an output folder. For pip, the file is a build backend (PEP 517) without dependencies.
+pack.sh runs this file with a runtime, an output folder and optionally the output of build.sh.
+For pip, the file is a build backend (PEP 517) without dependencies.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ import base64
 import csv
 import hashlib
 import io
+import json
 import platform
 import re
 import stat
@@ -29,6 +31,9 @@ RUNTIMES = {
 
 # The manual, the service scripts, and native libraries that are never loaded. They need musl, LTTng or a newer system than the other files.
 OMITTED = ("docs/", "deploy/", "alpine-librdkafka.", "libcoreclrtraceptprovider.", "liblmdb.")
+
+# The license files of the program. Tools that collect licenses look for them in the wheel's metadata.
+LICENSES = {"LICENSE": "LICENSE.txt", "THIRD-PARTY-NOTICES.txt": "THIRD-PARTY-NOTICES.txt"}
 
 
 class UnsupportedOperation(Exception):
@@ -57,9 +62,9 @@ def build(runtime: str, output: Path) -> Path:
 
 def write_wheel(program: Path, runtime: str, output: Path) -> Path:
     """Write the wheel for a program that build.sh has built, and return its path."""
+    version = python_version(_product_version(program, runtime))
     files = {path.relative_to(program).as_posix(): path for path in sorted(program.rglob("*")) if path.is_file()}
     files = {name: path for name, path in files.items() if not name.startswith(OMITTED)}
-    version = python_version(_product_version())
     tag = f"py3-none-{platform_tag(runtime, files.values())}"
     info = f"{PACKAGE}-{version}.dist-info"
     wheel = output / f"{PACKAGE}-{version}-{tag}.whl"
@@ -78,10 +83,14 @@ def write_wheel(program: Path, runtime: str, output: Path) -> Path:
     return wheel
 
 
-def _product_version() -> str:
-    """Ask MinVer, which also gives the NuGet packages their version."""
-    command = ["dotnet", "msbuild", "src/Analytics.Actors.Tool", "-target:MinVer", "-getProperty:MinVerVersion"]
-    return subprocess.run(command, cwd=ROOT, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+def _product_version(program: Path, runtime: str) -> str:
+    """Return the version of a built program, which is also the version of the NuGet packages."""
+    manifest = program / "analytics.deps.json"
+    dependencies = json.loads(manifest.read_text(encoding="utf-8")) if manifest.is_file() else None
+    if dependencies is None or not dependencies["runtimeTarget"]["name"].endswith(f"/{runtime}"):
+        sys.exit(f"{program} does not contain the program for {runtime}. Run build.sh --runtime {runtime} first.")
+    versions: Dict[str, str] = dict(library.split("/") for library in dependencies["libraries"])
+    return versions["analytics"]
 
 
 def _entries(files: Dict[str, Path], info: str, version: str, tag: str) -> Iterator[Tuple[str, bytes, bool]]:
@@ -94,10 +103,11 @@ def _entries(files: Dict[str, Path], info: str, version: str, tag: str) -> Itera
     texts = {
         "METADATA": (
             f"Metadata-Version: 2.1\nName: analytics-actors\nVersion: {version}\nSummary: A Kafka stream processor for EV charging data\n"
-            "Requires-Python: >=3.9\nClassifier: License :: OSI Approved :: Apache Software License\nClassifier: Typing :: Typed\n"),
+            "Requires-Python: >=3.9\nClassifier: License :: OSI Approved :: Apache Software License\nClassifier: Typing :: Typed\n"
+            + "".join(f"License-File: {name}\n" for name in LICENSES)),
         "WHEEL": f"Wheel-Version: 1.0\nGenerator: wheel_builder\nRoot-Is-Purelib: false\nTag: {tag}\n",
         "entry_points.txt": f"[console_scripts]\nanalytics = {PACKAGE}.program:main\n",
-        "LICENSE": (ROOT / "LICENSE").read_text(encoding="utf-8"),
+        **{name: files[file].read_text(encoding="utf-8") for name, file in LICENSES.items()},
     }
     for name, text in texts.items():
         yield f"{info}/{name}", text.encode(), False
@@ -110,4 +120,4 @@ def _add(archive: zipfile.ZipFile, name: str, content: bytes, is_executable: boo
 
 
 if __name__ == "__main__":
-    print(build(sys.argv[1], Path(sys.argv[2])))
+    print(write_wheel(Path(sys.argv[3]), sys.argv[1], Path(sys.argv[2])) if sys.argv[3:] else build(sys.argv[1], Path(sys.argv[2])))

@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# Uses the last commit as a new user would: installs it from its Git URL, and runs it from a clone.
+set -uo pipefail
+root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
+case "$#:${1-}" in
+  0:) ;;
+  1:-h | 1:--help)
+    cat <<END
+Install the last commit from its Git URL with pip, and run the demo. Then run ./analytics in pip's clone through a symbolic link.
+All files are in a temporary directory, which is deleted afterwards.
+
+Usage: check-clone.sh
+END
+    exit
+    ;;
+  *) echo "$0: Unknown option \"$*\". See --help." >&2; exit 2 ;;
+esac
+if [ ! -e "$root/.git" ]; then
+  echo "skipped  fresh clone: this folder is not a git checkout"
+  exit
+fi
+# shellcheck source=deploy/scripts/requirements.sh
+. "$root/deploy/scripts/requirements.sh"
+# shellcheck source=deploy/checks.sh
+. "$root/deploy/checks.sh"
+require_dotnet
+/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+demo=(demo --duration 3s --stations 20)
+
+# pip keeps its clone, so that ./analytics can reuse the compiled libraries. check-packages.sh covers the ahead-of-time compilation.
+install_from_git() { TMPDIR=$work PublishReadyToRun=false pip_install "$work/venv" --no-clean "git+file://$root"; }
+
+copies_data_files() { # even if a file is older than the program
+  touch -d yesterday "$clone/cluster-config/modules/data.txt"
+  has "$clone/analytics COMMAND" "$clone/analytics" --help && [ -f "$clone/src/Analytics.Actors.Tool/bin/Release/net10.0/cluster-config/modules/data.txt" ]
+}
+
+mkdir "$work/path" "$work/empty" && cd "$work/empty" || exit 2
+check "install from a Git URL" install_from_git
+check "run the demo of that installation" has passed "$work/venv/bin/analytics" "${demo[@]}"
+clone=$(echo "$work"/pip-req-build-*)
+ln -s "$clone/analytics" "$work/path/analytics"
+check "run the demo of the clone through a symbolic link" has passed "$work/path/analytics" "${demo[@]}"
+check "list the benchmarks of the clone" has shuffle "$work/path/analytics" bench --list
+check "the clone copies data files next to the program" copies_data_files
+check "shell completion in the clone" complete_by "$work/path/analytics"
+exit "$failed"
