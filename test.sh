@@ -83,9 +83,12 @@ build() { step build "build" dotnet build Analytics.Actors.sln -c Release --nolo
 publish() { step publish "self-contained build" deploy/scripts/build.sh && export ANALYTICS_TEST_PROGRAM=$root/.run/build/analytics; }
 
 packaging() {
-  publish || return
-  step packages "packages" deploy/check-packages.sh --build .run/build --venv "$results/venv"
-  step clone "a fresh clone" deploy/check-clone.sh
+  # The clone shares no files with the other steps, and most of the work of both uses one core.
+  step clone "a fresh clone" deploy/check-clone.sh >"$results/clone-output" 2>&1 &
+  local clone=$!
+  publish && step packages "packages" deploy/check-packages.sh --build .run/build --venv "$results/venv"
+  wait "$clone"
+  cat "$results/clone-output"
   # The tests of the manual then follow it with only the wheel.
   [ ! -x "$results/venv/bin/analytics" ] || export ANALYTICS_TEST_VENV=$results/venv
 }
