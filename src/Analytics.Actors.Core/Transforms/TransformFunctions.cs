@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using DevLab.JmesPath.Functions;
 using DevLab.JmesPath.Interop;
@@ -6,8 +7,8 @@ using Newtonsoft.Json.Linq;
 namespace Analytics.Actors.Core.Transforms;
 
 /// <summary>
-/// Adds <c>pow</c>, <c>from_json</c> and the time functions, limits the built-in functions whose cost can exceed the size of their arguments, and replaces
-/// the incorrect ones.
+/// Adds <c>pow</c>, <c>from_json</c>, <c>sha256</c> and the time functions, limits the built-in functions whose cost can exceed the size of their
+/// arguments, and replaces the incorrect ones.
 /// </summary>
 internal static class TransformFunctions
 {
@@ -31,6 +32,7 @@ internal static class TransformFunctions
 
         Add("pow", 2, 2, Pow);
         Add("from_json", 1, 1, args => FromJson(args[0].Token, budget));
+        Add("sha256", 1, 1, args => Sha256(args[0].Token, budget));
         Add("date_time", 2, 2, TimeFunctions.DateTimeOf);
         Add("next_time", 2, 2, TimeFunctions.NextTime);
         Add("add_seconds", 2, 2, TimeFunctions.AddSeconds);
@@ -84,6 +86,15 @@ internal static class TransformFunctions
         var value = JsonTokens.Parse(json) ?? throw new TransformException("invalid-value, the argument of from_json is not valid JSON");
         budget.Spend(value);
         return value;
+    }
+
+    private static JToken Sha256(JToken argument, WorkBudget budget)
+    {
+        if (argument.Type == JTokenType.Null) return JValue.CreateNull();
+        if (argument is not JValue { Value: string text }) throw WrongType("sha256", "a string");
+        budget.Spend(text.Length);
+        budget.Memory.Require(Encoding.UTF8.GetByteCount(text));
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 
     private static JToken Abs(JmesPathFunctionArgument number) => IsNumber(number.Token) ? Math.Abs((double)number.Token) : throw WrongType("abs", "a number");

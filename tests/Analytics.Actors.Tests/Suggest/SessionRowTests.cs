@@ -50,6 +50,14 @@ public sealed class SessionRowTests : IDisposable
     }
 
     [Fact]
+    public async Task The_id_of_a_row_does_not_show_its_other_columns_to_modules()
+    {
+        var file = files.Write("t.csv", "Station,Start,End,kWh,Remark", $"A,{Morning},7,jane@example.com", $"A,{Morning},5,john@example.com");
+        (await files.SuggestAsync(file)).ShouldContain("id: sha256(to_string(map(&to_string(@), [Station, Start, End, kWh, Remark])))[:32]");
+        (await files.TotalAsync(file)).ShouldBe(12, 0.01);
+    }
+
+    [Fact]
     public async Task The_energy_of_a_replaced_version_is_reported()
     {
         var file = files.Write("t.csv", "Session id,Station,Start,End,kWh",

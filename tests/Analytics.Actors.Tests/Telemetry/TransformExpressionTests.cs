@@ -41,6 +41,7 @@ public class TransformExpressionTests
     [InlineData("[map(&(@ % `2`), digits), max_by(list, &t % `2`).at, from_items([['a', n], ['a', whole]])]", """[[0,1,0,1,0],"a",{"a":4}]""")]
     [InlineData("[-n // `3`, -n % `3`, `8` / -n * n, n - -n, - -n + n, -(n + n) * n, n * (`7` // n), digits[-1] * -$.n]", "[-1,1,-8,4,4,-8,6,-8]")]
     [InlineData("""[from_json('{"a":[1234567890123456789]}').a[0], from_json(to_string(at)[:4]), from_json(absent), from_json(digits)[1]]""", "[1234567890123456789,2025,null,1]")]
+    [InlineData("[sha256('abc'), sha256(absent)]", """["ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad",null]""")]
     public void An_expression_has_the_result_that_the_specification_defines(string expression, string expected) =>
         Evaluate(expression, Document).ShouldBe(expected);
 
@@ -82,6 +83,7 @@ public class TransformExpressionTests
     [InlineData("pow('2', n)", "function pow expects two numbers")]
     [InlineData("pow(`10`, `999`)", "not a finite number")]
     [InlineData("from_json('{\"a\":')", "from_json is not valid JSON")]
+    [InlineData("sha256(n)", "function sha256 expects a string")]
     [InlineData("from_json('1 2')", "from_json is not valid JSON")]
     [InlineData("from_json(pad_left('', `1000`, '['))", "from_json is not valid JSON")]
     [InlineData("n / `0`", "division by zero")]

@@ -12,7 +12,10 @@ namespace Analytics.Actors.Tool.Suggest.Sessions;
 internal sealed class RowIdentity(IReadOnlyList<string> paths)
 {
     /// <summary>The JMESPath expression. It compares cells as text, because a column may be numeric in only one of two files.</summary>
-    public string Expression => string.Join(", ", paths.Select(JmesText.Path)) is { Length: <= Transform.LengthMax / 2 } listed
+    /// <remarks>The id reaches modules, so it is a digest. A row may be long, and may contain personal data.</remarks>
+    public string Expression => $"sha256({Text})[:32]";
+
+    private string Text => string.Join(", ", paths.Select(JmesText.Path)) is { Length: <= Transform.LengthMax / 2 } listed
         ? $"to_string(map(&to_string(@), [{listed}]))"
         : "to_string(@)";
 
