@@ -58,6 +58,14 @@ public sealed class SessionRowTests : IDisposable
     }
 
     [Fact]
+    public async Task Overlapping_files_with_row_numbers_get_advice()
+    {
+        var first = files.Write("a.csv", "Row,Station,Start,End,kWh", $"1,A,{Morning},7", $"2,B,{Morning},5");
+        var second = files.Write("b.csv", "Row,Station,Start,End,kWh", $"1,B,{Morning},5");
+        (await ReportAsync(first, "--records", second)).ShouldMatch("similar-session: .*: 1, with 5 kWh, first at .*b.csv:2. .* remove that column");
+    }
+
+    [Fact]
     public async Task The_energy_of_a_replaced_version_is_reported()
     {
         var file = files.Write("t.csv", "Session id,Station,Start,End,kWh",

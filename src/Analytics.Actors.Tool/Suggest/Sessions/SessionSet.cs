@@ -27,7 +27,8 @@ internal sealed class SessionSet(SessionLayout layout)
 
             if (similar.Count > 0)
             {
-                var effect = $"They count, because {(layout.Id is null ? "another column" : $"their {layout.Id.Label}")} differs.";
+                var effect = $"They count, because {(layout.Id is null ? "another column" : $"their {layout.Id.Label}")} differs. "
+                    + "If they are repeats, as in overlapping exports with row numbers, remove that column from the files.";
                 yield return ("similar-session", $"Rows with the station, gun, times and energy of another row: {similar}. {effect}");
             }
 
