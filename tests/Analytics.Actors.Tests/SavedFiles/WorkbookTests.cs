@@ -121,6 +121,25 @@ public sealed class WorkbookTests : IDisposable
         Refusal(Write(Rows("#N/A|#REF!"))).ShouldContain("the sheet is empty");
     }
 
+    [Fact]
+    public void The_relationships_name_the_parts() => Read(Write(StrictParts())).ShouldBe(["2: North|2024-01-13 18:00:00|True|7531", "3: North||False|"]);
+
+    [Fact]
+    public void Another_sheet_does_not_replace_a_missing_sheet()
+    {
+        var parts = StrictParts();
+        parts.Remove("data.xml");
+        Refusal(Write(parts)).ShouldContain("the sheet \"Data\" is missing");
+    }
+
+    [Fact]
+    public void A_document_type_definition_is_rejected()
+    {
+        var parts = StrictParts();
+        parts["book/texts.xml"] = "<!DOCTYPE sst [<!ENTITY a 'North'>]><sst><si><t>&a;</t></si></sst>";
+        Refusal(Write(parts)).ShouldContain("is damaged");
+    }
+
     private static string Rows(params string[] rows) => string.Concat(rows.Select(row =>
         $"<row>{string.Concat(row.Split('|').Select(cell => $"<c t=\"inlineStr\"><is><t>{cell}</t></is></c>"))}</row>"));
 
@@ -133,25 +152,62 @@ public sealed class WorkbookTests : IDisposable
         return [.. table.Rows().Select(row => $"{row.Line}: {string.Join('|', row.Cells)}")];
     }
 
-    private string Write(string rows, string merged = "", string strings = "", int format = 0, string properties = "")
+    // The parts have unusual names and the namespaces of Strict Open XML. The data is between a chart sheet and a longer hidden sheet.
+    private static Dictionary<string, string> StrictParts()
+    {
+        const string Main = "xmlns='http://purl.oclc.org/ooxml/spreadsheetml/main'";
+        const string Types = "http://purl.oclc.org/ooxml/officeDocument/relationships";
+        return new()
+        {
+            ["_rels/.rels"] = $"<Relationships><Relationship Id='a' Type='{Types}/officeDocument' Target='book/main.xml'/></Relationships>",
+            ["book/main.xml"] = $"""
+                <workbook {Main} xmlns:r='{Types}'><sheets><sheet name='Chart' r:id='c'/><sheet name='Data' r:id='d'/>
+                <sheet name='Old' state='hidden' r:id='h'/><sheet name='Module1' state='veryHidden' r:id=''/></sheets></workbook>
+                """,
+            ["book/_rels/main.xml.rels"] = $"""
+                <Relationships><Relationship Id='c' Target='chart.xml'/><Relationship Id='d' Target='/data.xml'/><Relationship Id='h' Target='../old.xml'/>
+                <Relationship Id='s' Type='{Types}/styles' Target='styles2.xml'/><Relationship Id='t' Type='{Types}/sharedStrings' Target='texts.xml'/>
+                </Relationships>
+                """,
+            ["book/chart.xml"] = $"<chartsheet {Main}/>",
+            ["book/styles2.xml"] = $"""
+                <styleSheet {Main}><numFmts><numFmt numFmtId='164' formatCode='d.m.yyyy'/></numFmts><cellXfs><xf/><xf numFmtId='164'/></cellXfs></styleSheet>
+                """,
+            ["book/texts.xml"] = $"<sst {Main}><si><t>North</t></si></sst>",
+            ["old.xml"] = $"<worksheet {Main}><sheetData>{Rows("1", "2", "3", "4")}</sheetData></worksheet>",
+            ["data.xml"] = $"""
+                <worksheet {Main}><sheetData>{Rows("a|b|c|d")}
+                <row r='2'><c r='A2' t='s'><v>0</v></c><c s='1'><v>45304.75</v></c><c t='b'><v>1</v></c><c r='D2'><f>1+1</f><v>7531</v></c></row>
+                <row><c r='C3' t='b'><v>0</v></c></row></sheetData><mergeCells><mergeCell ref='A2:A3'/></mergeCells></worksheet>
+                """,
+        };
+    }
+
+    private string Write(Dictionary<string, string> parts)
     {
         using var bytes = new MemoryStream();
         using (var archive = new ZipArchive(bytes, ZipArchiveMode.Create))
         {
-            var ranges = merged.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(range => $"<mergeCell ref=\"{range}\"/>");
-            Add("workbook.xml", $"""<workbook xmlns:r="urn:r">{properties}<sheets><sheet name="S" sheetId="1" r:id="r1"/></sheets></workbook>""");
-            Add("_rels/workbook.xml.rels", """<Relationships><Relationship Id="r1" Target="/xl/sheet.xml"/></Relationships>""");
-            Add("styles.xml", $"""<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="{format}"/></cellXfs></styleSheet>""");
-            Add("sharedStrings.xml", $"<sst>{strings}</sst>");
-            Add("sheet.xml", $"<worksheet><sheetData>{rows}</sheetData><mergeCells>{string.Concat(ranges)}</mergeCells></worksheet>");
-
-            void Add(string name, string xml)
+            foreach (var (path, xml) in parts)
             {
-                using var writer = new StreamWriter(archive.CreateEntry($"xl/{name}", CompressionLevel.Fastest).Open());
+                using var writer = new StreamWriter(archive.CreateEntry(path, CompressionLevel.NoCompression).Open());
                 writer.Write(xml);
             }
         }
 
         return files.Write("t.xlsx", bytes.ToArray());
+    }
+
+    private string Write(string rows, string merged = "", string strings = "", int format = 0, string properties = "")
+    {
+        var ranges = merged.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(range => $"<mergeCell ref=\"{range}\"/>");
+        return Write(new Dictionary<string, string>
+        {
+            ["xl/workbook.xml"] = $"""<workbook xmlns:r="urn:r">{properties}<sheets><sheet name="S" sheetId="1" r:id="r1"/></sheets></workbook>""",
+            ["xl/_rels/workbook.xml.rels"] = """<Relationships><Relationship Id="r1" Target="/xl/sheet.xml"/></Relationships>""",
+            ["xl/styles.xml"] = $"""<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="{format}"/></cellXfs></styleSheet>""",
+            ["xl/sharedStrings.xml"] = $"<sst>{strings}</sst>",
+            ["xl/sheet.xml"] = $"<worksheet><sheetData>{rows}</sheetData><mergeCells>{string.Concat(ranges)}</mergeCells></worksheet>",
+        });
     }
 }

@@ -30,40 +30,59 @@ internal sealed class XlsxWorkbook
     public static List<Sheet> Read(string file, Stream content, CancellationToken cancellation)
     {
         var workbook = new XlsxWorkbook(file, new ZipArchive(content, ZipArchiveMode.Read, leaveOpen: true), cancellation);
-        var sheets = workbook.ReadSheets();
-        workbook.ReadStyles();
-        foreach (var xml in workbook.Elements("xl/sharedStrings.xml"))
+        var main = PathOf(workbook.ReadRelationships(""), "officeDocument") ?? "xl/workbook.xml";
+        var related = workbook.ReadRelationships(main);
+        var sheets = workbook.ReadSheets(main, related);
+        workbook.ReadStyles(PathOf(related, "styles") ?? "xl/styles.xml");
+        foreach (var xml in workbook.Elements(PathOf(related, "sharedStrings") ?? "xl/sharedStrings.xml"))
             if (xml.Name == "si") workbook.sharedStrings.Add(xml.ReadText());
         return sheets;
     }
 
-    private List<Sheet> ReadSheets()
+    // The beginning of a type differs in Strict Open XML.
+    private static string? PathOf(Dictionary<string, (string Type, string Path)> related, string type) =>
+        related.Values.FirstOrDefault(target => target.Type.EndsWith($"/{type}", StringComparison.Ordinal)).Path;
+
+    // Returns the parts that a part refers to, by their ids. The empty path stands for the archive.
+    private Dictionary<string, (string Type, string Path)> ReadRelationships(string source)
     {
-        Dictionary<string, string> paths = new(StringComparer.Ordinal);
-        foreach (var xml in Elements("xl/_rels/workbook.xml.rels"))
+        var folder = source[..(source.LastIndexOf('/') + 1)];
+        Dictionary<string, (string Type, string Path)> related = new(StringComparer.Ordinal);
+        foreach (var xml in Elements($"{folder}_rels/{source[folder.Length..]}.rels"))
         {
-            if (xml.Attribute("Id") is { } id && xml.Attribute("Target") is { } target)
-                paths[id] = Uri.UnescapeDataString(new Uri(new Uri("file:///xl/"), target).AbsolutePath[1..]);
+            if (xml.Attribute("Id") is not { } id || xml.Attribute("Target") is not { } target || xml.Attribute("TargetMode") == "External") continue;
+            related[id] = (xml.Attribute("Type") ?? "", Uri.UnescapeDataString(new Uri(new Uri($"file:///{folder}"), target).AbsolutePath[1..]));
         }
 
+        return related;
+    }
+
+    private List<Sheet> ReadSheets(string path, Dictionary<string, (string Type, string Path)> related)
+    {
         List<Sheet> sheets = [];
-        foreach (var xml in Elements("xl/workbook.xml"))
+        foreach (var xml in Elements(path))
         {
             if (xml.Name == "workbookPr") countsFrom1904 |= xml.Attribute("date1904") is "1" or "true";
             else if (xml.Name == "calcPr") awaitsCalculation = xml.Attribute("fullCalcOnLoad") is "1" or "true";
-            // Each part belongs to one sheet, so that the size of the archive limits the work.
-            else if (xml.Name == "sheet" && paths.TryGetValue(xml.Attribute("id") ?? "", out var path) && parts.Remove(path, out var part))
-                sheets.Add(new Sheet(xml.Attribute("name") ?? "", xml.Attribute("state") is null or "visible", takeMerged => ReadRows(part, takeMerged)));
+            // A macro module is listed as a sheet with an empty id.
+            else if (xml.Name == "sheet" && xml.Attribute("id") is { Length: > 0 } id)
+            {
+                var name = xml.Attribute("name") ?? "";
+                // Each part belongs to one sheet, so that the size of the archive limits the work.
+                if (!related.TryGetValue(id, out var target) || !parts.Remove(target.Path, out var part))
+                    throw new InvalidDataException($"the sheet \"{name}\" is missing");
+                sheets.Add(new Sheet(name, xml.Attribute("state") is null or "visible", takeMerged => ReadRows(part, takeMerged)));
+            }
         }
 
         return sheets;
     }
 
-    private void ReadStyles()
+    private void ReadStyles(string path)
     {
         Dictionary<int, NumberKind> custom = [];
         var section = "";
-        foreach (var xml in Elements("xl/styles.xml"))
+        foreach (var xml in Elements(path))
         {
             if (xml.Depth == 1) section = xml.Name;
             var format = xml.Number("numFmtId") ?? 0;
