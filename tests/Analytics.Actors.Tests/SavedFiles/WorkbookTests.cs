@@ -140,6 +140,14 @@ public sealed class WorkbookTests : IDisposable
         Refusal(Write(parts)).ShouldContain("is damaged");
     }
 
+    [Fact]
+    public void A_damaged_digit_is_detected()
+    {
+        var bytes = File.ReadAllBytes(Write(StrictParts()));
+        bytes[bytes.AsSpan().IndexOf("7531"u8)] = (byte)'9';
+        Refusal(files.Write("t.xlsx", bytes)).ShouldContain("wrong checksum of data.xml");
+    }
+
     private static string Rows(params string[] rows) => string.Concat(rows.Select(row =>
         $"<row>{string.Concat(row.Split('|').Select(cell => $"<c t=\"inlineStr\"><is><t>{cell}</t></is></c>"))}</row>"));
 

@@ -104,13 +104,17 @@ internal sealed partial class XmlPart : IDisposable
     {
         using var content = entry.Open();
         var buffer = new byte[ChunkBytes];
+        var checksum = 0U;
         while (content.Read(buffer) is > 0 and var count)
         {
             cancellation.ThrowIfCancellationRequested();
             nodeBytes += count;
             if (nodeBytes > NodeBytesMax) throw TooLong();
+            checksum = ZipChecksum.Append(checksum, buffer.AsSpan(0, count));
             yield return count == buffer.Length ? buffer : buffer[..count];
         }
+
+        if (checksum != entry.Crc32) throw new InvalidDataException($"wrong checksum of {part}");
     }
 
     private BadArgumentsException TooLong() =>
