@@ -148,6 +148,13 @@ public sealed class WorkbookTests : IDisposable
         Refusal(files.Write("t.xlsx", bytes)).ShouldContain("wrong checksum of data.xml");
     }
 
+    [Theory]
+    [InlineData("2024-01-13T08:59:59.99999999999680", "2024-01-13 09:00:00")]
+    [InlineData("08:59:59.99999999999680", "09:00:00")]
+    [InlineData("2024-01-13T09:00:00Z", "2024-01-13T09:00:00Z")]
+    public void An_iso_time_is_rounded_to_milliseconds(string value, string text) =>
+        Read(Write(Rows("a") + $"<row><c t=\"d\"><v>{value}</v></c></row>")).ShouldBe([$"2: {text}"]);
+
     private static string Rows(params string[] rows) => string.Concat(rows.Select(row =>
         $"<row>{string.Concat(row.Split('|').Select(cell => $"<c t=\"inlineStr\"><is><t>{cell}</t></is></c>"))}</row>"));
 

@@ -38,6 +38,18 @@ internal static partial class CellText
         return kind == NumberKind.Duration || days < Start1905 ? Of(TimeSpan.FromDays(number)) : Of(DateTime.FromOADate(days));
     }
 
+    /// <summary>Rounds an ISO 8601 time to milliseconds. Otherwise 08:59:59.99999999999680 would belong to the hour before 09:00.</summary>
+    public static string OfIsoTime(string text)
+    {
+        if (LongFraction().Match(text) is not { Success: true } match) return text;
+        var ms = Math.Round(double.Parse(match.Groups["fraction"].ValueSpan, CultureInfo.InvariantCulture) * 1000);
+        var whole = match.Groups["whole"].Value;
+        return TimeSpan.TryParse(whole, CultureInfo.InvariantCulture, out var span) ? Of(span + TimeSpan.FromMilliseconds(ms))
+            : DateTime.TryParseExact(whole, "s", CultureInfo.InvariantCulture, DateTimeStyles.None, out var time) && time.Year < 9999
+                ? Of(time.AddMilliseconds(ms))
+                : text;
+    }
+
     public static string Of(DateTime time) => time.ToString("yyyy-MM-dd HH:mm:ss.FFF", CultureInfo.InvariantCulture);
 
     public static string Of(TimeSpan span)
@@ -49,6 +61,9 @@ internal static partial class CellText
 
     // With a fourth decimal place, no reader can take the point for a thousands separator.
     private static string Of(double number) => number.ToString(CultureInfo.InvariantCulture) is var text && text is [.., '.', _, _, _] ? $"{text}0" : text;
+
+    [GeneratedRegex(@"^(?<whole>(?:[0-9-]{10}T)?[0-9:]{8})(?<fraction>\.[0-9]{4,})$")]
+    private static partial Regex LongFraction();
 
     // Literal text, padding, colors, locales and fractions of a second. Brackets remain only around elapsed time, as in [h]:mm.
     [GeneratedRegex("""

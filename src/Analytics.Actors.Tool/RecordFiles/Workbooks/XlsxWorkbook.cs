@@ -154,6 +154,7 @@ internal sealed class XlsxWorkbook
         "s" => sharedStrings[int.Parse(value, CultureInfo.InvariantCulture)],
         "b" => value is "1" or "true" ? bool.TrueString : bool.FalseString,
         null or "n" when double.TryParse(value, CultureInfo.InvariantCulture, out var number) => CellText.Of(number, kind, countsFrom1904),
+        "d" => CellText.OfIsoTime(value),
         _ => value,
     };
 }
