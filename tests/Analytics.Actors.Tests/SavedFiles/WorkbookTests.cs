@@ -155,6 +155,14 @@ public sealed class WorkbookTests : IDisposable
     public void An_iso_time_is_rounded_to_milliseconds(string value, string text) =>
         Read(Write(Rows("a") + $"<row><c t=\"d\"><v>{value}</v></c></row>")).ShouldBe([$"2: {text}"]);
 
+    [Fact]
+    public void A_text_may_have_escapes_comments_and_a_legacy_encoding()
+    {
+        var parts = StrictParts();
+        parts["book/texts.xml"] = "<?xml version='1.0' encoding='GB2312'?><sst><si><t>a_x000d_b<!--c-->_x005F_x000D_</t></si></sst>";
+        Read(Write(parts))[1].ShouldBe("3: a\rb_x000D_||False|");
+    }
+
     private static string Rows(params string[] rows) => string.Concat(rows.Select(row =>
         $"<row>{string.Concat(row.Split('|').Select(cell => $"<c t=\"inlineStr\"><is><t>{cell}</t></is></c>"))}</row>"));
 

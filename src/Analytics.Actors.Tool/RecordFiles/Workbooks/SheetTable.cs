@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Node.Configuration;
@@ -19,6 +20,9 @@ internal sealed partial class SheetTable : ITable
     private readonly CsvRow header;
     private readonly HashSet<int> energyColumns;
     private readonly HashSet<int> warnedColumns = [];
+
+    // An .xls file needs Windows-1252, and an XML part may declare any encoding.
+    static SheetTable() => Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
 
     /// <param name="isField">Returns true for a name that the pipeline reads. Such names identify the header.</param>
     public SheetTable(InputFile file, Func<string, bool> isField, FileSettings settings)

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Analytics.Actors.Node.Configuration;
 using ExcelDataReader;
 using ExcelDataReader.Exceptions;
@@ -39,8 +38,6 @@ internal static class XlsWorkbook
 
     private static IExcelDataReader Open(string file, Stream content)
     {
-        // The library needs Windows-1252.
-        Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
         try
         {
             return ExcelReaderFactory.CreateReader(content, new ExcelReaderConfiguration { LeaveOpen = true });

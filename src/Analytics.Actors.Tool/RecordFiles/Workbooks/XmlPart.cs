@@ -26,7 +26,8 @@ internal sealed partial class XmlPart : IDisposable
     {
         this.file = file;
         part = TableColumn.Shorten(entry.FullName);
-        reader = XmlReader.Create(new ChunkStream(Chunks(entry, cancellation)), new XmlReaderSettings { CloseInput = true });
+        var settings = new XmlReaderSettings { CloseInput = true, IgnoreComments = true, IgnoreProcessingInstructions = true };
+        reader = XmlReader.Create(new ChunkStream(Chunks(entry, cancellation)), settings);
     }
 
     /// <summary>The local name of the current element.</summary>
@@ -121,6 +122,6 @@ internal sealed partial class XmlPart : IDisposable
         WorkbookLimits.Exceeded(file, $"a text in {part} exceeds the limit of {WorkbookLimits.CellLengthMax:N0} characters per cell");
 
     // Excel writes a character that XML does not preserve as _x000D_.
-    [GeneratedRegex("_x[0-9A-F]{4}_")]
+    [GeneratedRegex("_x[0-9A-Fa-f]{4}_")]
     private static partial Regex Escape();
 }
