@@ -163,6 +163,15 @@ public sealed class WorkbookTests : IDisposable
         Read(Write(parts))[1].ShouldBe("3: a\rb_x000D_||False|");
     }
 
+    [Fact]
+    public void A_merged_text_counts_in_each_of_its_rows()
+    {
+        var rows = Rows(["a|b", $"{new string('x', 200_000)}|1", .. Enumerable.Repeat("|1", 6_000)]);
+        using var file = InputFile.Open(Write(rows, merged: "A2:A9999"), null);
+        var table = file.Table(FileFormat.Workbook, _ => false, new FileSettings());
+        Should.Throw<BadArgumentsException>(() => table.Rows().Count()).Message.ShouldContain("exceed the limit of 1,073,741,824 characters");
+    }
+
     private static string Rows(params string[] rows) => string.Concat(rows.Select(row =>
         $"<row>{string.Concat(row.Split('|').Select(cell => $"<c t=\"inlineStr\"><is><t>{cell}</t></is></c>"))}</row>"));
 

@@ -8,21 +8,15 @@ internal static class MergedCells
     /// </param>
     public static IEnumerable<SheetRow> Fill(IEnumerable<SheetRow> rows, Dictionary<(int Column, int Line), int> lastLines, Func<int, bool> isAmount)
     {
-        List<(SheetCell Cell, int LastLine)> open = [];
+        Dictionary<int, (SheetCell Cell, int LastLine)> open = [];
         foreach (var row in rows)
         {
-            open.RemoveAll(range => range.LastLine < row.Line);
+            foreach (var (column, range) in open)
+                if (range.LastLine < row.Line) open.Remove(column);
             // A cell's own value comes last, so it takes precedence.
-            yield return open.Count == 0 || open.Exists(range => isAmount(range.Cell.Column))
-                ? row
-                : row with { Cells = [.. open.Select(range => range.Cell), .. row.Cells] };
+            yield return open.Count == 0 || open.Keys.Any(isAmount) ? row : row with { Cells = [.. open.Values.Select(range => range.Cell), .. row.Cells] };
             foreach (var cell in row.Cells)
-            {
-                if (!lastLines.TryGetValue((cell.Column, row.Line), out var lastLine)) continue;
-                // Ranges overlap only in a damaged file.
-                open.RemoveAll(range => range.Cell.Column == cell.Column);
-                open.Add((cell, lastLine));
-            }
+                if (lastLines.TryGetValue((cell.Column, row.Line), out var lastLine)) open[cell.Column] = (cell, lastLine);
         }
     }
 }

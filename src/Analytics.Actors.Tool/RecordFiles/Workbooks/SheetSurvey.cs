@@ -20,8 +20,7 @@ internal sealed class SheetSurvey
                 Formulas[cell.Column] = (known.FirstLine, known.Count + 1);
             }
 
-            if (length > WorkbookLimits.BytesMax)
-                throw WorkbookLimits.Exceeded(file, $"the cells of a sheet exceed the limit of {WorkbookLimits.BytesMax:N0} characters");
+            WorkbookLimits.CheckText(file, length);
         }
     }
 

@@ -49,9 +49,17 @@ internal sealed partial class SheetTable : ITable
     public IReadOnlyList<(string Name, CellType Type)> Columns { get; }
     public bool SuggestsDecimalPoint => true;
 
-    public IEnumerable<TableRow> Rows() => MergedCells.Fill(DataRows(), survey.Merged, energyColumns.Contains).Select(ToTableRow)
-        .Where(row => row.Values.AsSpan().ContainsAnyExcept("") && !row.Values.AsSpan().SequenceEqual(header.Values))
-        .Select(row => new TableRow(row.Line, row.Values));
+    public IEnumerable<TableRow> Rows()
+    {
+        var length = 0L;
+        foreach (var row in MergedCells.Fill(DataRows(), survey.Merged, energyColumns.Contains).Select(ToTableRow))
+        {
+            // The survey counts the text of a merged range only once.
+            length += row.Values.Sum(value => (long)value.Length);
+            WorkbookLimits.CheckText(Name, length);
+            if (row.Values.AsSpan().ContainsAnyExcept("") && !row.Values.AsSpan().SequenceEqual(header.Values)) yield return new TableRow(row.Line, row.Values);
+        }
+    }
 
     private List<Sheet> ReadSheets(Stream content)
     {
@@ -95,8 +103,10 @@ internal sealed partial class SheetTable : ITable
     {
         foreach (var row in SheetRows().Where(row => row.Line > header.Line))
         {
-            WarnOfMergedNumbers(row);
-            yield return row;
+            // The limit for cells counts only the columns of the table, so merged cells in other columns must cause no work.
+            var used = row with { Cells = row.Cells.FindAll(cell => positions.ContainsKey(cell.Column)) };
+            WarnOfMergedNumbers(used);
+            yield return used;
         }
     }
 

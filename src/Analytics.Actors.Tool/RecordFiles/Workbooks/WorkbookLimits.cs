@@ -16,6 +16,12 @@ internal static class WorkbookLimits
     /// <summary>The limit for the product of a table's rows and columns.</summary>
     public const long CellsMax = 100_000_000;
 
+    /// <param name="length">The number of characters in the cells of a sheet.</param>
+    public static void CheckText(string file, long length)
+    {
+        if (length > BytesMax) throw Exceeded(file, $"the cells of a sheet exceed the limit of {BytesMax:N0} characters");
+    }
+
     public static BadArgumentsException Exceeded(string file, FormattableString problem) =>
         new($"{file}: {FormattableString.Invariant(problem)}. Remove the data that is not needed, or save the sheet as CSV.");
 }
