@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.IO.Compression;
+using System.Text.RegularExpressions;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.OcppLogs;
@@ -170,6 +172,36 @@ public sealed class WorkbookTests : IDisposable
         using var file = InputFile.Open(Write(rows, merged: "A2:A9999"), null);
         var table = file.Table(FileFormat.Workbook, _ => false, new FileSettings());
         Should.Throw<BadArgumentsException>(() => table.Rows().Count()).Message.ShouldContain("exceed the limit of 1,073,741,824 characters");
+    }
+
+    // The checksum rejects damaged bytes before they are parsed, so this test damages the parts before it writes the archive.
+    [Fact]
+    public void Damaged_parts_give_rows_or_an_error_that_names_the_file()
+    {
+        string[] pieces =
+            ["", "0", "-1", "2147483647", "1e308", "NaN", "XFD1048576", "A0", "A1:XFD9", "s", "d", "e", "[h]", "../..", "_xD800_", "#N/A", "<", "<v/>"];
+        var runs = int.Parse(Environment.GetEnvironmentVariable("ANALYTICS_FUZZ") ?? "200", CultureInfo.InvariantCulture);
+        var random = TestSeed.Random(3);
+        var readCount = 0;
+        for (var run = 0; run < runs; run++)
+        {
+            var parts = StrictParts();
+            for (var edits = random.Next(1, 4); edits > 0; edits--)
+            {
+                var path = random.Next(2) == 0 ? "data.xml" : parts.Keys.ElementAt(random.Next(parts.Count));
+                var values = Regex.Matches(parts[path], "(?<==')[^']*|(?<=>)[^<]*(?=<)");
+                var value = values[random.Next(values.Count)];
+                parts[path] = parts[path].Remove(value.Index, value.Length).Insert(value.Index, pieces[random.Next(pieces.Length)]);
+            }
+
+            var file = Write(parts);
+            var failure = Record.Exception(() => Read(file));
+            if (failure is null) readCount++;
+            (failure is null || (failure is BadArgumentsException && failure.Message.Contains(file, StringComparison.Ordinal)))
+                .ShouldBeTrue($"{failure}\n{string.Join('\n', parts)}");
+        }
+
+        readCount.ShouldBeGreaterThan(runs / 4);
     }
 
     private static string Rows(params string[] rows) => string.Concat(rows.Select(row =>
