@@ -204,6 +204,11 @@ public sealed class WorkbookTests : IDisposable
         readCount.ShouldBeGreaterThan(runs / 4);
     }
 
+    // xlwt wrote this file with the built-in format 31.
+    [Fact]
+    public void An_xls_file_may_have_east_asian_dates_that_count_from_1904() =>
+        Read(Repository.Input("tables", "east-asian-dates-1904.xls"))[0].ShouldBe("2: North|2024-01-13 08:30:00|2024-01-13 09:40:00|7.1250");
+
     private static string Rows(params string[] rows) => string.Concat(rows.Select(row =>
         $"<row>{string.Concat(row.Split('|').Select(cell => $"<c t=\"inlineStr\"><is><t>{cell}</t></is></c>"))}</row>"));
 
