@@ -6,11 +6,12 @@ namespace Analytics.Actors.Integration;
 /// <summary>Runs <c>modules try --debug</c> in a pseudo-terminal, and types commands at the prompt of pdb.</summary>
 public sealed class DebuggerTests : IDisposable
 {
-    private const string ControlC = "\u0003";
+    private const string ControlC = "\u0003", Terminate = "SIGTERM";
 
     // Runs a shell command in a pseudo-terminal. Each further argument is typed when the prompt appears. "TEXT>KEYS" waits for another text.
+    // The argument SIGTERM sends that signal to the command.
     private const string Terminal = """
-        import os, pty, sys, termios
+        import os, pty, signal, sys, termios
         child, terminal = pty.fork()
         if child == 0:
             os.execvp("sh", ["sh", "-c", sys.argv[1]])
@@ -27,7 +28,10 @@ public sealed class DebuggerTests : IDisposable
             unread += text
             if steps and (steps[0][0] or "(Pdb) ") in unread:
                 keys, unread = steps.pop(0)[2], ""
-                os.write(terminal, (keys if "\x03" in keys else keys + "\n").encode())
+                if keys == "SIGTERM":
+                    os.kill(child, signal.SIGTERM)
+                else:
+                    os.write(terminal, (keys if "\x03" in keys else keys + "\n").encode())
         """;
 
     private readonly TestFolder folder = new();
@@ -92,13 +96,12 @@ public sealed class DebuggerTests : IDisposable
             await asyncio.Event().wait()
         """, [$"waiting>{ControlC}", "q"])).ShouldContain("CancelledError (m.py:4");
 
+    // Do not type Ctrl-C at the prompt. If the signal arrives before readline waits for input, Python runs its handler only after the next line.
     [Fact]
     public async Task A_command_that_is_stopped_at_the_prompt_restores_the_terminal() => (await DebugAsync(1, """
-        import os, signal
         def f(station_id, module_input):
-            signal.signal(signal.SIGINT, lambda *_: os.kill(os.getppid(), signal.SIGTERM))
             breakpoint()
-        """, [ControlC])).ShouldContain("interrupted by a signal");
+        """, [Terminate])).ShouldContain("interrupted by a signal");
 
     [Fact]
     public async Task A_call_that_crashes_is_not_repeated()
