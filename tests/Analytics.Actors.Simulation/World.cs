@@ -13,6 +13,8 @@ internal sealed class World(int seed, bool keepsHistory)
     private readonly List<string> history = [];
     private long order;
 
+    public int Seed => seed;
+
     public Random Random { get; } = new(seed);
 
     /// <summary>The start time of every run, in Unix milliseconds.</summary>

@@ -8,8 +8,9 @@ namespace Analytics.Actors.Core.Fetching;
 /// turns, and so do the partitions of a topic.
 /// </summary>
 /// <remarks>
-/// Invariants: A turn can end within a run, because one run can trigger more calls than the shard may hold. The turns of one topic stop before the shard
-/// is full, so a slow or blocked module leaves capacity for other topics. The shard can still be full of one topic's calls, for example after a takeover.
+/// Invariants: A turn can end within a run, because one run can trigger more calls than the shard may hold, or exceed the shard's budget of work. The turns
+/// of one topic stop before the shard is full, so a slow or blocked module leaves capacity for other topics. The shard can still be full of one topic's
+/// calls, for example after a takeover.
 /// The hub delivers nothing for a partition whose runs wait, so only the runs that were already on their way can queue here.
 /// </remarks>
 /// <param name="reports">Receives the reports for the hub.</param>
@@ -146,6 +147,7 @@ internal sealed class ShardReader(Shard shard, FetchLimits limits, List<ReaderRe
     // Returns the fullness at which a turn of the run's topic would end, or 0 if the topic must wait.
     private double FullnessMaxOf(RoutedRun run)
     {
+        if (shard.IsTurnOver) return 0;
         var fullness = shard.Fullness;
         var free = 1 - fullness;
         var ofTopic = shard.FullnessOf(run.Partition.Topic, limits.IsBacklog(run.Behind));

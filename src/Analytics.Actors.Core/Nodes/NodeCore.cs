@@ -32,6 +32,12 @@ internal sealed record NodeSettings
 
     public FetchLimits Fetching { get; init; } = FetchLimits.Default;
 
+    /// <summary>The meter of this executor's work. Null if the host does not limit turns.</summary>
+    public IWorkMeter? Meter { get; init; }
+
+    /// <summary>The cost after which a shard's turn ends. The meter of a node measures milliseconds.</summary>
+    public long TurnCostMax { get; init; } = 100;
+
     /// <summary>The seed for the random delays.</summary>
     public int Seed { get; init; }
 
@@ -170,7 +176,12 @@ internal sealed class NodeCore
         {
             Refresh();
             var due = DueTimes.Earlier(commits.RetryMs, commits.DueMs);
-            for (var index = 0; index < slots.Count; index++) due = DueTimes.Earlier(due, slots.GetValueAtIndex(index).WakeMs);
+            for (var index = 0; index < slots.Count; index++)
+            {
+                var slot = slots.GetValueAtIndex(index);
+                due = DueTimes.Earlier(due, slot.AwaitsTurn ? clockMs : slot.WakeMs);
+            }
+
             return due;
         }
     }
@@ -364,7 +375,7 @@ internal sealed class NodeCore
         }
 
         Enter(slot);
-        var shard = new Shard(shardSettings, recovered, progress, nowMs);
+        var shard = new Shard(shardSettings, recovered, progress, new TurnBudget(settings.Meter, settings.TurnCostMax), nowMs);
         if (isHolding) shard.Calls.Hold();
         slot.Shard = shard;
         slot.Phase = ShardPhase.Running;
@@ -462,9 +473,11 @@ internal sealed class NodeCore
         for (var index = 0; index < slots.Count; index++)
         {
             var slot = slots.GetValueAtIndex(index);
-            if (!(slot.WakeMs <= nowMs)) continue;
+            if (!(slot.WakeMs <= nowMs || slot.AwaitsTurn)) continue;
             Touch(slot);
             if (slot.Phase == ShardPhase.Running && slot.Shard!.NextDueMs <= nowMs) slot.Shard.TimePassed(nowMs);
+            // After the timers, which could otherwise spend every turn before it reaches a record.
+            if (slot.AwaitsTurn) slot.Shard!.StartTurn(nowMs);
             if (slot.Phase == ShardPhase.Running && slot.LoadRetryMs <= nowMs)
             {
                 slot.LoadRetryMs = null;

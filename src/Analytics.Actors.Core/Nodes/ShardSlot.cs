@@ -44,6 +44,9 @@ internal sealed class ShardSlot(ShardId id)
     public bool IsDirty { get; private set; }
     public bool IsUrgent { get; private set; }
 
+    /// <summary>True if the shard's turn is over. The next turn is due immediately, but starts only with <see cref="TimePassed"/>.</summary>
+    public bool AwaitsTurn => Phase == ShardPhase.Running && Shard!.IsTurnOver;
+
     /// <summary>Returns true if a releasing shard has drained its calls and outputs, or has reached its time limit.</summary>
     public bool ReleaseIsDue(long nowMs) => Phase == ShardPhase.Releasing && (DueMs <= nowMs || Shard!.IsDrained);
 

@@ -5,18 +5,19 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Stations.Devices;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>
 /// A shard's ordered intake of records from runs and from other shards. A record is applied immediately if its stations are in memory. Otherwise it
-/// is buffered while they are loaded. A buffered record blocks all later records of every partition, because positions and deduplication offsets must
-/// cover a prefix of the input.
+/// is buffered while they are loaded, or until the shard's next turn. A buffered record blocks all later records of every partition, because positions
+/// and deduplication offsets must cover a prefix of the input.
 /// </summary>
 internal sealed class Arrivals(
     ShardSettings settings, ShardOutputs outputs, ShardStations stations, ShardBacklog backlog, EventDispatcher dispatcher,
     BatchInbox batches, PartitionCursors cursors, SourceActivities activities,
-    MessageReceiver messages, Deduplicator deduplicator, RecordCursor cursor)
+    MessageReceiver messages, Deduplicator deduplicator, RecordCursor cursor, TurnBudget turn)
 {
     private readonly ResidentStations residents = stations.Residents;
     private readonly KeyedSources keyed = new(outputs.Shard, settings, cursors);
@@ -27,7 +28,7 @@ internal sealed class Arrivals(
 
     /// <summary>
     /// Processes the shard's share of a run from the shard's position on, if the run contains that position. The bytes are valid only during the
-    /// call. Returns false if the shard stopped before the end of the run, because it has reached <paramref name="fullnessMax"/>.
+    /// call. Returns false if the shard stopped before the end of the run, because its turn is over or it has reached <paramref name="fullnessMax"/>.
     /// </summary>
     public bool Take(RoutedRun run, double fullnessMax, long nowMs)
     {
@@ -35,7 +36,7 @@ internal sealed class Arrivals(
         var from = partition.Received;
         activities.Observe(run, from, nowMs);
         backlog.AttributeCalls(run.Partition.Topic);
-        var isComplete = backlog.Fullness < fullnessMax
+        var isComplete = MayContinue(fullnessMax)
             && (run.Opening.Reader is null ? TakeEvents(run, partition, fullnessMax, nowMs) : TakeRecords(run, partition, fullnessMax, nowMs));
         backlog.AttributeCalls(null);
         partition.HasBacklog = !isComplete || run.Behind > 0;
@@ -56,11 +57,11 @@ internal sealed class Arrivals(
         return true;
     }
 
-    /// <summary>Continues after stations have been loaded. Fires their due timers first, then applies the records that waited for them.</summary>
+    /// <summary>Continues after a load of stations or in a new turn. Fires the due timers first, then applies the buffered records.</summary>
     public void Resume(long nowMs)
     {
         stations.FireTimers(nowMs);
-        while (backlog.Oldest is { } next && (!next.IsGlobal || stations.IsScanned) && next.Stations.All(residents.IsResident))
+        while (!turn.IsSpent && backlog.Oldest is { } next && (!next.IsGlobal || stations.IsScanned) && next.Stations.All(residents.IsResident))
         {
             if (next.Kind == ArrivalKind.KeyedRecord) keyed.Read(next.Record, next.Incarnation, arrival);
             else arrival.ReadAgain(next);
@@ -75,6 +76,8 @@ internal sealed class Arrivals(
         // Stations that were loaded only for a timer may be unchanged, so no checkpoint would passivate them.
         if (backlog.Count == 0) stations.EnforceLimit();
     }
+
+    private bool MayContinue(double fullnessMax) => !turn.IsSpent && backlog.Fullness < fullnessMax;
 
     private bool TakeEvents(RoutedRun run, PartitionCursor partition, double fullnessMax, long nowMs)
     {
@@ -94,7 +97,7 @@ internal sealed class Arrivals(
             var output = nextOutput < run.Outputs.Count ? run.Outputs[nextOutput] : (Offset: long.MaxValue, Origin: default);
             var offset = Math.Min(Math.Min(row is { } at ? run.Events.Records[at].Offset : long.MaxValue, manifest?.Offset ?? long.MaxValue), output.Offset);
             if (offset == long.MaxValue) return true;
-            if (backlog.Fullness >= fullnessMax) return false;
+            if (!MayContinue(fullnessMax)) return false;
             arrival.ReadRun(
                 run, offset, row is { } own && run.Events.Records[own].Offset == offset ? own : null, manifest?.Offset == offset ? manifest : null,
                 output.Offset == offset ? output.Origin : null);
@@ -117,7 +120,7 @@ internal sealed class Arrivals(
             if (index % StationPrefetcher.GroupSize == 0)
                 prefetcher.PrefetchGroup(records, index, dispatcher.TopicOf(record.Partition.Topic)?.Configuration.Name);
             if (record.Offset < from) continue;
-            if (backlog.Fullness >= fullnessMax) break;
+            if (!MayContinue(fullnessMax)) break;
             cursor.Current = new RecordAddress(record.Partition, record.Offset);
             var station = prefetcher.Find(record, index);
             if (station is not null && backlog.Count == 0 && dispatcher.TryApplyPlain(record, partition, station, nowMs))
@@ -140,7 +143,7 @@ internal sealed class Arrivals(
 
     private void ApplyOrWait(Station? ofKey, long nowMs)
     {
-        if (backlog.Count == 0 && FindStations(ofKey)) Apply(nowMs);
+        if (backlog.Count == 0 && !turn.IsSpent && FindStations(ofKey)) Apply(nowMs);
         else Wait();
     }
 

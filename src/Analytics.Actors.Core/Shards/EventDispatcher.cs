@@ -8,6 +8,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Validation;
 
@@ -16,7 +17,7 @@ namespace Analytics.Actors.Core.Shards;
 /// <summary>Deduplicates station events and applies them to the shard's stations and global windows.</summary>
 internal sealed class EventDispatcher(
     ShardSettings settings, ShardOutputs outputs, OutcomeRouter outcomes, ShardStations stations, GlobalWindows globals, WindowContexts windowContexts,
-    DerivedItems derived, Deduplicator deduplicator, PartitionCursors cursors, RecordCursor cursor)
+    DerivedItems derived, Deduplicator deduplicator, PartitionCursors cursors, RecordCursor cursor, TurnBudget turn)
 {
     // The topics by name, each with its count of applied events, and the most recently used topic.
     private readonly Dictionary<string, AppliedTopic> topics =
@@ -73,6 +74,7 @@ internal sealed class EventDispatcher(
             };
             var times = TimesOf(source.Source, place);
             for (var time = 0; time < times; time++) ApplyToStation(source.Topic, station, arrived, dedup, nowMs);
+            turn.Step();
         }
 
         source.End();
@@ -117,6 +119,7 @@ internal sealed class EventDispatcher(
                 record.Replay) { IsOfKey = routedEvent.OfKey, TraceParent = record.TraceParent, IsReprocessed = isReprocessed, IsWarm = record.IsWarm };
             var times = routedEvent.Rejected is null ? TimesOf(source, place) : 1;
             for (var time = 0; time < times; time++) Apply(record, routedEvent, owners[index], arrived, dedup, nowMs);
+            turn.Step();
             if (timeMs != record.TimestampMs && routedEvent.Rejected is null && (!record.Global || outputs.Shard.Value == 0))
                 outputs.Raise(new WarningsRaised(outputs.Shard, IdOf(routedEvent), arrived.Source.Topic, new WindowWarnings { Timestamp = 1 }));
         }

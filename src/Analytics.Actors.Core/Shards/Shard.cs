@@ -11,6 +11,7 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Stations.Devices;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Shards;
@@ -27,6 +28,7 @@ internal sealed class Shard
     public const long SweepIntervalMs = 60_000;
 
     private readonly ShardSettings settings;
+    private readonly TurnBudget turn;
     private readonly RecordCursor cursor;
     private readonly GlobalWindows globals;
     private readonly ShardBacklog backlog;
@@ -47,9 +49,10 @@ internal sealed class Shard
     private (ShardCheckpoint Checkpoint, IReadOnlyList<TopicPartition> Held)? committing;
 
     /// <param name="otherShards">The positions of the other shards, as the node last read them from the store.</param>
-    public Shard(ShardSettings settings, RecoveredShard recovered, ShardProgress otherShards, long nowMs)
+    public Shard(ShardSettings settings, RecoveredShard recovered, ShardProgress otherShards, TurnBudget turn, long nowMs)
     {
         this.settings = settings;
+        this.turn = turn;
         Id = recovered.Shard;
         Epoch = recovered.Epoch;
         CheckpointNumber = committedNumber = recovered.CheckpointNumber;
@@ -73,13 +76,14 @@ internal sealed class Shard
         cursor = windowContexts.Cursor;
         globals = new GlobalWindows(windowContexts);
         var stationContext = new StationContext(settings, Outputs, outcomes, Calls, windowContexts, globals, progress);
-        stations = new ShardStations(settings, Outputs, Calls, windowContexts, stationContext, recovered.CheckpointNumber, nowMs);
+        stations = new ShardStations(settings, Outputs, Calls, windowContexts, stationContext, turn, recovered.CheckpointNumber, nowMs);
         Commands = new StationCommandQueue(stations, Outputs);
 
-        dispatcher = new EventDispatcher(settings, Outputs, outcomes, stations, globals, windowContexts, stationContext.Derived, deduplicator, cursors, cursor);
+        dispatcher = new EventDispatcher(
+            settings, Outputs, outcomes, stations, globals, windowContexts, stationContext.Derived, deduplicator, cursors, cursor, turn);
         receiver = new MessageReceiver(Id, DedupOffsets, deduplicator.BatchLog);
         var batches = new BatchInbox(settings, Outputs, Batches, deduplicator);
-        arrivals = new Arrivals(settings, Outputs, stations, backlog, dispatcher, batches, cursors, activities, receiver, deduplicator, cursor);
+        arrivals = new Arrivals(settings, Outputs, stations, backlog, dispatcher, batches, cursors, activities, receiver, deduplicator, cursor, turn);
         messages = new ShardMessages(settings, Outputs, Calls, cursors, backlog, arrivals, batches, receiver);
 
         Scores = stationContext.Scores;
@@ -151,6 +155,9 @@ internal sealed class Shard
 
     /// <summary>See <see cref="ShardBacklog.Fullness"/>.</summary>
     public double Fullness => backlog.Fullness;
+
+    /// <summary>True if the shard has spent its <see cref="TurnBudget"/>, and applies no record until <see cref="StartTurn"/>.</summary>
+    public bool IsTurnOver => turn.IsSpent;
 
     /// <summary>When the shard's next timer is due, in ms; null if it has none.</summary>
     public long? NextDueMs => Math.Min(SweepDueMs, TimerDueMs);
@@ -242,6 +249,13 @@ internal sealed class Shard
         var isComplete = arrivals.Take(run, fullnessMax, nowMs);
         IsBusy = false;
         return isComplete;
+    }
+
+    /// <summary>Renews the shard's budget, and resumes the buffered records.</summary>
+    public void StartTurn(long nowMs)
+    {
+        turn.Renew();
+        if (backlog.Count > 0) arrivals.Resume(nowMs);
     }
 
     /// <summary>See <see cref="ShardMessages.Receive"/>.</summary>

@@ -22,6 +22,7 @@ internal sealed class ShardStations
     private readonly CallRegister calls;
     private readonly WindowContexts windowContexts;
     private readonly StationContext stationContext;
+    private readonly TurnBudget turn;
     private readonly StationScan scan;
     private readonly ExpiryScan expiry;
     private readonly StationTimers timers = new();
@@ -43,11 +44,16 @@ internal sealed class ShardStations
     /// <param name="stationContext">Passed to every station that is created or loaded.</param>
     /// <param name="committed">The number of the shard's last checkpoint, or 0 if there is none.</param>
     public ShardStations(
-        ShardSettings settings, ShardOutputs outputs, CallRegister calls, WindowContexts windowContexts, StationContext stationContext, long committed,
-        long nowMs)
+        ShardSettings settings, ShardOutputs outputs, CallRegister calls, WindowContexts windowContexts, StationContext stationContext, TurnBudget turn,
+        long committed, long nowMs)
     {
-        (this.settings, this.outputs, this.calls) = (settings, outputs, calls);
-        (this.windowContexts, this.stationContext, this.committed) = (windowContexts, stationContext, committed);
+        this.settings = settings;
+        this.outputs = outputs;
+        this.calls = calls;
+        this.windowContexts = windowContexts;
+        this.stationContext = stationContext;
+        this.turn = turn;
+        this.committed = committed;
         Residents = new ResidentStations(settings.StationsMax, settings.PassivateAfterMs);
         keepsAll = settings.Pipeline.Topics.Values.Any(topic => topic.Scope == TopicScope.Global && !settings.Pipeline.Plans.Of(topic.Name).IsEmpty);
         scan = new StationScan(committed == 0, keepsAll, settings.Pipeline);
@@ -117,6 +123,8 @@ internal sealed class ShardStations
     public void FireTimers(long nowMs)
     {
         expiry.TimePassed(scan.IsDone && (Count > Residents.Stations.Count || stationContext.HasDevices), nowMs);
+        // A timer that stays due would be an endless loop, so only as many steps count as there are timers.
+        var countable = timers.QueuedCount;
         while (timers.TakeDue(nowMs) is { } id)
         {
             if (Residents.Find(id) is { } station)
@@ -124,6 +132,7 @@ internal sealed class ShardStations
                 Residents.Use(station, nowMs);
                 station.TimePassed(nowMs);
                 Track(station);
+                if (countable-- > 0) turn.Step();
             }
             else if (!calls.IsClosed)
             {
@@ -179,6 +188,7 @@ internal sealed class ShardStations
             if (expiring.Remove(id)) station.Expire(nowMs);
             Track(station);
             loaded(station, nowMs);
+            turn.Step();
         }
     }
 
@@ -221,6 +231,7 @@ internal sealed class ShardStations
             if (!triggers && station.Calls.Count == 0) continue;
             station.GlobalChanged(topic, triggers, recordMs, nowMs);
             Track(station);
+            turn.Step();
         }
     }
 
@@ -257,6 +268,7 @@ internal sealed class ShardStations
             var station = Residents.Table.At(index);
             station.Expire(nowMs);
             Track(station);
+            turn.Step();
             // A station that returns is loaded from its rows, so it must stay in memory until their deletion has committed.
             if (!station.IsEmpty || station.IsDirty || station.Entry.SavedIn > committed)
             {
@@ -284,6 +296,7 @@ internal sealed class ShardStations
             station.Entry.IsListed = false;
             if (settings.HasStore) StationRows.SaveChanged(station, entities);
             else StationRows.SkipChanged(station, entities);
+            turn.Step();
         }
 
         changed.Clear();

@@ -172,8 +172,11 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     private async Task GiveUpAsync(NodeConnections connected, RunningNode node)
     {
         if (isStopping) return;
-        var (shard, record) = node.Executors.Loops[await node.Watchdog.Hung.ConfigureAwait(false)].Current;
-        if (record is { } address) hungAt = new RecordFailedException(address, new TimeoutException(LoopHangs), shard);
+        var (index, steps) = await node.Watchdog.Hung.ConfigureAwait(false);
+        var loop = node.Executors.Loops[index];
+        var (shard, record) = loop.Current;
+        // A loop that has resumed in the meantime is at another record, which an operator must not skip.
+        if (record is { } address && loop.Sample()?.Steps == steps) hungAt = new RecordFailedException(address, new TimeoutException(LoopHangs), shard);
         var reason = shard is null ? LoopHangs : $"{LoopHangs.TrimEnd('.')} in shard {shard}.";
         Context.Logger.LoopHangs(reason);
         halted.TrySetResult(reason);

@@ -12,6 +12,7 @@ internal sealed class SimulatedExecutor
     private readonly SimulatedProcess process;
     private readonly Mailbox mailbox;
     private readonly StoreClient store;
+    private readonly TurnChecker turns;
     private IReadOnlyList<ShardId> inCommit = [];
     private bool isSettlePlanned;
     private long tickAtMs = long.MaxValue;
@@ -21,6 +22,7 @@ internal sealed class SimulatedExecutor
         (cluster, this.process, Index) = (process.Cluster, process, index);
         mailbox = new Mailbox(process);
         store = new StoreClient(cluster, process, this);
+        turns = new TurnChecker(cluster, process);
         var scenario = cluster.Scenario;
         Core = new NodeCore(new NodeSettings
         {
@@ -32,6 +34,8 @@ internal sealed class SimulatedExecutor
             ReleaseLimitMs = scenario.ReleaseLimitMs,
             Executors = cluster.Bug.IsolatesPerExecutor ? 1 : count,
             Fetching = cluster.Bug.OnExecutorLimits(scenario.Fetching),
+            Meter = cluster.Bug.MeasuresNoWork ? null : turns,
+            TurnCostMax = turns.CostMax,
         });
     }
 
@@ -58,6 +62,7 @@ internal sealed class SimulatedExecutor
     {
         List<NodeEffect> effects = [];
         if (message is RunArrived read) cluster.Checkers.Read(process, this, read);
+        if (message is TimePassed) turns.TurnsStart();
         Core.Handle(message, process.ClockMs, effects);
         if (message is CommitFinished) cluster.Checkers.OnCommitFinished(process, inCommit);
         // A host may handle several messages before it settles.
@@ -110,6 +115,7 @@ internal sealed class SimulatedExecutor
         foreach (var happened in events)
         {
             cluster.Checkers.OnEvent(process, happened);
+            turns.Observe(happened, Core.Find(happened.Shard)?.Epoch);
             if (Core.Find(happened.Shard) is { } shard) process.Events.Add(happened, shard.Epoch);
         }
 

@@ -22,6 +22,7 @@ internal static class ExecutorBugs
             Workload = WorkloadKind.Forecasts,
         },
         FetchesTwice,
+        () => new("turn-never-ends", "7: a shard's turn ends when its budget is spent") { MeasuresNoWork = true },
         () => new("isolation-per-executor", "5: the last attempt after crashes runs alone in its process") { IsolatesPerExecutor = true },
     ];
 

@@ -33,6 +33,9 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>Gives the executors other limits than the checkers know.</summary>
     public Func<FetchLimits, FetchLimits> OnExecutorLimits { get; init; } = limits => limits;
 
+    /// <summary>The executors have no meter, so a shard's turn never ends.</summary>
+    public bool MeasuresNoWork { get; init; }
+
     /// <summary>Each executor isolates calls as if it were the only executor of its process.</summary>
     public bool IsolatesPerExecutor { get; init; }
 

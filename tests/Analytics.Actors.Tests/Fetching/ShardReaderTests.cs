@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Simulation;
 using Analytics.Actors.Tests.CoreRules;
 
@@ -18,7 +19,7 @@ public sealed class ShardReaderTests
     private readonly CountingLog log = new() { End = 100 };
     private readonly MemoryCheckpointStore store = new("c0decafe0123");
     private readonly List<NodeEffect> effects = [];
-    private readonly NodeCore core = new(new NodeSettings { Shards = CountingLog.Settings with { ArrivalsMax = 2 }, Fetching = CountingLog.Limits });
+    private NodeCore core = new(new NodeSettings { Shards = CountingLog.Settings with { ArrivalsMax = 2 }, Fetching = CountingLog.Limits });
     private SourceOpening opening = CountingLog.Open(0);
 
     [Fact]
@@ -31,6 +32,38 @@ public sealed class ShardReaderTests
         core.Find(Zero)!.PositionOf(opening.Partition).ShouldBe(50);
         TakeReports().ShouldBe([new ReaderProgressed(Zero), new ReadinessChanged(Zero, opening.Partition, IsReady: true)]);
         log.Held.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task Expensive_records_end_a_turn_whether_they_come_from_a_run_or_have_waited_for_their_stations()
+    {
+        var meter = new ConstantMeter();
+        core = new NodeCore(new NodeSettings { Shards = CountingLog.Settings, Fetching = CountingLog.Limits, Meter = meter, TurnCostMax = 1 });
+        await StartAsync();
+        var shard = core.Find(Zero)!;
+        for (var from = 0; from < 50; from += CountingLog.RunLength) Handle(new RunArrived(log.Read(opening, from), [Zero]));
+        await LoadStationsAsync();
+        var buffered = shard.ArrivalCount;
+        buffered.ShouldBeGreaterThan(1);
+        TakeTurnsUntil(50);
+        effects.OfType<Commit>().ShouldNotBeEmpty("a checkpoint does not wait for the last record");
+
+        for (var from = 50; from < 100; from += CountingLog.RunLength) Handle(new RunArrived(log.Read(opening, from), [Zero]));
+        core.HasWaitingRuns(Zero).ShouldBeTrue();
+        TakeTurnsUntil(100);
+        (shard.AppliedByTopic[SmallPipelines.Meters], log.Held).ShouldBe((2 * buffered, 0));
+        meter.Steps.ShouldBeGreaterThanOrEqualTo(2 * buffered);
+
+        void TakeTurnsUntil(long position)
+        {
+            while (shard.PositionOf(opening.Partition) < position)
+            {
+                core.NextDueMs.ShouldNotBeNull().ShouldBeLessThanOrEqualTo(CoreNode.StartMs);
+                var before = shard.AppliedByTopic.GetValueOrDefault(SmallPipelines.Meters);
+                Handle(new TimePassed());
+                (shard.AppliedByTopic[SmallPipelines.Meters] - before).ShouldBeLessThanOrEqualTo(1);
+            }
+        }
     }
 
     [Fact]
@@ -115,5 +148,16 @@ public sealed class ShardReaderTests
         var reports = effects.OfType<ReportReaders>().SelectMany(effect => effect.Reports).ToList();
         effects.RemoveAll(effect => effect is ReportReaders);
         return reports;
+    }
+
+    private sealed class ConstantMeter : IWorkMeter
+    {
+        public int Steps { get; private set; }
+
+        public long Step()
+        {
+            Steps++;
+            return 1;
+        }
     }
 }

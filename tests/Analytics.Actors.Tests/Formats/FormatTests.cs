@@ -11,6 +11,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Shaping;
@@ -109,7 +110,7 @@ public class FormatTests
                 Entities = [new EntityState(EntityKind.Batch, Text("batch-key"), Bytes("batch-state"))],
                 Positions = [], DedupOffsets = [], Outbox = [],
             },
-            new ShardProgress(), NowMs);
+            new ShardProgress(), new TurnBudget(null, 1), NowMs);
         var station1 = new EntityState(EntityKind.Station, "S1", Bytes("station-state"));
         var window1 = new EntityState(EntityKind.Window, Text("window-key"), Bytes("window-entries"));
         var page = Load<LoadPage>(shard);

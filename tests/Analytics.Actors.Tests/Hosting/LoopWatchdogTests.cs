@@ -2,59 +2,88 @@ using Analytics.Actors.Node.Hosting.Loop;
 
 namespace Analytics.Actors.Tests.Hosting;
 
-/// <summary>Checks that the shard loop counts as hung after a number of consecutive checks that find no progress.</summary>
+/// <summary>Checks that a shard loop counts as hung only if it has been blocked or has used CPU time without progress.</summary>
 public class LoopWatchdogTests
 {
+    private const int Checks = 300;
+
     private readonly ManualTime time = new();
+    private readonly List<string> warnings = [];
 
     [Fact]
-    public async Task A_loop_is_hung_after_ten_seconds_without_progress_but_not_if_it_progresses_occasionally()
+    public async Task A_blocked_loop_is_hung_after_ten_checks() => (await WatchAsync(_ => new LoopSample(7))).ShouldBe(10);
+
+    [Fact]
+    public async Task A_loop_that_progresses_occasionally_is_not_hung() => (await WatchAsync(check => new LoopSample(check / 10))).ShouldBeNull();
+
+    [Fact]
+    public async Task A_loop_that_has_ended_is_not_hung() => (await WatchAsync(check => check < 9 ? new LoopSample(7) : null, checks: 9)).ShouldBeNull();
+
+    [Theory]
+    [InlineData(1_000, 10, 0)]
+    [InlineData(800, 13, 0)]
+    [InlineData(50, 200, 1)]
+    public async Task An_endless_loop_is_hung_after_ten_seconds_of_CPU_time(int cpuMsPerCheck, int expectedChecks, int expectedWarnings)
     {
-        var (turns, looks) = (0L, 0);
-        await using var watch = new LoopWatchdog(
-            [() =>
-            {
-                Interlocked.Increment(ref looks);
-                return Volatile.Read(ref turns);
-            }], time);
-        watch.Start();
-        var seconds = 0;
-        for (var look = 0; look < 40; look++)
-        {
-            await PassAsync(moves: true);
-            watch.Hung.IsCompleted.ShouldBeFalse($"after {seconds} s");
-        }
-
-        for (var look = 0; look < 10 && !watch.Hung.IsCompleted; look++) await PassAsync(moves: false);
-        await watch.Hung.WaitAsync(Waiting.Timeout);
-
-        async Task PassAsync(bool moves)
-        {
-            var before = Volatile.Read(ref looks);
-            using var timeout = new CancellationTokenSource(Waiting.Timeout);
-            while (Volatile.Read(ref looks) == before && !watch.Hung.IsCompleted && !timeout.IsCancellationRequested)
-            {
-                // If the watchdog's thread is delayed, more than one second passes between its checks.
-                if (moves && seconds++ % 9 == 0) Interlocked.Increment(ref turns);
-                time.Advance(TimeSpan.FromSeconds(1));
-                await Task.Yield();
-            }
-        }
+        (await WatchAsync(check => new LoopSample(7, TimeSpan.FromMilliseconds(check * cpuMsPerCheck), IsRunnable: true))).ShouldBe(expectedChecks);
+        warnings.Count.ShouldBe(expectedWarnings);
     }
 
     [Fact]
-    public async Task A_loop_that_has_ended_is_not_hung()
+    public async Task A_loop_that_waits_for_a_CPU_is_not_hung_and_a_warning_names_the_cause()
     {
-        var ended = new TaskCompletionSource();
-        await using var watch = new LoopWatchdog(
-            [() =>
-            {
-                ended.TrySetResult();
-                return null;
-            }], time);
-        watch.Start();
-        await ended.Task;
-        time.Advance(TimeSpan.FromSeconds(60));
-        watch.Hung.IsCompleted.ShouldBeFalse();
+        (await WatchAsync(check => new LoopSample(check / 100, TimeSpan.FromMilliseconds(check * 40), IsRunnable: true))).ShouldBeNull();
+        warnings.Count.ShouldBe(3);
+        warnings[0].ShouldStartWith("The process lacks CPU time. In the last 10 s, the shard loop ran for only 0.4 s");
+    }
+
+    [Fact]
+    public async Task The_meter_reports_whether_its_thread_is_runnable_and_its_CPU_time()
+    {
+        var meter = new LoopMeter();
+        using var spinning = new CancellationTokenSource();
+        using var blocking = new ManualResetEventSlim();
+        var thread = new Thread(() =>
+        {
+            meter.Attach();
+            meter.Step();
+            while (!spinning.IsCancellationRequested) Thread.SpinWait(100);
+            blocking.Wait();
+        }) { IsBackground = true, Name = "a) b" };
+        thread.Start();
+        try
+        {
+            await UntilAsync("the thread runs", sample => sample is { Steps: 1, IsRunnable: true } && sample.CpuTime > TimeSpan.Zero);
+            await spinning.CancelAsync();
+            await UntilAsync("the thread is blocked", sample => !sample.IsRunnable && sample.CpuTime > TimeSpan.Zero);
+        }
+        finally
+        {
+            await spinning.CancelAsync();
+            blocking.Set();
+            thread.Join();
+        }
+
+        meter.Sample().Steps.ShouldBe(1);
+
+        Task UntilAsync(string what, Func<LoopSample, bool> condition) =>
+            Waiting.UntilAsync(() => Task.FromResult(condition(meter.Sample())), () => Task.FromResult(what));
+    }
+
+    // Returns the number of the check that has found the loop hung, or null. The first check has the number 0.
+    private async Task<int?> WatchAsync(Func<int, LoopSample?> sampleAt, int checks = Checks)
+    {
+        var check = -1;
+        await using var watchdog = new LoopWatchdog([() => sampleAt(Math.Min(Interlocked.Increment(ref check), checks))], warnings.Add, time);
+        watchdog.Start();
+        using var timeout = new CancellationTokenSource(Waiting.Timeout);
+        while (Volatile.Read(ref check) < checks && !watchdog.Hung.IsCompleted)
+        {
+            timeout.Token.ThrowIfCancellationRequested();
+            time.Advance(TimeSpan.FromSeconds(1));
+            await Task.Yield();
+        }
+
+        return check < checks ? check : null;
     }
 }

@@ -39,6 +39,7 @@ internal sealed class NodeLoop
     private readonly int number;
     private readonly ShardRouter router;
     private readonly Mailbox<object> mailbox;
+    private readonly LoopMeter meter = new();
     private readonly NodeCore core;
     private readonly ICheckpointStore store;
     private readonly OutputChannels outputs;
@@ -64,23 +65,26 @@ internal sealed class NodeLoop
     private volatile bool isEnding;
     private volatile StoreRefusedException? refusal;
     private int unsettled;
-    private long turns;
     private long busyTicks;
 
     public NodeLoop(
-        int number, NodeCore core, ShardRouter router, EffectTargets targets, ShardMoveTracker moves, NodeObserver observer, string owner, TimeProvider time)
+        int number, NodeSettings settings, ShardRouter router, EffectTargets targets, ShardMoveTracker moves, NodeObserver observer, string owner,
+        TimeProvider time)
     {
         (store, outputs, sources, pool, isolation, cluster, configurations) = targets;
-        (this.number, this.core, this.router, this.moves, this.observer, this.owner, this.time) = (number, core, router, moves, observer, owner, time);
+        this.number = number;
+        this.router = router;
+        this.moves = moves;
+        this.observer = observer;
+        this.owner = owner;
+        this.time = time;
+        core = new NodeCore(settings with { Meter = meter });
         mailbox = router.MailboxOf(number);
         thread = new Thread(Run) { IsBackground = true, Name = router.ExecutorCount == 1 ? "shards" : $"shards-{number}" };
     }
 
     /// <summary>The total time in which the loop was not waiting for messages.</summary>
     public TimeSpan BusyTime => Stopwatch.GetElapsedTime(0, Volatile.Read(ref busyTicks));
-
-    /// <summary>A progress counter. It increases with every message, and at least twice per second.</summary>
-    public long Turns => Volatile.Read(ref turns);
 
     /// <summary>Completes when the loop ends. It faults if a violated invariant ended the loop.</summary>
     public Task Completion => finished.Task;
@@ -89,6 +93,9 @@ internal sealed class NodeLoop
     public (ShardId? Shard, RecordAddress? Record) Current => (core.CurrentShard, core.CurrentRecord);
 
     public void Start() => thread.Start();
+
+    /// <summary>Returns null if the loop has ended. The progress counter increases with every step of the core, and at least twice per second.</summary>
+    public LoopSample? Sample() => Completion.IsCompleted ? null : meter.Sample();
 
     /// <summary>Releases a shard gracefully. The task also completes if the loop has ended.</summary>
     public Task ReleaseAsync(ShardId shard)
@@ -151,17 +158,19 @@ internal sealed class NodeLoop
     {
         try
         {
-            // One message can contain several large records, and each of them can wait for the transforms of other threads.
-            TransformMemory.Progressed = () => Volatile.Write(ref turns, turns + 1);
+            meter.Attach();
+            // A large record can wait for the transforms of other threads.
+            TransformMemory.Progressed = meter.Progressed;
             var time = new TimePassed();
             var priority = new OutcomePriority(router.ExecutorCount);
             while (!isEnding)
             {
-                Volatile.Write(ref turns, turns + 1);
                 var wait = core.NextDueMs is { } due ? TimeSpan.FromMilliseconds(Math.Clamp(due - NowMs, 0, LongestWait.TotalMilliseconds)) : LongestWait;
                 var outcomeWait = priority.WaitFor(wait, NowMs);
                 batch = outcomeWait is { } within ? mailbox.TakeControl(within) : mailbox.Take(wait, priority.DataBytes);
                 var woken = Stopwatch.GetTimestamp();
+                // This step keeps the wait out of the cost of a shard's next step.
+                meter.Step();
                 if (refusal is { } refused) throw refused;
                 foreach (var (item, bytes) in batch)
                 {
@@ -169,7 +178,7 @@ internal sealed class NodeLoop
                     else ((LoopQuery<NodeCore>)item).Execute(core);
                     if (item is ShardsAssigned assigned) router.AssignmentsHandled(assigned.Shards);
                     mailbox.Done(bytes);
-                    Volatile.Write(ref turns, turns + 1);
+                    meter.Step();
                     // Settle after a takeover, so that the shard's read positions are known before the next records are processed.
                     // A commit between the outcomes of one group would store the remaining calls as pending, only to delete them again.
                     if (++unsettled == SettleAfter || item is ShardTakenOver) Settle(mayCommit: !priority.IsInBurst && item is not CallReturned);

@@ -29,7 +29,7 @@ internal sealed class ShardExecutors : IShardOwner, IDisposable
         loops =
         [
             .. Enumerable.Range(0, router.ExecutorCount).Select(number =>
-                new NodeLoop(number, new NodeCore(settings with { Seed = settings.Seed ^ number }), router, targets, moves, observer, owner, time)),
+                new NodeLoop(number, settings with { Seed = settings.Seed ^ number }, router, targets, moves, observer, owner, time)),
         ];
         rebalance = time.CreateTimer(_ => Rebalance(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Completion = AwaitAllAsync();

@@ -109,7 +109,44 @@ public sealed class ExecutorNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_hanging_executor_stops_the_node_and_its_shard_and_record_are_named()
+    public Task A_blocked_executor_stops_the_node_and_its_shard_and_record_are_named() => CheckHangAsync(hold => hold.Wait());
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public Task An_endless_loop_stops_the_node_and_its_shard_and_record_are_named() => CheckHangAsync(hold =>
+    {
+        while (!hold.IsSet) Thread.SpinWait(100);
+    });
+
+    [Fact]
+    public async Task A_run_that_takes_longer_than_the_watchdog_allows_is_committed_in_parts_and_does_not_stop_the_node()
+    {
+        using var broker = LiveNode.StartBroker(Pipeline);
+        var watchdog = new ManualTime();
+        var applied = 0;
+        using var committed = new ManualResetEventSlim();
+        await using var node = await StartAsync(broker, 1, parts => parts with { WatchdogTime = watchdog, ApplyTimes = (_, _) => ApplySlowly() }, Echo);
+        await using var platform = new Platform(broker, Pipeline);
+        for (var record = 0; record < Records; record++) await platform.SendAsync(Meters, SmallPipelines.Values(record, "S1"));
+
+        // An upload follows a commit. Until then, each record takes longer than a turn.
+        await platform.ReadAsync(OutputTopic, 1);
+        var appliedAtCommit = Volatile.Read(ref applied);
+        committed.Set();
+        await node.WaitAppliedAsync(Meters, Records);
+        appliedAtCommit.ShouldBeLessThan(Records);
+        node.Host.FailureReason.ShouldBeNull();
+
+        int ApplySlowly()
+        {
+            Interlocked.Increment(ref applied);
+            watchdog.Advance(TimeSpan.FromSeconds(1));
+            committed.Wait(TimeSpan.FromMilliseconds(110 * applied));
+            return 1;
+        }
+    }
+
+    private async Task CheckHangAsync(Action<ManualResetEventSlim> hang)
     {
         using var broker = LiveNode.StartBroker(Pipeline);
         using var hold = new ManualResetEventSlim();
@@ -146,7 +183,7 @@ public sealed class ExecutorNodeTests : IDisposable
         int Hang()
         {
             hanging.TrySetResult();
-            hold.Wait();
+            hang(hold);
             return 1;
         }
     }
