@@ -39,6 +39,7 @@ internal sealed class Arrivals(
         var isComplete = MayContinue(fullnessMax)
             && (run.Opening.Reader is null ? TakeEvents(run, partition, fullnessMax, nowMs) : TakeRecords(run, partition, fullnessMax, nowMs));
         backlog.AttributeCalls(null);
+        if (partition.Received > from) backlog.SourceRecordsRead();
         partition.HasBacklog = !isComplete || run.Behind > 0;
         if (isComplete) cursors.End(partition, run.To, run.Last, nowMs);
         else if (partition.Received > from) cursors.End(partition, partition.Received, run.DigestAt(partition.Received - 1), nowMs);

@@ -10,6 +10,9 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
 {
     private readonly Queue<WaitingRecord> waiting = new();
     private readonly Dictionary<string, TopicLoad> loads = new(StringComparer.Ordinal);
+
+    // The shards whose events were refused for lack of capacity. They count as overtaken once this shard has read further records of its own.
+    private readonly HashSet<int> refusedSenders = [], overtakenSenders = [];
     private long bytes, stationEvents;
     private int forwardedCount;
 
@@ -24,6 +27,9 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
 
     /// <summary>True if the shard has refused a message of another shard. The shard requests a retransmission when it has capacity again.</summary>
     public bool HasRefusedMessages { get; set; }
+
+    /// <summary>True if the shard would accept refused events now.</summary>
+    public bool AcceptsRefusedEvents => Fullness < 1 || overtakenSenders.Count > 0;
 
     /// <summary>
     /// The highest utilization among the limits on pending calls, outbox bytes and buffered records. Reading pauses at 1 or more. Results that wait
@@ -51,6 +57,29 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
 
     /// <summary>Attributes new calls to a source topic, or to none.</summary>
     public void AttributeCalls(string? topic) => calls.Cause = topic is null ? null : LoadOf(topic);
+
+    /// <summary>
+    /// Returns true if a full shard must accept the next message of this sender. Waiting source records take free capacity before a resent message can
+    /// arrive, so a backlog would otherwise starve the sender.
+    /// </summary>
+    public bool HasOvertaken(int sender) => overtakenSenders.Contains(sender);
+
+    public void EventsRefused(int sender)
+    {
+        HasRefusedMessages = true;
+        refusedSenders.Add(sender);
+    }
+
+    public void EventsAccepted(int sender)
+    {
+        refusedSenders.Remove(sender);
+        overtakenSenders.Remove(sender);
+    }
+
+    public void SourceRecordsRead()
+    {
+        if (refusedSenders.Count > 0) overtakenSenders.UnionWith(refusedSenders);
+    }
 
     public void Add(WaitingRecord record)
     {

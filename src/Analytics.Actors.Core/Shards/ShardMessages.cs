@@ -45,6 +45,7 @@ internal sealed class ShardMessages(
 
         if (message.Asks) sender.Resend(new ShardId(message.From));
         if (calls.IsClosed) return;
+        var hasPriority = backlog.HasOvertaken(message.From);
         for (var index = 0; index < message.Entries.Count; index++)
         {
             var entry = message.Entries[index];
@@ -57,7 +58,7 @@ internal sealed class ShardMessages(
 
             if (cursors.AwaitedVersion is not null) return;
             if (receiver.Next(message.From, entry) is not { } channel) continue;
-            if (entry.Channel.StartsWith(MessageChannel.Events, StringComparison.Ordinal)) ReceiveEvents(channel, entry, nowMs);
+            if (entry.Channel.StartsWith(MessageChannel.Events, StringComparison.Ordinal)) ReceiveEvents(message.From, channel, entry, hasPriority, nowMs);
             else ReceiveBatches(channel, entry, nowMs);
         }
     }
@@ -70,7 +71,7 @@ internal sealed class ShardMessages(
         receiver.TakeAcks(acks);
         var asks = !calls.IsClosed
             && (askedMs is not { } before
-                || (backlog.HasRefusedMessages && Math.Abs(nowMs - before) >= ResendRequestMs && backlog.Fullness < 1 && batches.HasCapacity));
+                || (backlog.HasRefusedMessages && Math.Abs(nowMs - before) >= ResendRequestMs && backlog.AcceptsRefusedEvents && batches.HasCapacity));
         if (entries.Count + acks.Count > 0 || asks) Send(asks, nowMs, effects);
     }
 
@@ -109,10 +110,16 @@ internal sealed class ShardMessages(
         acks.Clear();
     }
 
-    private void ReceiveEvents(InboundChannel channel, MessageEntry entry, long nowMs)
+    private void ReceiveEvents(int from, InboundChannel channel, MessageEntry entry, bool hasPriority, long nowMs)
     {
-        if (backlog.Fullness >= 1) backlog.HasRefusedMessages = true;
-        else if (arrivals.Take(channel, entry, nowMs)) channel.Next = entry.Sequence + 1;
+        if (backlog.Fullness >= 1 && !hasPriority)
+        {
+            backlog.EventsRefused(from);
+            return;
+        }
+
+        backlog.EventsAccepted(from);
+        if (arrivals.Take(channel, entry, nowMs)) channel.Next = entry.Sequence + 1;
     }
 
     private void ReceiveBatches(InboundChannel channel, MessageEntry entry, long nowMs)

@@ -60,6 +60,29 @@ public class KeyedTests
         node.Events.OfType<EventApplied>().Count().ShouldBe(4);
     }
 
+    [Fact]
+    public void The_backlog_of_a_full_shard_does_not_starve_the_events_that_another_shard_forwards()
+    {
+        var node = new CoreNode(
+            Pipeline("\"batch\": \"record\"", isKeyed: true), new CoreNodeOptions { Shards = Shards, Adjust = settings => settings with { CallsMax = 1 } })
+            .Hold("m");
+        var station = StationOf(1);
+        for (var number = 0; number < 20; number++) Produce(node, 1, station, SmallPipelines.Values(number, station));
+        Produce(node, 0, station, SmallPipelines.Values(100, station));
+        node.Advance(1_000);
+        AppliedPartitions().ShouldBe([1], "a full shard that reads nothing also refuses forwarded events");
+
+        node.Complete("m", station, CoreNode.Nothing);
+        node.Advance(1_000);
+        AppliedPartitions().ShouldBe([1, 1, 0]);
+
+        Produce(node, 0, station, SmallPipelines.Values(101, station));
+        node.Advance(1_000);
+        AppliedPartitions().ShouldBe([1, 1, 0], "the shard exceeds its limit by only one message");
+
+        IEnumerable<int> AppliedPartitions() => node.Events.OfType<EventApplied>().Select(applied => applied.Source.Partition);
+    }
+
     [Theory]
     [InlineData("another", 1)]
     [InlineData(null, 0)]
