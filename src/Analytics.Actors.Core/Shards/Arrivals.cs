@@ -72,6 +72,7 @@ internal sealed class Arrivals(
             backlog.AttributeCalls(null);
             backlog.RemoveOldest();
             foreach (var station in next.Stations) residents.Unpin(station);
+            turn.Step();
         }
 
         // Stations that were loaded only for a timer may be unchanged, so no checkpoint would passivate them.
@@ -146,6 +147,7 @@ internal sealed class Arrivals(
     {
         if (backlog.Count == 0 && !turn.IsSpent && FindStations(ofKey)) Apply(nowMs);
         else Wait();
+        turn.Step();
     }
 
     private void Wait()

@@ -86,6 +86,8 @@ internal sealed class ResidentStations(int capacity, long passivateAfterMs)
         return taken;
     }
 
+    public bool IsPinned(string id) => pins.ContainsKey(id);
+
     public void Pin(string id) => pins[id] = pins.GetValueOrDefault(id) + 1;
 
     public void Unpin(string id)
@@ -116,7 +118,7 @@ internal sealed class ResidentStations(int capacity, long passivateAfterMs)
             var station = next;
             next = station.Entry.UsedAfter;
             if (stations.Count <= capacity && station.Entry.LastUsedMs >= idleSinceMs) continue;
-            if (station.Entry.SavedIn > committed || !station.CanPassivate || pins.ContainsKey(station.Id)) continue;
+            if (station.Entry.SavedIn > committed || !station.CanPassivate || IsPinned(station.Id)) continue;
             Remove(station);
             removed?.Invoke(station);
             evicted++;

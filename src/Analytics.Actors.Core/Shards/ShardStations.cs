@@ -270,7 +270,8 @@ internal sealed class ShardStations
             Track(station);
             turn.Step();
             // A station that returns is loaded from its rows, so it must stay in memory until their deletion has committed.
-            if (!station.IsEmpty || station.IsDirty || station.Entry.SavedIn > committed)
+            // A buffered record does not request its station a second time.
+            if (!station.IsEmpty || station.IsDirty || station.Entry.SavedIn > committed || Residents.IsPinned(station.Id))
             {
                 index++;
                 continue;

@@ -12,7 +12,7 @@ using Analytics.Actors.Tests.Pipeline;
 namespace Analytics.Actors.Tests.Fetching;
 
 /// <summary>A topic whose partitions all have the same length. It counts the records that its consumers fetch.</summary>
-internal sealed class CountingLog
+internal sealed class CountingLog(ShardSettings? settings = null)
 {
     public const int RunLength = 10;
 
@@ -27,7 +27,7 @@ internal sealed class CountingLog
         Pipeline = PipelineFiles.Valid(SmallPipelines.OneModule()), Group = "test", ShardCount = 4, StoreId = "c0decafe0123",
     };
 
-    private readonly RunBuilder builder = new(_ => Settings);
+    private readonly RunBuilder builder = new(_ => settings ?? Settings);
     private readonly List<RecordChunk> chunks = [];
 
     public long End { get; set; }

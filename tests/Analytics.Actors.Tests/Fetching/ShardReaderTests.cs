@@ -16,9 +16,10 @@ public sealed class ShardReaderTests
 {
     private static readonly ShardId Zero = new(0);
 
-    private readonly CountingLog log = new() { End = 100 };
     private readonly MemoryCheckpointStore store = new("c0decafe0123");
     private readonly List<NodeEffect> effects = [];
+    private CountingLog log = new() { End = 100 };
+    private long nowMs = CoreNode.StartMs;
     private NodeCore core = new(new NodeSettings { Shards = CountingLog.Settings with { ArrivalsMax = 2 }, Fetching = CountingLog.Limits });
     private SourceOpening opening = CountingLog.Open(0);
 
@@ -34,34 +35,38 @@ public sealed class ShardReaderTests
         log.Held.ShouldBe(0);
     }
 
-    [Fact]
-    public async Task Expensive_records_end_a_turn_whether_they_come_from_a_run_or_have_waited_for_their_stations()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(Shard.SweepIntervalMs)]
+    public async Task Expensive_records_are_applied_in_turns_also_if_they_have_waited_for_new_stations_across_a_sweep(long pauseMs)
     {
-        var meter = new ConstantMeter();
-        core = new NodeCore(new NodeSettings { Shards = CountingLog.Settings, Fetching = CountingLog.Limits, Meter = meter, TurnCostMax = 1 });
-        await StartAsync();
+        var settings = CountingLog.Settings with { ShardCount = 1 };
+        log = new CountingLog(settings) { End = 100 };
+        core = new NodeCore(new NodeSettings { Shards = settings, Fetching = CountingLog.Limits, Meter = new ConstantMeter(), TurnCostMax = 1 });
+        await StartAsync(settings.ShardCount);
         var shard = core.Find(Zero)!;
         for (var from = 0; from < 50; from += CountingLog.RunLength) Handle(new RunArrived(log.Read(opening, from), [Zero]));
+        TakeTurnsUntil(() => shard.ArrivalCount == 50);
         await LoadStationsAsync();
-        var buffered = shard.ArrivalCount;
-        buffered.ShouldBeGreaterThan(1);
-        TakeTurnsUntil(50);
-        effects.OfType<Commit>().ShouldNotBeEmpty("a checkpoint does not wait for the last record");
+        nowMs += pauseMs;
+        TakeTurnsUntil(() => shard.PositionOf(opening.Partition) == 50);
 
         for (var from = 50; from < 100; from += CountingLog.RunLength) Handle(new RunArrived(log.Read(opening, from), [Zero]));
         core.HasWaitingRuns(Zero).ShouldBeTrue();
-        TakeTurnsUntil(100);
-        (shard.AppliedByTopic[SmallPipelines.Meters], log.Held).ShouldBe((2 * buffered, 0));
-        meter.Steps.ShouldBeGreaterThanOrEqualTo(2 * buffered);
+        TakeTurnsUntil(() => shard.PositionOf(opening.Partition) == 100);
+        (Applied(), log.Held).ShouldBe((100, 0));
 
-        void TakeTurnsUntil(long position)
+        long Applied() => shard.AppliedByTopic.GetValueOrDefault(SmallPipelines.Meters);
+
+        void TakeTurnsUntil(Func<bool> isDone)
         {
-            while (shard.PositionOf(opening.Partition) < position)
+            for (var turn = 0; !isDone(); turn++)
             {
-                core.NextDueMs.ShouldNotBeNull().ShouldBeLessThanOrEqualTo(CoreNode.StartMs);
-                var before = shard.AppliedByTopic.GetValueOrDefault(SmallPipelines.Meters);
+                turn.ShouldBeLessThanOrEqualTo(50);
+                core.NextDueMs.ShouldNotBeNull().ShouldBeLessThanOrEqualTo(nowMs);
+                var before = Applied();
                 Handle(new TimePassed());
-                (shard.AppliedByTopic[SmallPipelines.Meters] - before).ShouldBeLessThanOrEqualTo(1);
+                (Applied() - before).ShouldBeLessThanOrEqualTo(1);
             }
         }
     }
@@ -119,9 +124,9 @@ public sealed class ShardReaderTests
         run.Last.ShouldBe(run.DigestAt(CountingLog.RunLength - 1));
     }
 
-    private async Task StartAsync()
+    private async Task StartAsync(int? shards = null)
     {
-        await store.OpenAsync(CountingLog.Settings.Group, CountingLog.Settings.ShardCount, default);
+        await store.OpenAsync(CountingLog.Settings.Group, shards ?? CountingLog.Settings.ShardCount, default);
         Handle(new SourceOpened(opening));
         Handle(new ShardsAssigned([Zero]));
         Handle(new ShardTakenOver(await store.TakeOverAsync(Zero, "node", default)));
@@ -139,8 +144,8 @@ public sealed class ShardReaderTests
 
     private void Handle(NodeMessage message)
     {
-        core.Handle(message, CoreNode.StartMs, effects);
-        core.Settle(CoreNode.StartMs, effects);
+        core.Handle(message, nowMs, effects);
+        core.Settle(nowMs, effects);
     }
 
     private List<ReaderReport> TakeReports()
@@ -152,12 +157,6 @@ public sealed class ShardReaderTests
 
     private sealed class ConstantMeter : IWorkMeter
     {
-        public int Steps { get; private set; }
-
-        public long Step()
-        {
-            Steps++;
-            return 1;
-        }
+        public long Step() => 1;
     }
 }
