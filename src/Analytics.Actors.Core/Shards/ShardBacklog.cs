@@ -11,8 +11,8 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     private readonly Queue<WaitingRecord> waiting = new();
     private readonly Dictionary<string, TopicLoad> loads = new(StringComparer.Ordinal);
 
-    // The shards whose events were refused for lack of capacity. They count as overtaken once this shard has read further records of its own.
-    private readonly HashSet<int> refusedSenders = [], overtakenSenders = [];
+    // The channels whose events were refused for lack of capacity. They count as overtaken once this shard has read further records of its own.
+    private readonly HashSet<InboundChannel> refused = [], overtaken = [];
     private long bytes, stationEvents;
     private int forwardedCount;
 
@@ -29,7 +29,7 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     public bool HasRefusedMessages { get; set; }
 
     /// <summary>True if the shard would accept refused events now.</summary>
-    public bool AcceptsRefusedEvents => Fullness < 1 || overtakenSenders.Count > 0;
+    public bool AcceptsRefusedEvents => Fullness < 1 || overtaken.Count > 0;
 
     /// <summary>
     /// The highest utilization among the limits on pending calls, outbox bytes and buffered records. Reading pauses at 1 or more. Results that wait
@@ -59,26 +59,31 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     public void AttributeCalls(string? topic) => calls.Cause = topic is null ? null : LoadOf(topic);
 
     /// <summary>
-    /// Returns true if a full shard must accept the next message of this sender. Waiting source records take free capacity before a resent message can
-    /// arrive, so a backlog would otherwise starve the sender.
+    /// Returns true if the shard accepts forwarded events of this channel. Waiting source records take free capacity before a resent message can arrive.
+    /// A full shard therefore accepts one message of an overtaken channel, which its backlog would otherwise starve.
     /// </summary>
-    public bool HasOvertaken(int sender) => overtakenSenders.Contains(sender);
-
-    public void EventsRefused(int sender)
+    public bool Admit(InboundChannel channel)
     {
+        if (Fullness < 1 || overtaken.Contains(channel))
+        {
+            refused.Remove(channel);
+            return true;
+        }
+
         HasRefusedMessages = true;
-        refusedSenders.Add(sender);
+        refused.Add(channel);
+        return false;
     }
 
-    public void EventsAccepted(int sender)
+    /// <summary>Ends the priority of the channels that were admitted for a message.</summary>
+    public void MessageReceived()
     {
-        refusedSenders.Remove(sender);
-        overtakenSenders.Remove(sender);
+        if (overtaken.Count > 0) overtaken.IntersectWith(refused);
     }
 
     public void SourceRecordsRead()
     {
-        if (refusedSenders.Count > 0) overtakenSenders.UnionWith(refusedSenders);
+        if (refused.Count > 0) overtaken.UnionWith(refused);
     }
 
     public void Add(WaitingRecord record)

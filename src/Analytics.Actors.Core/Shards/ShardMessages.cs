@@ -45,7 +45,6 @@ internal sealed class ShardMessages(
 
         if (message.Asks) sender.Resend(new ShardId(message.From));
         if (calls.IsClosed) return;
-        var hasPriority = backlog.HasOvertaken(message.From);
         for (var index = 0; index < message.Entries.Count; index++)
         {
             var entry = message.Entries[index];
@@ -56,11 +55,13 @@ internal sealed class ShardMessages(
                 continue;
             }
 
-            if (cursors.AwaitedVersion is not null) return;
+            if (cursors.AwaitedVersion is not null) break;
             if (receiver.Next(message.From, entry) is not { } channel) continue;
-            if (entry.Channel.StartsWith(MessageChannel.Events, StringComparison.Ordinal)) ReceiveEvents(message.From, channel, entry, hasPriority, nowMs);
+            if (entry.Channel.StartsWith(MessageChannel.Events, StringComparison.Ordinal)) ReceiveEvents(channel, entry, nowMs);
             else ReceiveBatches(channel, entry, nowMs);
         }
+
+        backlog.MessageReceived();
     }
 
     /// <summary>Collects the messages that are due to be sent to other shards.</summary>
@@ -110,16 +111,9 @@ internal sealed class ShardMessages(
         acks.Clear();
     }
 
-    private void ReceiveEvents(int from, InboundChannel channel, MessageEntry entry, bool hasPriority, long nowMs)
+    private void ReceiveEvents(InboundChannel channel, MessageEntry entry, long nowMs)
     {
-        if (backlog.Fullness >= 1 && !hasPriority)
-        {
-            backlog.EventsRefused(from);
-            return;
-        }
-
-        backlog.EventsAccepted(from);
-        if (arrivals.Take(channel, entry, nowMs)) channel.Next = entry.Sequence + 1;
+        if (backlog.Admit(channel) && arrivals.Take(channel, entry, nowMs)) channel.Next = entry.Sequence + 1;
     }
 
     private void ReceiveBatches(InboundChannel channel, MessageEntry entry, long nowMs)
