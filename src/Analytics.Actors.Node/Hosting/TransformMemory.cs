@@ -37,6 +37,12 @@ internal sealed class TransformMemory : ITransformMemory
         Progressed?.Invoke();
     }
 
+    /// <summary>Returns true if the thread waits for the owner.</summary>
+    public bool IsWaiting(int thread)
+    {
+        lock (gate) return queue.IndexOf(thread) > 0;
+    }
+
     private void Release(int thread)
     {
         shares.Remove(thread);

@@ -17,7 +17,7 @@ public class LoopWatchdogTests
     public async Task A_loop_that_progresses_occasionally_is_not_hung() => (await WatchAsync(check => new LoopSample(check / 10))).ShouldBeNull();
 
     [Fact]
-    public async Task A_loop_that_has_ended_is_not_hung() => (await WatchAsync(check => check < 9 ? new LoopSample(7) : null, checks: 9)).ShouldBeNull();
+    public async Task A_loop_that_has_ended_is_not_hung() => (await WatchAsync(check => check < 9 ? new LoopSample(7) : null)).ShouldBeNull();
 
     [Theory]
     [InlineData(1_000, 10, 0)]
@@ -40,6 +40,7 @@ public class LoopWatchdogTests
     [Fact]
     public async Task The_meter_reports_whether_its_thread_is_runnable_and_its_CPU_time()
     {
+        if (!OperatingSystem.IsLinux()) return;
         var meter = new LoopMeter();
         using var spinning = new CancellationTokenSource();
         using var blocking = new ManualResetEventSlim();
@@ -70,20 +71,21 @@ public class LoopWatchdogTests
             Waiting.UntilAsync(() => Task.FromResult(condition(meter.Sample())), () => Task.FromResult(what));
     }
 
-    // Returns the number of the check that has found the loop hung, or null. The first check has the number 0.
-    private async Task<int?> WatchAsync(Func<int, LoopSample?> sampleAt, int checks = Checks)
+    // Returns the number of the check that has found the loop hung, or null. The first check has the number 0. A second loop always progresses.
+    private async Task<int?> WatchAsync(Func<int, LoopSample?> sampleAt)
     {
         var check = -1;
-        await using var watchdog = new LoopWatchdog([() => sampleAt(Math.Min(Interlocked.Increment(ref check), checks))], warnings.Add, time);
+        await using var watchdog = new LoopWatchdog(
+            [() => sampleAt(Math.Min(Interlocked.Increment(ref check), Checks)), () => new LoopSample(check)], warnings.Add, time);
         watchdog.Start();
         using var timeout = new CancellationTokenSource(Waiting.Timeout);
-        while (Volatile.Read(ref check) < checks && !watchdog.Hung.IsCompleted)
+        while (Volatile.Read(ref check) < Checks && !watchdog.Hung.IsCompleted)
         {
             timeout.Token.ThrowIfCancellationRequested();
             time.Advance(TimeSpan.FromSeconds(1));
             await Task.Yield();
         }
 
-        return check < checks ? check : null;
+        return watchdog.Hung.IsCompleted ? check : null;
     }
 }

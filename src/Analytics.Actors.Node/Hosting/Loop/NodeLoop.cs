@@ -90,7 +90,9 @@ internal sealed class NodeLoop
     public Task Completion => finished.Task;
 
     /// <summary>The shard and the record that the loop is processing. Other threads may read them only while the loop hangs.</summary>
-    public (ShardId? Shard, RecordAddress? Record) Current => (core.CurrentShard, core.CurrentRecord);
+    /// <remarks>A record that waits for the transform of another thread is not the cause of a hang, so it is left out.</remarks>
+    public (ShardId? Shard, RecordAddress? Record) Current =>
+        (core.CurrentShard, TransformMemory.OfProcess.IsWaiting(thread.ManagedThreadId) ? null : core.CurrentRecord);
 
     public void Start() => thread.Start();
 

@@ -161,16 +161,24 @@ public sealed class ExecutorNodeTests : IDisposable
             await using var platform = new Platform(broker, Pipeline);
             await platform.SendAsync(Meters, SmallPipelines.Values(1, station));
             await hanging.Task.WaitAsync(Waiting.Timeout);
-            await Waiting.UntilAsync(
-                async () =>
-                {
-                    // The other executors respond, and so make progress between the checks.
-                    foreach (var other in (int[])[0, 1]) await LoopQuery<NodeCore>.Post(router.MailboxOf(other), _ => 0);
-                    watchdog.Advance(TimeSpan.FromSeconds(1));
-                    return node.Host.Ending.IsCompleted;
-                },
-                () => Task.FromResult("the watchdog ends the node"));
+            // On a busy machine, an endless loop needs more than one timeout to use its CPU time.
+            var loop = node.Host.Running.Executors.Loops[2];
+            var startTime = loop.Sample()!.Value.CpuTime;
+            for (var seconds = 1; seconds <= 30; seconds++)
+            {
+                await Waiting.UntilAsync(
+                    async () =>
+                    {
+                        if (node.Host.Ending.IsCompleted) return true;
+                        // The other executors respond, and so make progress between the checks.
+                        foreach (var other in (int[])[0, 1]) await LoopQuery<NodeCore>.Post(router.MailboxOf(other), _ => 0);
+                        watchdog.Advance(TimeSpan.FromSeconds(1));
+                        return node.Host.FailureReason is null && loop.Sample()?.CpuTime - startTime > TimeSpan.FromSeconds(seconds);
+                    },
+                    () => Task.FromResult("the watchdog ends the node"));
+            }
 
+            node.Host.Ending.IsCompleted.ShouldBeTrue();
             (await node.Host.Ending).ShouldBe(new ShutdownReason(true, $"The shard loop has made no progress for 10 s in shard {shard}."));
             node.Host.RecordFailure.ShouldNotBeNull().ShouldEndWith($"analytics store skip {Meters} 0 0");
             (await node.GetAsync("/health/live")).Status.ShouldBe(HttpStatusCode.ServiceUnavailable);
