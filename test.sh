@@ -77,7 +77,11 @@ run_tests() { step "tests-$1" "$1 tests" test_project "$@"; }
 unit_tests() { run_tests unit Analytics.Actors.Tests; }
 integration_tests() { run_tests integration Analytics.Actors.Integration; }
 
-build() { step build "build" dotnet build Analytics.Actors.sln -c Release --nologo -v quiet "$@" || finish; }
+# With tiered compilation, the compiler spends most of a build in instrumented code. A large gen0 budget keeps its garbage collections rare.
+build() {
+  step build "build" env DOTNET_TieredCompilation=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x10000000 \
+    dotnet build Analytics.Actors.sln -c Release --nologo -v quiet "$@" || finish
+}
 
 # Tests that start the program as a process then use the self-contained build that users install.
 publish() { step publish "self-contained build" deploy/scripts/build.sh && export ANALYTICS_TEST_PROGRAM=$root/.run/build/analytics; }
