@@ -86,11 +86,21 @@ build() {
 # Tests that start the program as a process then use the self-contained build that users install.
 publish() { step publish "self-contained build" deploy/scripts/build.sh && export ANALYTICS_TEST_PROGRAM=$root/.run/build/analytics; }
 
+# Benchmarks start dozens of nodes. A copy of the workshop gets the libraries that the self-contained build has compiled ahead of time.
+precompile_workshop() {
+  local library
+  cp -r src/Analytics.Actors.Workshop/bin/Release/net10.0 "$results/workshop" || return
+  for library in "$results"/workshop/*.dll; do
+    [ ! -f ".run/build/${library##*/}" ] || cp ".run/build/${library##*/}" "$library" || return
+  done
+  export ANALYTICS_TEST_WORKSHOP=$results/workshop/Analytics.Actors.Workshop.dll
+}
+
 packaging() {
   # The clone shares no files with the other steps, and most of the work of both uses one core.
   step clone "a fresh clone" deploy/check-clone.sh >"$results/clone-output" 2>&1 &
   local clone=$!
-  publish && step packages "packages" deploy/check-packages.sh --build .run/build --venv "$results/venv"
+  publish && precompile_workshop && step packages "packages" deploy/check-packages.sh --build .run/build --venv "$results/venv"
   wait "$clone"
   cat "$results/clone-output"
   # The tests of the manual then follow it with only the wheel.

@@ -30,11 +30,10 @@ internal sealed class AnalyticsProcess : IDisposable
     /// <summary>
     /// The workshop program, which has the benchmarks and the published measurements. The script in a repository clone starts it for those commands.
     /// </summary>
-    public static string Workshop => Built("Analytics.Actors.Workshop.dll");
+    public static string Workshop => Find("ANALYTICS_TEST_WORKSHOP", "Analytics.Actors.Workshop.dll");
 
     /// <summary>The installed program that ANALYTICS_TEST_PROGRAM names, or else the program that was built with the tests.</summary>
-    private static string Tested =>
-        Environment.GetEnvironmentVariable("ANALYTICS_TEST_PROGRAM") is { Length: > 0 } installed ? installed : Built("analytics.dll");
+    private static string Tested => Find("ANALYTICS_TEST_PROGRAM", "analytics.dll");
 
     /// <summary>The tested program as a shell runs it.</summary>
     public static string ShellCommand => Tested.EndsWith(".dll", StringComparison.Ordinal) ? $"dotnet '{Tested}'" : $"'{Tested}'";
@@ -152,9 +151,10 @@ internal sealed class AnalyticsProcess : IDisposable
         process.Dispose();
     }
 
-    // The build copies referenced programs into the folder of this assembly.
-    private static string Built(string name)
+    private static string Find(string variable, string name)
     {
+        if (Environment.GetEnvironmentVariable(variable) is { Length: > 0 } installed) return installed;
+        // The build copies referenced programs into the folder of this assembly.
         var program = Path.Combine(AppContext.BaseDirectory, name);
         return File.Exists(program) ? program : throw new FileNotFoundException($"{program} is missing: build the solution first");
     }
