@@ -63,19 +63,21 @@ finish() {
 }
 
 side_by_side() { # side_by_side BACKGROUND FOREGROUND: runs two functions, and prints the output of the first one afterwards
-  "$1" >"$results/background" 2>&1 &
+  "$1" >"$results/$1.output" 2>&1 &
+  local background=$!
   "$2"
-  wait
-  cat "$results/background"
+  wait "$background"
+  cat "$results/$1.output"
 }
 
-test_project() { # test_project ID PROJECT: runs the tests that match $filter, and prints their progress
-  dotnet test "tests/$2/bin/Release/net10.0/$2.dll" --filter "$filter" --logger "console;verbosity=normal" \
+test_project() { # test_project ID PROJECT NICENESS: runs the tests that match $filter, and prints their progress
+  nice -n "$3" dotnet test "tests/$2/bin/Release/net10.0/$2.dll" --filter "$filter" --logger "console;verbosity=normal" \
     --logger "trx;LogFileName=tests-$1.trx" --results-directory "$results" "${run_settings[@]}" 2>&1 | python3 -B tests/progress.py "$1 tests"
 }
 run_tests() { step "tests-$1" "$1 tests" test_project "$@"; }
-unit_tests() { run_tests unit Analytics.Actors.Tests; }
-integration_tests() { run_tests integration Analytics.Actors.Integration; }
+# The nodes of the integration tests have production timeouts, so they take precedence over the unit tests.
+unit_tests() { run_tests unit Analytics.Actors.Tests 5; }
+integration_tests() { run_tests integration Analytics.Actors.Integration 0; }
 
 # With tiered compilation, the compiler spends most of a build in instrumented code. A large gen0 budget keeps its garbage collections rare.
 build() {
@@ -96,21 +98,18 @@ precompile_workshop() {
   export ANALYTICS_TEST_WORKSHOP=$results/workshop/Analytics.Actors.Workshop.dll
 }
 
+fresh_clone() { step clone "a fresh clone" deploy/check-clone.sh; }
+
 packaging() {
-  # The clone shares no files with the other steps, and most of the work of both uses one core.
-  step clone "a fresh clone" deploy/check-clone.sh >"$results/clone-output" 2>&1 &
-  local clone=$!
   publish && precompile_workshop && step packages "packages" deploy/check-packages.sh --build .run/build --venv "$results/venv"
-  wait "$clone"
-  cat "$results/clone-output"
   # The tests of the manual then follow it with only the wheel.
   [ ! -x "$results/venv/bin/analytics" ] || export ANALYTICS_TEST_VENV=$results/venv
 }
 
-# These checks compile nothing and run at a low priority, so they can run beside tests.
+# These checks compile nothing and have no timeouts, so they use the CPU time that other steps leave idle.
 simulator_and_python() {
-  local simulator=(nice -n 10 dotnet tests/Analytics.Actors.Simulation/bin/Release/net10.0/Analytics.Actors.Simulation.dll)
-  step python "tests of the shipped Python modules" nice -n 10 python3 -B -m unittest discover -q cluster-config/modules
+  local simulator=(nice -n 19 dotnet tests/Analytics.Actors.Simulation/bin/Release/net10.0/Analytics.Actors.Simulation.dll)
+  step python "tests of the shipped Python modules" nice -n 19 python3 -B -m unittest discover -q cluster-config/modules
   if [ "$tier" = full ]; then
     step seeds "simulator: 300 seeds" "${simulator[@]}" --seeds 300
     step bugs "simulator: all planted bugs" "${simulator[@]}" --bugs
@@ -126,16 +125,24 @@ static_checks() {
   step lint "linters for Python and JavaScript" .ci/lint/run.sh
 }
 
-checks_beside_unit_tests() {
+# Short tests spend much of their time in the optimizing compiler. This raises its threshold to 1,024 calls (the value is hexadecimal).
+optimize_later() { export DOTNET_TC_CallCountThreshold=400; }
+
+unit_tests_and_service() {
+  unit_tests
   step service "systemd service" deploy/check-service.sh
-  simulator_and_python
 }
 
 # Nothing compiles while a test project runs: both projects contain cluster tests, and a compiler would starve their nodes.
-# The analyzers take most of the build time, so only --full runs them.
+packaging_and_tests() {
+  side_by_side fresh_clone packaging
+  optimize_later
+  # The integration tests mostly wait for their processes.
+  side_by_side integration_tests unit_tests_and_service
+}
+
+# The analyzers take half of the build time, so only --full runs them.
 run_settings=()
-# Short tests spend much of their time in the optimizing compiler. This raises its threshold to 1,024 calls (the value is hexadecimal).
-optimize_later() { export DOTNET_TC_CallCountThreshold=400; }
 case $tier in
   quick)
     filter='Tier!=Full&Tier!=Performance'
@@ -153,10 +160,8 @@ case $tier in
   full)
     filter='Tier!=Performance'
     export ANALYTICS_THOROUGH=1
-    build
-    side_by_side static_checks packaging
-    side_by_side checks_beside_unit_tests unit_tests
-    integration_tests
+    side_by_side static_checks build
+    side_by_side simulator_and_python packaging_and_tests
     ;;
   performance)
     filter='Tier=Performance'
