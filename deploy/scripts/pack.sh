@@ -31,7 +31,7 @@ while [ $# -gt 0 ]; do
   case $1 in
     --output) wants_value "$@"; output=$2; shift ;;
     --runtime) wants_value "$@"; runtimes=$2; shift ;;
-    --build) wants_value "$@"; built=$(readlink -m "$2"); shift ;;
+    --build) wants_value "$@"; built=$2; shift ;;
     -h | --help) usage; exit ;;
     *) refuse "$1" ;;
   esac
@@ -40,6 +40,10 @@ done
 
 case ";$all;" in *";$runtimes;"*) ;; *) refuse "--runtime $runtimes" ;; esac
 [ -z "$built" ] || [ "$runtimes" != "$all" ] || fail "--build $built: A build is for one platform. Add --runtime."
+if [ -n "$built" ]; then
+  [ -f "$built/analytics.deps.json" ] || fail "--build $built: The directory contains no build. Run build.sh --output $built first."
+  built=$(cd "$built" && pwd)
+fi
 require_dotnet
 require_command python3 python3
 mkdir -p "$output"
