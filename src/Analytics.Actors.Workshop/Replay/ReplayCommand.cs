@@ -61,14 +61,15 @@ internal static class ReplayCommand
         if (request.Speed < 0) throw new BadArgumentsException($"--speed {request.Speed}: must be 0 or greater.");
         if (request.PushHours is < 1 or > 24 || 24 % request.PushHours != 0)
             throw new BadArgumentsException($"--push-hours {request.PushHours}: must be a divisor of 24.");
+        using var target = await find().ConfigureAwait(false);
         var options = new ReplayOptions
         {
             HoursBetweenPushes = request.PushHours,
             Stations = MelbourneStations.Usable,
+            TimeZone = target.Pipeline.TimeZone,
             To = request.Days is { } days ? DataStart.AddDays(days) : DateTime.MaxValue,
             ShiftWeeks = request.ToNow ? WeeksToNow(request.Days, DateTime.UtcNow) : 0,
         };
-        using var target = await find().ConfigureAwait(false);
         var kafka = target.Kafka;
         using var producer = new PartitionProducer(kafka);
         using var admin = new TopicAdmin(kafka);
