@@ -101,7 +101,9 @@ precompile_workshop() {
 fresh_clone() { step clone "a fresh clone" deploy/check-clone.sh; }
 
 packaging() {
-  publish && precompile_workshop && step packages "packages" deploy/check-packages.sh --build .run/build --venv "$results/venv"
+  publish || return
+  precompile_workshop
+  step packages "packages" deploy/check-packages.sh --build .run/build --venv "$results/venv"
   # The tests of the manual then follow it with only the wheel.
   [ ! -x "$results/venv/bin/analytics" ] || export ANALYTICS_TEST_VENV=$results/venv
 }
