@@ -42,6 +42,8 @@ mkdir "$work/path" "$work/empty" && cd "$work/empty" || exit 2
 check "install from a Git URL" install_from_git
 check "run the demo of that installation" has passed "$work/venv/bin/analytics" "${demo[@]}"
 clone=$(echo "$work"/pip-req-build-*)
+# ./analytics must restore and build as in an untouched clone. Only the compiler's output stays.
+rm -rf "$clone"/src/*/bin "$clone"/src/*/obj/*.*
 ln -s "$clone/analytics" "$work/path/analytics"
 check "run the demo of the clone through a symbolic link" has passed "$work/path/analytics" "${demo[@]}"
 check "list the benchmarks of the clone" has shuffle "$work/path/analytics" bench --list
