@@ -176,7 +176,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         var loop = node.Executors.Loops[index];
         var (shard, record) = loop.Current;
         // A loop that has resumed in the meantime is at another record, which an operator must not skip.
-        if (record is { } address && loop.Sample()?.Steps == steps) hungAt = new RecordFailedException(address, new TimeoutException(LoopHangs), shard);
+        if (record is { } address && loop.Observe()?.Steps == steps) hungAt = new RecordFailedException(address, new TimeoutException(LoopHangs), shard);
         var reason = shard is null ? LoopHangs : $"{LoopHangs.TrimEnd('.')} in shard {shard}.";
         Context.Logger.LoopHangs(reason);
         halted.TrySetResult(reason);

@@ -96,7 +96,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
             Shards = router,
             Executors = executors,
             Watchdog = new LoopWatchdog(
-                [.. executors.Loops.Select(loop => (Func<LoopSample?>)loop.Sample)], context.Observer.Warn, dependencies.WatchdogTime),
+                [.. executors.Loops.Select(loop => (Func<LoopSample?>)loop.Observe)], context.Observer.Warn, dependencies.WatchdogTime),
             Outputs = outputs,
             Pool = pool,
             Sources = sources,

@@ -65,10 +65,10 @@ public class LoopWatchdogTests
             thread.Join();
         }
 
-        meter.Sample().Steps.ShouldBe(1);
+        meter.Observe().Steps.ShouldBe(1);
 
         Task UntilAsync(string what, Func<LoopSample, bool> condition) =>
-            Waiting.UntilAsync(() => Task.FromResult(condition(meter.Sample())), () => Task.FromResult(what));
+            Waiting.UntilAsync(() => Task.FromResult(condition(meter.Observe())), () => Task.FromResult(what));
     }
 
     // Returns the number of the check that has found the loop hung, or null. The first check has the number 0. A second loop always progresses.

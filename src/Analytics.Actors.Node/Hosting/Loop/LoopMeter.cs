@@ -9,7 +9,7 @@ namespace Analytics.Actors.Node.Hosting.Loop;
 /// <param name="IsRunnable">True if the thread runs or waits for a CPU. False if it is blocked, or if the system does not report its state.</param>
 internal readonly record struct LoopSample(long Steps, TimeSpan CpuTime = default, bool IsRunnable = false);
 
-/// <summary>Counts the progress of one shard loop, and measures its steps in milliseconds. Other threads may only call <see cref="Sample"/>.</summary>
+/// <summary>Counts the progress of one shard loop, and measures its steps in milliseconds. Other threads may only call <see cref="Observe"/>.</summary>
 internal sealed class LoopMeter : IWorkMeter
 {
     // Fields of /proc/PID/stat, counted from the field after the thread's name. CPU times have the unit 10 ms.
@@ -37,7 +37,7 @@ internal sealed class LoopMeter : IWorkMeter
     /// <summary>Counts progress within a step.</summary>
     public void Progressed() => Volatile.Write(ref steps, steps + 1);
 
-    public LoopSample Sample()
+    public LoopSample Observe()
     {
         var sample = new LoopSample(Volatile.Read(ref steps));
         if (statFile is null) return sample;

@@ -97,7 +97,7 @@ internal sealed class NodeLoop
     public void Start() => thread.Start();
 
     /// <summary>Returns null if the loop has ended. The progress counter increases with every step of the core, and at least twice per second.</summary>
-    public LoopSample? Sample() => Completion.IsCompleted ? null : meter.Sample();
+    public LoopSample? Observe() => Completion.IsCompleted ? null : meter.Observe();
 
     /// <summary>Releases a shard gracefully. The task also completes if the loop has ended.</summary>
     public Task ReleaseAsync(ShardId shard)

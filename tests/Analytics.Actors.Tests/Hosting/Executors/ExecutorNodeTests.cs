@@ -163,7 +163,7 @@ public sealed class ExecutorNodeTests : IDisposable
             await hanging.Task.WaitAsync(Waiting.Timeout);
             // On a busy machine, an endless loop needs more than one timeout to use its CPU time.
             var loop = node.Host.Running.Executors.Loops[2];
-            var startTime = loop.Sample()!.Value.CpuTime;
+            var startTime = loop.Observe()!.Value.CpuTime;
             for (var seconds = 1; seconds <= 30; seconds++)
             {
                 await Waiting.UntilAsync(
@@ -173,7 +173,7 @@ public sealed class ExecutorNodeTests : IDisposable
                         // The other executors respond, and so make progress between the checks.
                         foreach (var other in (int[])[0, 1]) await LoopQuery<NodeCore>.Post(router.MailboxOf(other), _ => 0);
                         watchdog.Advance(TimeSpan.FromSeconds(1));
-                        return node.Host.FailureReason is null && loop.Sample()?.CpuTime - startTime > TimeSpan.FromSeconds(seconds);
+                        return node.Host.FailureReason is null && loop.Observe()?.CpuTime - startTime > TimeSpan.FromSeconds(seconds);
                     },
                     () => Task.FromResult("the watchdog ends the node"));
             }
