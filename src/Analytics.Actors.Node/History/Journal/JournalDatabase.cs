@@ -19,6 +19,7 @@ internal sealed class JournalDatabase : IDisposable
 
     // The circuit breaker waits longer than the driver, so that a failure has the database's message.
     private const int BreakerMarginSeconds = 2;
+    private const int AkkaRecoverySeconds = 30;
     private const int QueriesMax = 4;
 
     // An arbitrary number that differs from the lock of the store's migrations.
@@ -58,6 +59,8 @@ internal sealed class JournalDatabase : IDisposable
           # A write blocks its thread with SQLite, and must not delay the actors of the cluster.
           materializer-dispatcher = "{{(Path is null ? "akka.actor.default-dispatcher" : "analytics.history.sqlite-dispatcher")}}"
           replay-filter.mode = off
+          # An actor whose recovery times out stops without a response, so the circuit breaker must act first.
+          recovery-event-timeout = {{Math.Max(AkkaRecoverySeconds, timeoutSeconds + (2 * BreakerMarginSeconds))}} s
           circuit-breaker {
             max-failures = 10
             call-timeout = {{timeoutSeconds + BreakerMarginSeconds}} s
