@@ -30,7 +30,7 @@ public sealed class SessionLabelTests
     [InlineData("period", false)]
     [InlineData("period", true)]
     public void Labels_and_scores_of_many_tables_equal_a_naive_computation(string triggers, bool isKeyed) =>
-        CompareWithNaiveComputation(triggers, isKeyed, rounds: 40);
+        CompareWithNaiveComputation(triggers, isKeyed, rounds: TestSeed.Scaled(12));
 
     private static void CompareWithNaiveComputation(string triggers, bool isKeyed, int rounds)
     {

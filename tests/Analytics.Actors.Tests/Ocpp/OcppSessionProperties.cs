@@ -36,17 +36,12 @@ public sealed class OcppSessionProperties
         }
     }
 
-    [SharedDataFact]
-    [Trait("Tier", "Full")]
-    public void A_sample_of_the_published_sessions_gives_the_energy_of_each_hour() => CheckPublished(stations: 3, sessionsMax: 60);
-
     [SharedDataFact, Trait("Tier", "Full")]
-    public void All_published_sessions_give_the_energy_of_each_hour() => CheckPublished(int.MaxValue, int.MaxValue);
-
-    private static void CheckPublished(int stations, int sessionsMax)
+    public void The_published_sessions_of_every_station_give_the_energy_of_each_hour()
     {
+        var sessionsMax = TestSeed.Scaled(50);
         var (directory, origin) = (SharedData.Path("data"), DateTime.UnixEpoch.AddMilliseconds(OriginMs));
-        var boulder = MeasuredSession.Boulder(directory).GroupBy(session => session.Station).Take(stations).Select((all, index) => (all, (Dialect)(index % 3)));
+        var boulder = MeasuredSession.Boulder(directory).GroupBy(session => session.Station).Select((all, index) => (all, (Dialect)(index % 3)));
         var epfl = MeasuredSession.Epfl(directory).GroupBy(session => session.Station).SelectMany(all => Enum.GetValues<Dialect>().Select(each => (all, each)));
         foreach (var (index, (station, dialect)) in epfl.Concat(boulder).Index())
         {

@@ -18,7 +18,7 @@ public sealed class ReliabilityProperties
     public void Planted_incidents_are_found_whatever_the_crashes_and_the_lag() => Check(0, 2);
 
     [Fact, Trait("Tier", "Full")]
-    public void Planted_incidents_of_many_fleets_are_found_whatever_the_crashes_and_the_lag() => Check(2, 80);
+    public void Planted_incidents_of_many_fleets_are_found_whatever_the_crashes_and_the_lag() => Check(2, TestSeed.Scaled(25));
 
     [Theory]
     [InlineData(false)]

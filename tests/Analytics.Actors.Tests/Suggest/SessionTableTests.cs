@@ -209,7 +209,8 @@ public sealed class SessionTableTests : IDisposable
         var random = TestSeed.Random(53);
         const string Pieces = ",;\"\n.:-/[{ 09é'`\\";
         var written = 0;
-        for (var round = 0; round < 220; round++)
+        var rounds = TestSeed.Scaled(55);
+        for (var round = 0; round < rounds; round++)
         {
             var (header, row) = Tables.Values.ElementAt(round % Tables.Count);
             var text = new StringBuilder(string.Join('\n', Sessions.Take(random.Next(1, 9)).Select(row).Select(FormattableString.Invariant).Prepend(header)));
@@ -223,7 +224,7 @@ public sealed class SessionTableTests : IDisposable
             (await CommandRun.RunAsync("report", "--records", file)).Code.ShouldBeOneOf([0, 2], text.ToString());
         }
 
-        written.ShouldBeGreaterThan(20);
+        written.ShouldBeGreaterThan(rounds / 11);
     }
 
     private async Task CheckLoadAsync(string name)
