@@ -9,9 +9,11 @@ namespace Analytics.Actors.Integration.Support;
 public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Long =
-        [nameof(BrokerCrashTests), RealKafkaTests.Name, nameof(NetworkPartitionTests), nameof(CrashPointTests), nameof(BenchTests), nameof(DemoTests), nameof(FaultTests),
-            nameof(DowntimeTests), nameof(DemoOnKafkaTests), nameof(RebalanceTests), nameof(SendAndResultsTests), nameof(FatalCallTests),
-            nameof(BrokerAndNodeTests), nameof(MelbourneTests)];
+    [
+        nameof(BrokerCrashTests), RealKafkaTests.Name, nameof(NetworkPartitionTests), nameof(CrashPointTests), nameof(BenchTests), nameof(DemoTests),
+        "ManualCommandTests", nameof(FaultTests), nameof(DowntimeTests), nameof(DemoOnKafkaTests), nameof(RebalanceTests), nameof(SendAndResultsTests),
+        nameof(TransformHeapTests), nameof(FatalCallTests), nameof(BrokerAndNodeTests), nameof(MelbourneTests),
+    ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) => testCollections.OrderBy(Place);
 
