@@ -70,14 +70,13 @@ side_by_side() { # side_by_side BACKGROUND FOREGROUND: runs two functions, and p
   cat "$results/$1.output"
 }
 
-test_project() { # test_project ID PROJECT NICENESS: runs the tests that match $filter, and prints their progress
-  nice -n "$3" dotnet test "tests/$2/bin/Release/net10.0/$2.dll" --filter "$filter" --logger "console;verbosity=normal" \
+test_project() { # test_project ID PROJECT: runs the tests that match $filter, and prints their progress
+  dotnet test "tests/$2/bin/Release/net10.0/$2.dll" --filter "$filter" --logger "console;verbosity=normal" \
     --logger "trx;LogFileName=tests-$1.trx" --results-directory "$results" "${run_settings[@]}" 2>&1 | python3 -B tests/progress.py "$1 tests"
 }
 run_tests() { step "tests-$1" "$1 tests" test_project "$@"; }
-# The nodes of the integration tests have production timeouts, so they take precedence over the unit tests.
-unit_tests() { run_tests unit Analytics.Actors.Tests 5; }
-integration_tests() { run_tests integration Analytics.Actors.Integration 0; }
+unit_tests() { run_tests unit Analytics.Actors.Tests; }
+integration_tests() { run_tests integration Analytics.Actors.Integration; }
 
 # With tiered compilation, the compiler spends most of a build in instrumented code. A large gen0 budget keeps its garbage collections rare.
 build() {
@@ -130,17 +129,14 @@ static_checks() {
 # Short tests spend much of their time in the optimizing compiler. This raises its threshold to 1,024 calls (the value is hexadecimal).
 optimize_later() { export DOTNET_TC_CallCountThreshold=400; }
 
-unit_tests_and_service() {
-  unit_tests
-  step service "systemd service" deploy/check-service.sh
-}
+service() { step service "systemd service" deploy/check-service.sh; }
 
-# Nothing compiles while a test project runs: both projects contain cluster tests, and a compiler would starve their nodes.
+# Both test projects contain cluster tests. A compiler or the other project would starve their nodes.
 packaging_and_tests() {
   side_by_side fresh_clone packaging
   optimize_later
-  # The integration tests mostly wait for their processes.
-  side_by_side integration_tests unit_tests_and_service
+  side_by_side service unit_tests
+  integration_tests
 }
 
 # The analyzers take half of the build time, so only --full runs them.
