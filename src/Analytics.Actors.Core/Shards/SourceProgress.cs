@@ -13,7 +13,7 @@ namespace Analytics.Actors.Core.Shards;
 internal sealed class SourceProgress(
     ShardSettings settings, ShardId shard, PartitionCursors cursors, ShardBacklog backlog, SourceActivities activities, long takenOverMs) : ISourceProgress
 {
-    // A replay of old records counts as running for this long after its last record.
+    // A replay of old records counts as running until its records are applied, and for this long after its last record has arrived.
     private const long ReplayPauseMs = 30_000;
 
     private readonly Dictionary<string, TopicProgress> sources =
@@ -59,15 +59,24 @@ internal sealed class SourceProgress(
         var (tracked, topic) = (activities.Of(protocol), protocol.SourceName);
         var clockMs = !settings.ReportsLogEnds ? ReadUntilMs(topic, nowMs) ?? long.MinValue : sources[topic].RecordClockMs(cursor =>
             tracked.Activity.Find(cursor.Partition.Partition) is { } read && cursor.Next >= read.NextOffset ? read.NewestMs - WindowTimer.IdleDelayMs : 0);
-        return Math.Min(clockMs, ReplayedUntilMs(tracked, nowMs));
+        var replayedMs = ReplayedUntilMs(tracked, nowMs);
+        if (clockMs <= replayedMs) return clockMs;
+        // The end offsets predate the replay. Its newest timestamp cannot replace them while it includes records that the shard has not applied.
+        return HasUnappliedRecords(topic) ? long.MinValue : replayedMs;
     }
 
     // While records with old timestamps arrive, the end offsets do not show how far the timestamps have come.
-    private static long ReplayedUntilMs(TrackedSource tracked, long nowMs)
+    private long ReplayedUntilMs(TrackedSource tracked, long nowMs)
     {
         var newestMs = tracked.Activity.State.NewestMs;
-        return nowMs - tracked.ArrivedMs is >= 0 and < ReplayPauseMs && tracked.ArrivedMs - newestMs > 2 * WindowTimer.IdleDelayMs ? newestMs : long.MaxValue;
+        if (tracked.ArrivedMs - newestMs <= 2 * WindowTimer.IdleDelayMs) return long.MaxValue;
+        return nowMs - tracked.ArrivedMs is >= 0 and < ReplayPauseMs || IsWithinRun(tracked) ? newestMs : long.MaxValue;
     }
+
+    private bool IsWithinRun(TrackedSource tracked) => tracked.Activity.State.Partitions
+        .Any(read => cursors.Of(new TopicPartition(tracked.Protocol.SourceName, read.Partition)).Next < read.NextOffset);
+
+    private bool HasUnappliedRecords(string source) => backlog.Count > 0 || cursors.HasBacklog(source);
 
     public void ClockSetBack(long byMs)
     {
@@ -99,6 +108,6 @@ internal sealed class SourceProgress(
     {
         if (cursors.Warming.Delays(source)) return null;
         if (settings.ReportsLogEnds) return sources[source].ReadUntilMs();
-        return backlog.Count > 0 || cursors.HasBacklog(source) ? null : nowMs;
+        return HasUnappliedRecords(source) ? null : nowMs;
     }
 }

@@ -44,6 +44,44 @@ public sealed class ReliabilityProperties
     }
 
     [Theory]
+    [InlineData(2_000)]
+    [InlineData(40_000)]
+    public void Old_records_that_a_slow_shard_has_fetched_but_not_applied_make_no_charger_offline(int pauseMs)
+    {
+        var options = new CoreNodeOptions { RunLengthMax = 500, Adjust = settings => settings with { ReportsLogEnds = true, CallsMax = 1 } };
+        var fleet = new FleetNode(options: """, "offlineAfter": "12min" """, nodeOptions: options);
+        fleet.Until(1_440).Node.Hold("availability").Hold("attempts");
+        Wait(60_000);
+        for (var minute = 0; minute < 200; minute += 5)
+        {
+            fleet.Append("CP1", minute % 50 == 0 ? Status(minute, 1, minute % 100 == 0 ? "Available" : "Preparing") : FleetNode.Heartbeat, Ms(minute));
+            for (var other = 2; other <= 10; other++) fleet.Append($"CP{other}", FleetNode.Heartbeat, Ms(minute) + (other * 25_000));
+        }
+
+        fleet.Node.Run();
+        var partition = new TopicPartition("frames", 0);
+        for (var pauses = 0; fleet.Node.Shard.PositionOf(partition) < fleet.Node.Log("frames").Count / 2; pauses++)
+        {
+            pauses.ShouldBeLessThan(100);
+            Wait(pauseMs);
+            var call = fleet.Node.WaitingCalls[0];
+            fleet.Node.Complete(call.Module, call.Station, CoreNode.Nothing);
+        }
+
+        fleet.StatesSeen("CP1").ShouldContain("available");
+        fleet.StatesSeen("CP1").ShouldNotContain("offline");
+
+        void Wait(int ms)
+        {
+            for (var waited = 0; waited < ms; waited += 2_000)
+            {
+                fleet.Node.Advance(2_000);
+                ReportEnds(fleet);
+            }
+        }
+    }
+
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(20)]
