@@ -62,13 +62,14 @@ internal static class ReplayCommand
         if (request.PushHours is < 1 or > 24 || 24 % request.PushHours != 0)
             throw new BadArgumentsException($"--push-hours {request.PushHours}: must be a divisor of 24.");
         using var target = await find().ConfigureAwait(false);
+        var localNow = DateTime.UnixEpoch.AddMilliseconds(target.Pipeline.TimeZone.ToLocalMs(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
         var options = new ReplayOptions
         {
             HoursBetweenPushes = request.PushHours,
             Stations = MelbourneStations.Usable,
             TimeZone = target.Pipeline.TimeZone,
             To = request.Days is { } days ? DataStart.AddDays(days) : DateTime.MaxValue,
-            ShiftWeeks = request.ToNow ? WeeksToNow(request.Days, DateTime.UtcNow) : 0,
+            ShiftWeeks = request.ToNow ? WeeksToNow(request.Days, localNow) : 0,
         };
         var kafka = target.Kafka;
         using var producer = new PartitionProducer(kafka);
