@@ -37,9 +37,11 @@ internal sealed class SourceProgress(
         foreach (var (topic, progress) in sources)
         {
             if (byTopic[topic].Any(end => end.Value == long.MaxValue)) continue;
-            var recordMs = activities.All.Where(tracked => tracked.Protocol.SourceName == topic).Select(tracked => ReplayedUntilMs(tracked, nowMs))
-                .Append(requestedMs - WindowTimer.IdleDelayMs).Min();
-            progress.Add(requestedMs, recordMs, nowMs, byTopic[topic].Select(end => (cursors.Of(end.Key), end.Value)));
+            var ofTopic = activities.All.Where(tracked => tracked.Protocol.SourceName == topic).ToList();
+            var recordMs = ofTopic.Select(tracked => ReplayedUntilMs(tracked, nowMs)).Append(requestedMs - WindowTimer.IdleDelayMs).Min();
+            // A replay's timestamp also covers the runs that arrived after the brokers had responded.
+            var runEnds = ofTopic.SelectMany(UnappliedRunEnds);
+            progress.Add(requestedMs, recordMs, nowMs, byTopic[topic].Select(end => (cursors.Of(end.Key), end.Value)).Concat(runEnds));
         }
 
         SettleActivities(nowMs);
@@ -70,11 +72,17 @@ internal sealed class SourceProgress(
     {
         var newestMs = tracked.Activity.State.NewestMs;
         if (tracked.ArrivedMs - newestMs <= 2 * WindowTimer.IdleDelayMs) return long.MaxValue;
-        return nowMs - tracked.ArrivedMs is >= 0 and < ReplayPauseMs || IsWithinRun(tracked) ? newestMs : long.MaxValue;
+        return nowMs - tracked.ArrivedMs is >= 0 and < ReplayPauseMs || UnappliedRunEnds(tracked).Any() ? newestMs : long.MaxValue;
     }
 
-    private bool IsWithinRun(TrackedSource tracked) => tracked.Activity.State.Partitions
-        .Any(read => cursors.Of(new TopicPartition(tracked.Protocol.SourceName, read.Partition)).Next < read.NextOffset);
+    private IEnumerable<(PartitionCursor Cursor, long End)> UnappliedRunEnds(TrackedSource tracked)
+    {
+        foreach (var read in tracked.Activity.State.Partitions)
+        {
+            var cursor = cursors.Of(new TopicPartition(tracked.Protocol.SourceName, read.Partition));
+            if (cursor.Incarnation == read.Incarnation && cursor.Next < read.NextOffset) yield return (cursor, read.NextOffset);
+        }
+    }
 
     private bool HasUnappliedRecords(string source) => backlog.Count > 0 || cursors.HasBacklog(source);
 

@@ -44,9 +44,10 @@ public sealed class ReliabilityProperties
     }
 
     [Theory]
-    [InlineData(2_000)]
-    [InlineData(40_000)]
-    public void Old_records_that_a_slow_shard_has_fetched_but_not_applied_make_no_charger_offline(int pauseMs)
+    [InlineData(2_000, false)]
+    [InlineData(2_000, true)]
+    [InlineData(40_000, false)]
+    public void Old_records_that_a_slow_shard_has_fetched_but_not_applied_make_no_charger_offline(int pauseMs, bool areEndsOutdated)
     {
         var options = new CoreNodeOptions { RunLengthMax = 500, Adjust = settings => settings with { ReportsLogEnds = true, CallsMax = 1 } };
         var fleet = new FleetNode(options: """, "offlineAfter": "12min" """, nodeOptions: options);
@@ -60,6 +61,7 @@ public sealed class ReliabilityProperties
 
         fleet.Node.Run();
         var partition = new TopicPartition("frames", 0);
+        if (areEndsOutdated) fleet.Node.Send(new LogEndsSeen(new Dictionary<TopicPartition, long> { [partition] = 0 }, fleet.Node.NowMs));
         for (var pauses = 0; fleet.Node.Shard.PositionOf(partition) < fleet.Node.Log("frames").Count / 2; pauses++)
         {
             pauses.ShouldBeLessThan(100);
