@@ -52,6 +52,9 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public int RunningCount => running.Count;
 
+    /// <summary>True if a process has crashed during an earlier attempt of a pending call.</summary>
+    public bool HasCrashedCall => pending.Values.Any(call => call.Trigger.Crashes > (running.Contains(IdOf(call.Trigger)) ? 1 : 0));
+
     /// <summary>True if a withheld call or the outcome of the isolated call waits for a checkpoint.</summary>
     public bool IsWaiting => withheld.Count > 0 || isolatedOutcome == IsolatedOutcome.Unsaved;
 

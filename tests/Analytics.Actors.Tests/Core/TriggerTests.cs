@@ -270,6 +270,25 @@ public class TriggerTests
     }
 
     [Fact]
+    public void A_graceful_stop_between_two_crashes_does_not_reset_the_count_of_crashes()
+    {
+        var node = new CoreNode(OneModule("\"retries\": 2, \"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }")).Hold("m");
+        node.Produce(Meters, Values(1, "S1"));
+        for (var crash = 0; crash < 2; crash++)
+        {
+            node.Restart();
+            node.Send(new StopRequested());
+            node.Advance(6_000);
+            node.Core.Phases.ShouldBeEmpty();
+            node.Restart();
+        }
+
+        node.Restart();
+        node.Calls.Select(call => call.Call.Id.Attempt).ShouldBe([1, 2, 2, 3, 3]);
+        node.DeadLetterReasons.ShouldBe(["call-failed"]);
+    }
+
+    [Fact]
     public void A_trigger_that_repeatedly_crashes_the_process_becomes_an_error_and_a_dead_letter()
     {
         var node = new CoreNode(OneModule("\"retries\": 2, \"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }")).Hold("m");
