@@ -6,9 +6,14 @@ namespace Analytics.Actors.Node.Hosting;
 /// Limits the memory that the transforms of all threads hold together. Threads share <see cref="SharedBytesMax"/>. A thread that needs more waits for its
 /// turn as the owner, who may use a whole <see cref="MemoryBudget"/>. The owner never waits, so threads that hold shared memory cannot deadlock.
 /// </summary>
-internal sealed class TransformMemory : ITransformMemory
+/// <param name="prepareHeap">Called before a thread allocates at least <see cref="LargeStepBytes"/> in one step.</param>
+internal sealed class TransformMemory(Action? prepareHeap = null) : ITransformMemory
 {
     public const long SharedBytesMax = 64 * 1024 * 1024;
+    public const long LargeStepBytes = 16 * 1024 * 1024;
+
+    [ThreadStatic]
+    private static long heldBytes;
 
     private readonly object gate = new();
     private readonly Dictionary<int, long> shares = [];
@@ -17,7 +22,7 @@ internal sealed class TransformMemory : ITransformMemory
     private readonly List<int> queue = [];
 
     /// <summary>All nodes of a process use one heap.</summary>
-    public static TransformMemory OfProcess { get; } = new();
+    public static TransformMemory OfProcess { get; } = new(DecommitIfNearLimit);
 
     /// <summary>Called on its thread whenever that thread, or an owner that it waits for, takes or releases memory.</summary>
     [field: ThreadStatic]
@@ -34,6 +39,8 @@ internal sealed class TransformMemory : ITransformMemory
             else if (!isOwner) Acquire(thread, bytes);
         }
 
+        if (bytes - heldBytes >= LargeStepBytes) prepareHeap?.Invoke();
+        heldBytes = bytes;
         Progressed?.Invoke();
     }
 
@@ -41,6 +48,16 @@ internal sealed class TransformMemory : ITransformMemory
     public bool IsWaiting(int thread)
     {
         lock (gate) return queue.IndexOf(thread) > 0;
+    }
+
+    // Free regions of the heap count towards a heap limit, and a normal collection decommits them only gradually. A large array can therefore fail
+    // with an OutOfMemoryException while most of the heap is free.
+    private static void DecommitIfNearLimit()
+    {
+        // The committed size dates from the last collection, so it needs a margin for the previous record.
+        var heap = GC.GetGCMemoryInfo();
+        if (heap.TotalCommittedBytes + (2 * MemoryBudget.BytesMax) > heap.TotalAvailableMemoryBytes)
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
     }
 
     private void Release(int thread)

@@ -146,6 +146,21 @@ public class TransformMemoryTests
     }
 
     [Fact]
+    public void The_heap_is_prepared_only_for_large_steps()
+    {
+        var count = 0;
+        var budget = new MemoryBudget(new TransformMemory(() => count++));
+        for (var step = 0; step < 100; step++) budget.Spend(Megabyte);
+        count.ShouldBe(0);
+        budget.Spend(TransformMemory.LargeStepBytes);
+        count.ShouldBe(1);
+        budget.Release();
+        budget.Require(TransformMemory.LargeStepBytes);
+        count.ShouldBe(2);
+        budget.Release();
+    }
+
+    [Fact]
     public void Threads_hold_at_most_the_shared_memory_and_one_whole_budget()
     {
         var memory = new TransformMemory();
