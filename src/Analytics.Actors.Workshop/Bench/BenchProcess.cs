@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Workshop.Bench;
@@ -10,8 +11,6 @@ namespace Analytics.Actors.Workshop.Bench;
 /// </summary>
 internal sealed class BenchProcess : IAsyncDisposable
 {
-    // Linux reports the CPU time of processes in hundredths of a second.
-    private const double TicksPerSecond = 100;
 
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(20), OutputLimit = TimeSpan.FromSeconds(2);
 
@@ -117,13 +116,7 @@ internal sealed class BenchProcess : IAsyncDisposable
     }
 
     /// <summary>Returns the CPU time of the process or thread that a folder of /proc describes.</summary>
-    public static double ProcessorSecondsOf(string folder)
-    {
-        // Parse after the name, which may contain any character. The state is the third field, and utime and stime are the 14th and 15th.
-        var text = File.ReadAllText($"{folder}/stat");
-        var fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
-        return (long.Parse(fields[11], CultureInfo.InvariantCulture) + long.Parse(fields[12], CultureInfo.InvariantCulture)) / TicksPerSecond;
-    }
+    public static double ProcessorSecondsOf(string folder) => ProcStat.Read(folder).CpuTime.TotalSeconds;
 
     /// <summary>Returns the current resident memory of the process.</summary>
     public long ResidentBytes()

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Node.Hosting.Loop;
@@ -12,17 +11,14 @@ internal readonly record struct LoopSample(long Steps, TimeSpan CpuTime = defaul
 /// <summary>Counts the progress of one shard loop, and measures its steps in milliseconds. Other threads may only call <see cref="Observe"/>.</summary>
 internal sealed class LoopMeter : IWorkMeter
 {
-    // Fields of /proc/PID/stat, counted from the field after the thread's name. CPU times have the unit 10 ms.
-    private const int StateField = 0, UserTimeField = 11, SystemTimeField = 12, MsPerTick = 10;
-
-    private volatile string? statFile;
+    private volatile string? procFolder;
     private long steps;
     private long lastMs;
 
     /// <summary>Associates the meter with the calling thread.</summary>
     public void Attach()
     {
-        if (OperatingSystem.IsLinux() && new DirectoryInfo("/proc/thread-self").LinkTarget is { } thread) statFile = $"/proc/{thread}/stat";
+        if (OperatingSystem.IsLinux() && new DirectoryInfo("/proc/thread-self").LinkTarget is { } thread) procFolder = $"/proc/{thread}";
     }
 
     public long Step()
@@ -40,13 +36,11 @@ internal sealed class LoopMeter : IWorkMeter
     public LoopSample Observe()
     {
         var sample = new LoopSample(Volatile.Read(ref steps));
-        if (statFile is null) return sample;
+        if (procFolder is null) return sample;
         try
         {
-            var stat = File.ReadAllText(statFile);
-            var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-            var ticks = long.Parse(fields[UserTimeField], CultureInfo.InvariantCulture) + long.Parse(fields[SystemTimeField], CultureInfo.InvariantCulture);
-            return sample with { CpuTime = TimeSpan.FromMilliseconds(ticks * MsPerTick), IsRunnable = fields[StateField] == "R" };
+            var stat = ProcStat.Read(procFolder);
+            return sample with { CpuTime = stat.CpuTime, IsRunnable = stat.IsRunnable };
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
