@@ -13,7 +13,6 @@ namespace Analytics.Actors.Tool.Cli.Reporting;
 internal sealed class SessionReport(SessionLayout layout, LocalClock zone, LocalClock rowZone)
 {
     private readonly SessionSet sessions = new(layout);
-    private readonly SortedDictionary<SessionFault, RowTally> faults = [];
 
     /// <summary>Takes the rows of a file. A session that is already known counts once, as it does in a pipeline.</summary>
     public void Add(SessionFile file, CancellationToken cancellation)
@@ -31,13 +30,7 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
             var row = file.RowOf(record);
             var session = SessionCells.Of(layout, row, record.Line).In(rowZone);
             var place = () => Invariant($"at {file.Name}:{record.Line}");
-            if (session.Fault is not SessionFault.None and var fault)
-            {
-                faults.TryAdd(fault, new RowTally());
-                faults[fault].Add(session.Kwh, place);
-            }
-
-            if (session.IsUsable) sessions.Add(session, layout.Identity.HashOf(row), place);
+            if (sessions.Check(session, place)) sessions.Add(session, layout.Identity.HashOf(row), place);
         }
     }
 
@@ -101,7 +94,7 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
 
     private IEnumerable<string> Warnings()
     {
-        foreach (var (fault, rows) in faults)
+        foreach (var (fault, rows) in sessions.Faults)
         {
             var effect = fault is SessionFault.NoStation or SessionFault.NoStart or SessionFault.EndBeforeStart ? "They were skipped."
                 : fault is SessionFault.NoEnd or SessionFault.TooLong ? "They count in the hour of their start."

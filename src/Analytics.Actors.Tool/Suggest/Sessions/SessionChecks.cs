@@ -27,7 +27,6 @@ internal static class SessionChecks
     /// <summary>Returns sentences about the faults of the rows, and about their effect in a pipeline.</summary>
     public static IEnumerable<string> Faults(SessionLayout layout, LocalClock zone)
     {
-        SortedDictionary<SessionFault, RowTally> faults = [];
         var sessions = new SessionSet(layout);
         HashSet<(string? Station, string? Gun, long? StartMs)> intervals = [];
         var replacing = new RowTally();
@@ -35,18 +34,12 @@ internal static class SessionChecks
         {
             var session = cells.In(zone);
             var place = () => Invariant($"in line {cells.Line}");
-            if (session.Fault is not SessionFault.None and var fault)
-            {
-                faults.TryAdd(fault, new RowTally());
-                faults[fault].Add(session.Kwh, place);
-            }
-
-            if (!session.IsUsable) continue;
+            if (!sessions.Check(session, place)) continue;
             if (!layout.AreIntervals) sessions.Add(session, cells.RowHash, place);
             else if (!intervals.Add((session.Station, session.Gun, session.StartMs))) replacing.Add(session.Kwh, place);
         }
 
-        foreach (var (fault, rows) in faults) yield return $"Rows {Describe(fault)}: {rows}. {EffectOf(fault)}";
+        foreach (var (fault, rows) in sessions.Faults) yield return $"Rows {Describe(fault)}: {rows}. {EffectOf(fault)}";
         foreach (var (_, text) in sessions.Warnings) yield return text;
         if (replacing.Count > 0)
             yield return $"Intervals with the station, gun and start of another row: {replacing}. They replace that row. If they are other guns, pass --gun.";

@@ -13,6 +13,8 @@ internal sealed class SessionSet(SessionLayout layout)
 
     public IEnumerable<TableSession> Sessions => byIdentity.Values;
 
+    public SortedDictionary<SessionFault, RowTally> Faults { get; } = [];
+
     /// <summary>The warnings about repeats and station ids, with their kinds.</summary>
     public IEnumerable<(string Kind, string Text)> Warnings
     {
@@ -34,6 +36,18 @@ internal sealed class SessionSet(SessionLayout layout)
 
             if (spellings.Warning is { } alike) yield return (StationSpellings.Kind, alike);
         }
+    }
+
+    /// <summary>Counts the fault of a row, if it has one. Returns true if the row is usable.</summary>
+    public bool Check(TableSession session, Func<string> place)
+    {
+        if (session.Fault is not SessionFault.None and var fault)
+        {
+            Faults.TryAdd(fault, new RowTally());
+            Faults[fault].Add(session.Kwh, place);
+        }
+
+        return session.IsUsable;
     }
 
     /// <param name="row">The hash of all columns of the row.</param>
