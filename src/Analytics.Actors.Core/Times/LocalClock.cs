@@ -99,6 +99,9 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     /// <summary>Converts Unix milliseconds to local time, in milliseconds since 1970-01-01 00:00 local time.</summary>
     public long ToLocalMs(long utcMs) => utcMs + OffsetAt(utcMs);
 
+    /// <summary>Converts Unix milliseconds to the local date and time.</summary>
+    public DateTime ToLocalTime(long utcMs) => new(DateTime.UnixEpoch.Ticks + (ToLocalMs(utcMs) * TimeSpan.TicksPerMillisecond));
+
     /// <summary>Converts local time to Unix milliseconds. An ambiguous local time maps to its first occurrence.</summary>
     public long ToUtcMs(long localMs) => offsetsMs.Length == 1 ? localMs - offsetsMs[0] : ToUtcCandidates(localMs).FirstMs;
 

@@ -35,8 +35,7 @@ internal static class DemoReplay
     /// <param name="nowUtc">The current time. The data is shifted to it, because windows with data older than their TTL would expire immediately.</param>
     private static ReplayOptions Options(TimeSpan duration, LocalClock timeZone, DateTime nowUtc)
     {
-        var local = DateTime.SpecifyKind(
-            nowUtc.AddMilliseconds(timeZone.OffsetAt(new DateTimeOffset(nowUtc).ToUnixTimeMilliseconds())), DateTimeKind.Unspecified);
+        var local = timeZone.ToLocalTime(new DateTimeOffset(nowUtc).ToUnixTimeMilliseconds());
         return new ReplayOptions
         {
             From = DataEnd.AddDays(-Days),

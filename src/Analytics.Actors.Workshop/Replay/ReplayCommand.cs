@@ -62,7 +62,7 @@ internal static class ReplayCommand
         if (request.PushHours is < 1 or > 24 || 24 % request.PushHours != 0)
             throw new BadArgumentsException($"--push-hours {request.PushHours}: must be a divisor of 24.");
         using var target = await find().ConfigureAwait(false);
-        var localNow = DateTime.UnixEpoch.AddMilliseconds(target.Pipeline.TimeZone.ToLocalMs(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
+        var localNow = target.Pipeline.TimeZone.ToLocalTime(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         var options = new ReplayOptions
         {
             HoursBetweenPushes = request.PushHours,

@@ -44,7 +44,7 @@ internal static class ReportFormat
     public static string Utc(long timeMs) => Local(timeMs, LocalClock.Utc, "yyyy-MM-dd'T'HH:mm:ss.FFF'Z'");
 
     public static string Local(long timeMs, LocalClock zone, string format = "yyyy-MM-dd HH:mm") =>
-        DateTime.UnixEpoch.AddTicks(zone.ToLocalMs(timeMs) * TimeSpan.TicksPerMillisecond).ToString(format, CultureInfo.InvariantCulture);
+        zone.ToLocalTime(timeMs).ToString(format, CultureInfo.InvariantCulture);
 
     public static string Period(FleetReport report) => $"{Local(report.FromMs, report.Zone)} to {Local(report.ToMs, report.Zone)} ({report.Zone.Text})";
 }

@@ -208,7 +208,7 @@ internal sealed class SimulatedStation
         return Math.Round(PvKw * (direct + diffuse) / 1000 * (0.85 + 0.1 * Noise.At(seed, (ulong)hour)), 1);
     }
 
-    public DateTime LocalTime(long nowMs) => DateTime.UnixEpoch.AddMilliseconds(timeZone.ToLocalMs(nowMs));
+    public DateTime LocalTime(long nowMs) => timeZone.ToLocalTime(nowMs);
 }
 
 /// <summary>Deterministic noise, computed as a hash of a seed and a key.</summary>

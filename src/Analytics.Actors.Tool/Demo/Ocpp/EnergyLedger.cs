@@ -79,7 +79,7 @@ internal sealed class EnergyLedger(long startMs, LocalClock timeZone)
     }
 
     private EnergyDifference Difference(GunHour key, double? charged, double? input) => new(key.Charger, key.Gun,
-        DateTime.UnixEpoch.AddMilliseconds(timeZone.ToLocalMs(key.StartMs)).ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture), charged, input);
+        timeZone.ToLocalTime(key.StartMs).ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture), charged, input);
 
     private IEnumerable<long> Hours(long fromMs, long toMs)
     {
