@@ -41,12 +41,22 @@ public sealed class SuggestWriteTests : IDisposable
         (await File.ReadAllTextAsync(Pipeline)).ShouldBe(Text);
     }
 
-    private async Task SuggestAsync()
+    [Fact]
+    public async Task A_missing_folder_of_the_pipeline_is_named()
+    {
+        var missing = Path.Combine(folder.FullName, "missing");
+        (await Should.ThrowAsync<BadArgumentsException>(() => SuggestAsync(Path.Combine(missing, "pipeline.json"))))
+            .Message.ShouldContain($"the folder {missing} does not exist");
+    }
+
+    private Task SuggestAsync() => SuggestAsync(Pipeline);
+
+    private async Task SuggestAsync(string pipeline)
     {
         var records = Path.Combine(folder.FullName, "frames.jsonl");
         await File.WriteAllTextAsync(records, """{"topic":"FRAMES","timestamp":1762243201000,"key":"CP1","value":[2,"m1","Heartbeat",{}]}""");
         using var output = new StringWriter();
-        await new SuggestCommand().Command().Parse([records, "--write", Pipeline, "--pipeline", PipelineFiles.Default])
+        await new SuggestCommand().Command().Parse([records, "--write", pipeline, "--pipeline", PipelineFiles.Default])
             .InvokeAsync(new() { Output = output, EnableDefaultExceptionHandler = false });
     }
 }

@@ -19,6 +19,8 @@ internal sealed class SuggestedPipeline
     public SuggestedPipeline(string file)
     {
         this.file = file;
+        if (Path.GetDirectoryName(Path.GetFullPath(file)) is { } folder && !Directory.Exists(folder))
+            throw new BadArgumentsException($"Cannot write {file}, because the folder {folder} does not exist. Create the folder first.");
         text = File.Exists(file) ? InputFiles.Json(file) : "{\n  \"topics\": {},\n  \"modules\": {}\n}\n";
         // A file without topics is not a valid pipeline, so it is read as plain JSON.
         root = Parse(text) ?? [];
