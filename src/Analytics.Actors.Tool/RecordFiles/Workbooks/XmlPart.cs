@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.IO.Compression;
+using System.IO.Hashing;
 using System.Text;
 using System.Text.RegularExpressions;
 using System.Xml;
@@ -105,17 +106,18 @@ internal sealed partial class XmlPart : IDisposable
     {
         using var content = entry.Open();
         var buffer = new byte[ChunkBytes];
-        var checksum = 0U;
+        // ZipArchive does not verify the checksum, so a damaged digit would become a wrong number.
+        var checksum = new Crc32();
         while (content.Read(buffer) is > 0 and var count)
         {
             cancellation.ThrowIfCancellationRequested();
             nodeBytes += count;
             if (nodeBytes > NodeBytesMax) throw TooLong();
-            checksum = ZipChecksum.Append(checksum, buffer.AsSpan(0, count));
+            checksum.Append(buffer.AsSpan(0, count));
             yield return count == buffer.Length ? buffer : buffer[..count];
         }
 
-        if (checksum != entry.Crc32) throw new InvalidDataException($"wrong checksum of {part}");
+        if (checksum.GetCurrentHashAsUInt32() != entry.Crc32) throw new InvalidDataException($"wrong checksum of {part}");
     }
 
     private BadArgumentsException TooLong() =>
