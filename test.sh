@@ -38,12 +38,12 @@ python3 -c 'import numpy' 2>/dev/null || /usr/bin/python3 -c 'import numpy' 2>/d
   || echo "The NumPy tests will be skipped." >&2
 # The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
 [ "$tier" != full ] || /usr/bin/python3 -c 'import sklearn' 2>/dev/null || install_packages python3-sklearn
-[ "$tier" != full ] || /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
+[ "$tier" != full ] || require_venv
 [ "$tier" != full ] || [ -x /usr/sbin/pgbouncer ] || require_command pgbouncer pgbouncer
 
 # Each step leaves its output, its exit code and its test results in this folder. tests/summarize.py reads them.
 results=$(mktemp -d)
-trap 'kill $(jobs -p) 2>/dev/null; rm -rf "$results"' EXIT
+trap 'for job in $(jobs -p); do kill -- "-$job" 2>/dev/null; done; rm -rf "$results"' EXIT
 
 step() { # step ID TITLE COMMAND...
   local id=$1 title=$2 started=$SECONDS
@@ -63,8 +63,11 @@ finish() {
 }
 
 side_by_side() { # side_by_side BACKGROUND FOREGROUND: runs two functions, and prints the output of the first one afterwards
-  "$1" >"$results/$1.output" 2>&1 &
+  # Job control gives the background function its own process group, so that an interrupted run can stop all its processes.
+  set -m
+  "$1" </dev/null >"$results/$1.output" 2>&1 &
   local background=$!
+  set +m
   "$2"
   wait "$background"
   cat "$results/$1.output"
@@ -78,11 +81,7 @@ run_tests() { step "tests-$1" "$1 tests" test_project "$@"; }
 unit_tests() { run_tests unit Analytics.Actors.Tests; }
 integration_tests() { run_tests integration Analytics.Actors.Integration; }
 
-# With tiered compilation, the compiler spends most of a build in instrumented code. A large gen0 budget keeps its garbage collections rare.
-build() {
-  step build "build" env DOTNET_TieredCompilation=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x10000000 \
-    dotnet build Analytics.Actors.sln -c Release --nologo -v quiet "$@" || finish
-}
+build() { step build "build" dotnet_build Analytics.Actors.sln "$@" || finish; }
 
 # Tests that start the program as a process then use the self-contained build that users install.
 publish() { step publish "self-contained build" deploy/scripts/build.sh && export ANALYTICS_TEST_PROGRAM=$root/.run/build/analytics; }

@@ -24,7 +24,7 @@ fi
 # shellcheck source=deploy/checks.sh
 . "$root/deploy/checks.sh"
 require_dotnet
-/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
+require_venv
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

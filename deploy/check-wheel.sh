@@ -21,7 +21,7 @@ esac
 . "$root/deploy/scripts/requirements.sh"
 # shellcheck source=deploy/checks.sh
 . "$root/deploy/checks.sh"
-/usr/bin/python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
+require_venv
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

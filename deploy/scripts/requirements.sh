@@ -32,6 +32,17 @@ require_command() {
   command -v "$1" >/dev/null 2>&1 || fail_missing "the command $1 (Debian package $2)."
 }
 
+# Debian ships the part of Python that creates virtual environments as a separate package.
+require_venv() {
+  /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || install_packages python3-venv
+}
+
+# dotnet_build ARGUMENT...: with tiered compilation, the compiler spends most of a build in instrumented code. A large gen0 budget keeps its
+# garbage collections rare.
+dotnet_build() {
+  DOTNET_TieredCompilation=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x10000000 dotnet build -c Release --nologo -v quiet "$@"
+}
+
 install_packages() {
   echo "Installing $*..." >&2
   apt_install "$@"
