@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Sources;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Checks invariant 7. Fetching from a source stops when all shards that read it are full. A shard stays within its limit of stations in memory, and
-/// is checkpointed after it changes. No call kills processes indefinitely.
+/// Checks the invariant <c>bounded-resources</c>. Fetching from a source stops when all shards that read it are full. A shard stays within
+/// its limit of stations in memory, and is checkpointed after it changes. No call kills processes indefinitely.
 /// </summary>
 internal sealed class BoundsChecker(Cluster cluster)
 {

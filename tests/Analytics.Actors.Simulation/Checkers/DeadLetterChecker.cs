@@ -5,7 +5,8 @@ using Analytics.Actors.Core.Checkpoints;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Checks invariant 6. Every unusable item becomes exactly one dead letter, and every other dead letter is explained by an injected fault.
+/// Checks the invariant <c>no-silent-loss</c>. Every unusable item becomes exactly one dead letter, and every other dead letter is
+/// explained by an injected fault.
 /// </summary>
 internal sealed class DeadLetterChecker(Cluster cluster, Workload workload)
 {

@@ -3,7 +3,8 @@ using Analytics.Actors.Core;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Checks invariant 1. Epochs only increase, each epoch has one owner, and only the latest owner commits, with consecutive checkpoint numbers.
+/// Checks the invariant <c>single-owner</c>. Epochs only increase, each epoch has one owner, and only the latest owner commits, with
+/// consecutive checkpoint numbers.
 /// </summary>
 internal sealed class FenceChecker
 {

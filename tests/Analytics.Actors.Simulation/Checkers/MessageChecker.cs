@@ -4,8 +4,8 @@ using Analytics.Actors.Core.Checkpoints;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Checks invariant 5 in the store. Messages between shards have increasing sequence numbers, and leave the outbox only after the receiver has
-/// committed them. <see cref="ShardModel"/> checks how the receivers process their contents.
+/// Checks the invariant <c>exactly-once-output</c> in the store. Messages between shards have increasing sequence numbers, and leave the
+/// outbox only after the receiver has committed them. <see cref="ShardModel"/> checks how the receivers process their contents.
 /// </summary>
 internal sealed class MessageChecker(Cluster cluster)
 {

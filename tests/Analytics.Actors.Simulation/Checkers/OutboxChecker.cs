@@ -6,9 +6,9 @@ using Analytics.Actors.Core.Records;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Checks invariant 4. Every output that a shard reports is in the same checkpoint, and reaches Kafka only after that checkpoint has committed. Per
-/// destination and origin, sequence numbers arrive without gaps and duplicates are identical. An entry is removed from the outbox only after
-/// delivery, and every delivered entry is removed eventually.
+/// Checks the invariant <c>exactly-once-output</c>. Every output that a shard reports is in the same checkpoint, and reaches Kafka only
+/// after that checkpoint has committed. Per destination and origin, sequence numbers arrive without gaps and duplicates are identical. An
+/// entry is removed from the outbox only after delivery, and every delivered entry is removed eventually.
 /// </summary>
 internal sealed class OutboxChecker(Cluster cluster)
 {

@@ -10,8 +10,9 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Checks invariant 5. Every batch that a station event names gets exactly one outcome from that station, computed from the event and from the
-/// results of upstream modules. Every announced batch ends once, and its upload contains exactly the reported outcomes.
+/// Checks the invariant <c>one-outcome</c>. Every batch that a station event names gets exactly one outcome from that station, computed
+/// from the event and from the results of upstream modules. Every announced batch ends once, and its upload contains exactly the reported
+/// outcomes.
 /// </summary>
 internal sealed class OutcomeChecker(Cluster cluster, Workload workload, IReadOnlyList<ShardModel> folds)
 {

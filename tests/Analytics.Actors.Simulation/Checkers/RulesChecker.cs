@@ -3,8 +3,9 @@ using Analytics.Actors.Core;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Checks invariant 4. Forwarded station events must have been split with the configuration version that the forwarding shard ran.
-/// <see cref="ShardModel"/> and <see cref="AppliedChecker"/> check that all other events follow the version that applies at their offset.
+/// Checks the invariant <c>events-once</c>. Forwarded station events must have been split with the configuration version that the
+/// forwarding shard ran. <see cref="ShardModel"/> and <see cref="AppliedChecker"/> check that all other events follow the version that
+/// applies at their offset.
 /// </summary>
 internal sealed class RulesChecker(Cluster cluster)
 {

@@ -16,8 +16,8 @@ internal readonly record struct ExpectedOutcome(string Module, string BatchId, s
 
 /// <summary>
 /// A reference model of one shard. It computes the expected state from the logs up to each committed position, and shares no logic with the
-/// production code. Each checkpoint is compared with the model: deduplication offsets, positions, and the applied station events in order (invariants
-/// 2 and 3).
+/// production code. Each checkpoint is compared with the model: deduplication offsets, positions, and the applied station events in order
+/// (the invariants <c>exactly-once-state</c> and <c>events-once</c>).
 /// </summary>
 /// <param name="shards">The number of shards.</param>
 internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int shards)

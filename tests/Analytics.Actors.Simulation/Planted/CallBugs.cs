@@ -10,7 +10,7 @@ internal static class CallBugs
     [
         LateOutcomeIntoWrongBatch,
         OutcomeOfEarlierEpoch,
-        () => new("last-attempt-not-alone", "5: the last attempt after process deaths runs alone")
+        () => new("last-attempt-not-alone", "crash-isolation: the last attempt after crashes runs alone")
         {
             // The nodes allow more deaths than the checkers know of, so they do not isolate the attempt.
             OnSettings = settings => settings with
@@ -21,16 +21,16 @@ internal static class CallBugs
                 },
             },
         },
-        () => new("late-call-releases-its-place", "5: a call past its time keeps its place until it returns")
+        () => new("late-call-releases-its-place", "one-outcome: a timed-out call blocks the next call until its code returns")
         {
             OnMessage = (_, message) => [message is CallReturned { Releases: false } returned ? returned with { Releases = true } : message],
         },
-        () => new("waiting-counts-as-work", "5: an answer is not too late because its call had to wait")
+        () => new("waiting-counts-as-work", "one-outcome: time in a queue does not count towards a call's timeout")
         {
             OnMessage = (_, message) => [message is CallReturned returned ? returned with { Outcome = returned.Outcome with { DurationMs = 60_000 } } : message],
         },
-        () => new("answers-swapped", "5: an answer goes to the station that was asked") { OnMessage = Swap() },
-        () => new("call-lost", "5: every trigger is answered")
+        () => new("answers-swapped", "one-outcome: an outcome goes to the station that made the call") { OnMessage = Swap() },
+        () => new("call-lost", "one-outcome: every trigger gets an outcome")
         {
             OnEffect = (_, effect) => effect is BeginCall { Call.Id.Trigger: var trigger } && trigger % 20 == 19 ? [] : [effect],
         },
@@ -41,7 +41,7 @@ internal static class CallBugs
     {
         var calls = new Dictionary<CallId, ModuleCall>();
         var late = new Dictionary<(string Station, string Module), ModuleCall>();
-        return new PlantedBug("late-answer-into-wrong-batch", "5: a late answer belongs to the batch that asked for it")
+        return new PlantedBug("late-answer-into-wrong-batch", "one-outcome: a late result never goes to the batch of another call")
         {
             OnEffect = (_, effect) =>
             {
@@ -65,7 +65,7 @@ internal static class CallBugs
     {
         var calls = new Dictionary<CallId, ModuleCall>();
         var currentCalls = new Dictionary<(string Process, string Station, string Module), CallId>();
-        return new PlantedBug("answer-of-earlier-epoch", "5: an answer comes back with its trigger, attempt and epoch")
+        return new PlantedBug("answer-of-earlier-epoch", "one-outcome: an outcome counts only for its own trigger, attempt and epoch")
         {
             OnEffect = (process, effect) =>
             {

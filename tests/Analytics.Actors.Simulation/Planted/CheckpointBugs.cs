@@ -12,22 +12,24 @@ internal static class CheckpointBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        InCheckpoint("marks-not-stored", "3: marks are stored with the state", checkpoint => checkpoint with { DedupOffsets = [] }),
-        InCheckpoint("mark-off-by-one", "3: a mark is the highest place seen, not the next",
+        InCheckpoint("marks-not-stored", "events-once: deduplication offsets are stored with the state",
+            checkpoint => checkpoint with { DedupOffsets = [] }),
+        InCheckpoint("mark-off-by-one", "events-once: a deduplication offset is the highest offset received, not the next offset",
             checkpoint =>
                 checkpoint with { DedupOffsets = checkpoint.DedupOffsets.Select(dedup => dedup with { Highest = dedup.Highest with { Offset = dedup.Highest.Offset + 1 } })
                     .ToList() }),
-        InCheckpoint("positions-ahead", "2: a position is that of the state it is stored with",
+        InCheckpoint("positions-ahead", "exactly-once-state: a stored position matches the stored state",
             checkpoint => checkpoint with { Positions = checkpoint.Positions.Select(position => position with { Next = position.Next + 1 }).ToList() }),
         PositionsStoredLate,
-        InRows("windows-not-stored", "2: state goes into the checkpoint with its positions", EntityKind.Window, _ => null),
-        InRows("globals-not-stored", "2: global data is state too", EntityKind.Global, _ => null),
-        InRows("batches-not-stored", "5: an open batch survives its owner", EntityKind.Batch, _ => null),
-        InRows("triggers-not-stored", "5: a trigger is recorded until its answer is", EntityKind.Station,
+        InRows("windows-not-stored", "exactly-once-state: windows are stored with the positions", EntityKind.Window, _ => null),
+        InRows("globals-not-stored", "exactly-once-state: global data is stored with the positions", EntityKind.Global, _ => null),
+        InRows("batches-not-stored", "one-outcome: an open batch survives a takeover", EntityKind.Batch, _ => null),
+        InRows("triggers-not-stored", "one-outcome: a trigger stays in the checkpoint until its outcome is stored", EntityKind.Station,
             row => row.Edit(StationState.Parser, state => state.Triggers.Clear())),
-        InRows("waiting-seconds-not-stored", "5: a batch that waits for a second of orders is owed an answer", EntityKind.Station,
+        InRows("waiting-seconds-not-stored", "one-outcome: a batch that waits for an open second gets an outcome", EntityKind.Station,
             row => row.Edit(StationState.Parser, state => state.Waiting.Clear())),
-        InRows("coalesced-debts-lost", "5: a call that covers several triggers answers every batch of theirs", EntityKind.Station,
+        InRows("coalesced-debts-lost", "one-outcome: a coalesced call gives an outcome to the batches of all its triggers",
+            EntityKind.Station,
             row => row.Edit(StationState.Parser, state =>
         {
             foreach (var trigger in state.Triggers)
@@ -35,17 +37,19 @@ internal static class CheckpointBugs
                 while (trigger.Batches.Count > 1) trigger.Batches.RemoveAt(0);
             }
         })),
-        InRows("attempts-not-counted", "5: attempts are in the checkpoint, so that a deadly call ends", EntityKind.Station,
+        InRows("attempts-not-counted", "crash-isolation: attempts are stored, so a call that crashes the process eventually fails",
+            EntityKind.Station,
             row => row.Edit(StationState.Parser, state =>
         {
             foreach (var trigger in state.Triggers) trigger.Attempts = trigger.Failures = 0;
         })),
-        InRows("deadline-not-stored", "timers: a batch's deadline survives its owner", EntityKind.Batch,
+        InRows("deadline-not-stored", "exactly-once-state: a batch's deadline survives a takeover", EntityKind.Batch,
             row => row.Edit(BatchState.Parser, state => state.DeadlineMs = 0)),
-        InRows("answers-of-batch-not-stored", "5: what a batch was answered is its state", EntityKind.Batch,
+        InRows("answers-of-batch-not-stored", "one-outcome: a batch stores the outcomes that it has received", EntityKind.Batch,
             row => row.Edit(BatchState.Parser, state => state.Outcomes.Clear())),
-        InCheckpoint("release-flag-always-set", "5: after a crash the next owner is careful", checkpoint => checkpoint with { Release = true }),
-        InCheckpoint("sequences-not-stored", "4: sequences are contiguous over owners",
+        InCheckpoint("release-flag-always-set", "crash-isolation: only a graceful release lets the next owner skip write-ahead attempts",
+            checkpoint => checkpoint with { Release = true }),
+        InCheckpoint("sequences-not-stored", "exactly-once-output: sequence numbers continue after a takeover",
             checkpoint => checkpoint with { ShardState = WithoutDestinations(checkpoint.ShardState) }),
     ];
 
@@ -53,7 +57,7 @@ internal static class CheckpointBugs
     private static PlantedBug PositionsStoredLate()
     {
         var before = new Dictionary<(string, ShardId, Epoch), IReadOnlyList<PartitionPosition>>();
-        return new PlantedBug("positions-stored-late", "2: positions are stored in the transaction of the state")
+        return new PlantedBug("positions-stored-late", "exactly-once-state: positions commit in the same transaction as the state")
         {
             OnEffect = (process, effect) => [effect is Commit commit
                 ? new Commit(commit.Checkpoints.Select(checkpoint =>

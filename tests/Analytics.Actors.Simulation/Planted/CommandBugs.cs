@@ -13,9 +13,9 @@ internal static class CommandBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        InRows("pause-not-stored", "steering: a paused station stays paused whoever owns it", EntityKind.Station,
+        InRows("pause-not-stored", "commands-once: a paused station stays paused after a takeover", EntityKind.Station,
             row => row.Edit(StationState.Parser, state => state.Paused = false)),
-        InCheckpoint("forgotten-windows-stay", "steering: of a forgotten station nothing is left",
+        InCheckpoint("forgotten-windows-stay", "commands-once: forget deletes all rows of a station",
             checkpoint => checkpoint with { Entities = checkpoint.Entities.Where(row => row.Kind != EntityKind.Window || row.State is not null).ToList() }),
         DoneTooEarly,
         ExecutedAgain,
@@ -25,7 +25,7 @@ internal static class CommandBugs
     private static PlantedBug DoneTooEarly()
     {
         StationCommandIssued? command = null;
-        return new PlantedBug("order-done-too-early", "steering: the order's effect is in a checkpoint before the operator hears of it")
+        return new PlantedBug("order-done-too-early", "commands-once: a command is confirmed only after its effect has committed")
         {
             OnMessage = (_, message) =>
             {
@@ -45,7 +45,7 @@ internal static class CommandBugs
     private static PlantedBug ExecutedAgain()
     {
         var last = new Dictionary<ShardId, StationCommandIssued>();
-        return new PlantedBug("order-carried-out-again", "steering: an order is void in another epoch")
+        return new PlantedBug("order-carried-out-again", "commands-once: a command is valid only in its own epoch")
         {
             OnMessage = (_, message) =>
             {

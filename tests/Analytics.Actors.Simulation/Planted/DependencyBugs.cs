@@ -9,18 +9,18 @@ internal static class DependencyBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        InModule("dependent-not-waiting", "5: a module is called after those that it depends on", Workload.Third,
+        InModule("dependent-not-waiting", "one-outcome: a module is called after its dependencies", Workload.Third,
             module => module with { NotAwaited = [Workload.SecondOutput] }),
-        InModule("dependent-not-called", "5: an output calls the modules that depend on it", Workload.Second,
+        InModule("dependent-not-called", "one-outcome: a module's result triggers the modules that depend on it", Workload.Second,
             module => module with { TriggerTopics = [Workload.Orders] }),
-        InModule("dependent-alone", "5: all results of a record are gathered under its id", Workload.Second,
+        InModule("dependent-alone", "one-outcome: the results of a dependent module go to the record's batch", Workload.Second,
             module => module with { Batch = module.Batch with { Kind = BatchKind.None } }),
-        PlantedBugs.InRows("awaited-forgotten", "5: a call that waits for an output does so for every owner", EntityKind.Station, row =>
+        PlantedBugs.InRows("awaited-forgotten", "one-outcome: a call still waits for its dependencies after a takeover", EntityKind.Station, row =>
             row.Edit(StationState.Parser, station =>
             {
                 foreach (var trigger in station.Triggers) trigger.Awaits.Clear();
             })),
-        PlantedBugs.InRows("output-not-kept", "2: what a module made of a record stays in its station", EntityKind.Window, row =>
+        PlantedBugs.InRows("output-not-kept", "exactly-once-state: a station stores the results that its dependent modules read", EntityKind.Window, row =>
             row.Key.EndsWith(Workload.FirstOutput, StringComparison.Ordinal) ? null : row),
     ];
 

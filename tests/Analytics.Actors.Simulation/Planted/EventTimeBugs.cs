@@ -11,26 +11,31 @@ internal static class EventTimeBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        InWindows("window-over-not-stored", "windows: one that was called for never opens again", state => state.ClearOverUntilMs()),
-        InWindows("gathered-entries-not-stored", "windows: entries wait for the end of theirs whoever owns the station", state => state.Spans.Clear()),
-        InSpans("last-entry-not-stored", "windows: the module gets exactly the entries", span => Change(span, entries =>
+        InWindows("window-over-not-stored", "complete-windows: a closed window never opens again", state => state.ClearOverUntilMs()),
+        InWindows("gathered-entries-not-stored", "complete-windows: the entries of an open window survive a takeover",
+            state => state.Spans.Clear()),
+        InSpans("last-entry-not-stored", "complete-windows: a call receives all entries of its window", span => Change(span, entries =>
         {
             if (entries.Count > 1) entries.RemoveAt(entries.Count - 1);
         })),
-        InSpans("correction-not-stored", "windows: what comes late is corrected whoever owns the station", span => span.CorrectionDueMs = 0),
-        InSpans("revision-not-stored", "windows: a corrected result has the next revision", span => span.Revision = 0),
-        InSpans("corrected-with-late-entries-alone", "windows: the module is called again with all entries", span => Change(span, entries =>
+        InSpans("correction-not-stored", "complete-windows: a pending correction survives a takeover", span => span.CorrectionDueMs = 0),
+        InSpans("revision-not-stored", "complete-windows: a corrected result has the next revision", span => span.Revision = 0),
+        InSpans("corrected-with-late-entries-alone", "complete-windows: a correction receives all entries of its window", span => Change(span, entries =>
         {
             if (span.OverMs > 0 && span.CorrectionDueMs == 0) entries.Clear();
         })),
-        InRows("window-of-call-not-stored", "windows: a result says which one it is of", EntityKind.Station, row => row.Edit(StationState.Parser, state =>
+        InRows("window-of-call-not-stored", "complete-windows: a result names the revision of its window",
+            EntityKind.Station, row => row.Edit(StationState.Parser, state =>
         {
             foreach (var trigger in state.Triggers) trigger.SpanRevision = 0;
         })),
-        InModules("lateness-not-waited-for", "windows: what comes within the lateness is in time", span => span with { LatenessMs = 0 }),
-        () => new("silence-without-reading", "windows: a station is silent where it has sent nothing, not where nobody has read it") { SeesNoEnds = true },
-        InModules("late-entries-not-corrected", "windows: what comes late is corrected where that is asked for", span => span with { CorrectionMs = null }),
-        InModules("window-too-long", "windows: they have the length that is asked for", span => span with { LengthMs = span.LengthMs * 2 }),
+        InModules("lateness-not-waited-for", "complete-windows: an entry within the allowed lateness is not late",
+            span => span with { LatenessMs = 0 }),
+        () => new("silence-without-reading", "complete-windows: a station with unread records is not idle") { SeesNoEnds = true },
+        InModules("late-entries-not-corrected", "complete-windows: a late entry causes a correction if corrections are enabled",
+            span => span with { CorrectionMs = null }),
+        InModules("window-too-long", "complete-windows: a window has the configured length",
+            span => span with { LengthMs = span.LengthMs * 2 }),
     ];
 
     private static Func<PlantedBug> InWindows(string name, string breaks, Action<SpansState> change) =>

@@ -8,28 +8,31 @@ internal static class ExecutorBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        () => new("delivered-run-never-released", "7: a run is released after its last use")
+        () => new("delivered-run-never-released", "bounded-resources: a run is released after its last use")
         {
             OnHubEffects = effects =>
             {
                 foreach (var deliver in effects.OfType<DeliverRun>()) deliver.Run.Retain();
             },
         },
-        () => new("hub-never-pauses", "7: the hub stops fetching when no reader has room")
+        () => new("hub-never-pauses", "bounded-resources: the hub stops fetching when no reader has capacity")
         {
             OnHubEffects = effects => effects.RemoveAll(effect => effect is PauseSource { Pause: true }),
             // This workload has enough records per partition to keep a shard full.
             Workload = WorkloadKind.Forecasts,
         },
         FetchesTwice,
-        () => new("turn-never-ends", "7: a shard's turn ends when its budget is spent") { MeasuresNoWork = true },
-        () => new("isolation-per-executor", "5: the last attempt after crashes runs alone in its process") { IsolatesPerExecutor = true },
+        () => new("turn-never-ends", "timely-results: a shard's turn ends when its budget is spent") { MeasuresNoWork = true },
+        () => new("isolation-per-executor", "crash-isolation: the last attempt after crashes runs alone in its process")
+        {
+            IsolatesPerExecutor = true,
+        },
     ];
 
     private static PlantedBug FetchesTwice()
     {
         HashSet<(SimulatedProcess Process, TopicPartition Partition, long To)> repeated = [];
-        return new PlantedBug("run-fetched-twice", "fetching: a calm node fetches each record once")
+        return new PlantedBug("run-fetched-twice", "bounded-resources: without faults, a node fetches each record once")
         {
             OnHubMessage = (process, message) =>
             {

@@ -14,25 +14,27 @@ internal static class ForecastBugs
 
     private static IEnumerable<Func<PlantedBug>> Bugs =>
     [
-        InLedgers("forecast-stored-twice", "scores: a forecast value is scored at most once", ledger =>
+        InLedgers("forecast-stored-twice", "scored-once: a forecast value is scored at most once", ledger =>
         {
             if (ledger.Forecasts.Count > 0) ledger.Forecasts.Insert(0, ledger.Forecasts[0].Clone());
         }),
-        InLedgers("forecasts-not-stored", "scores: a forecast waits for its actual values on any owner", ledger => ledger.Forecasts.Clear()),
-        InLedgers("actual-values-not-stored", "scores: the duration of a call does not matter", ledger =>
+        InLedgers("forecasts-not-stored", "scored-once: a pending forecast survives a takeover", ledger => ledger.Forecasts.Clear()),
+        InLedgers("actual-values-not-stored", "scored-once: the scores do not depend on the duration of a call", ledger =>
         {
             ledger.ActualPeriods.Clear();
             ledger.ActualValues.Clear();
         }),
-        InRows("measured-input-not-stored", "scores: the result of a restored call is scored", EntityKind.Station, row => row.Edit(StationState.Parser, state =>
+        InRows("measured-input-not-stored", "scored-once: the result of a restored call is scored",
+            EntityKind.Station, row => row.Edit(StationState.Parser, state =>
         {
             foreach (var topic in state.Triggers.SelectMany(trigger => trigger.Topics)) topic.Measured = null;
         })),
-        InRows("forecast-start-shifted", "5: an upload names the start of each forecast", EntityKind.Station, row => row.Edit(StationState.Parser, state =>
+        InRows("forecast-start-shifted", "exactly-once-state: a restored call keeps the start of its forecast",
+            EntityKind.Station, row => row.Edit(StationState.Parser, state =>
         {
             foreach (var topic in state.Triggers.SelectMany(trigger => trigger.Topics)) topic.Measured?.NextStartMs += ForecastWorkload.PeriodMs;
         })),
-        InCheckpoint("shard-scores-not-stored", "scores: a shard's totals commit with its ledgers", checkpoint =>
+        InCheckpoint("shard-scores-not-stored", "scored-once: a shard's totals commit with its ledgers", checkpoint =>
         {
             var state = ShardState.Parser.ParseFrom(checkpoint.ShardState);
             state.Scores.Clear();

@@ -13,14 +13,14 @@ internal static class KeyedBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        () => InOutbox("misplaced-dropped", "3: what lies in the wrong partition is sent to the right shard", MessageChannel.Events, value =>
+        () => InOutbox("misplaced-dropped", "events-once: an event in the wrong partition is forwarded to its station's shard", MessageChannel.Events, value =>
         {
             var envelope = EventsEnvelope.Parser.ParseFrom(value);
             // One in five.
             foreach (var record in envelope.Records.Where(record => record.Offset % 5 == 4).ToList()) envelope.Records.Remove(record);
             return envelope;
         }),
-        () => InOutbox("misplaced-sent-twice", "3: a part is sent under one place", MessageChannel.Events, value =>
+        () => InOutbox("misplaced-sent-twice", "events-once: an event is forwarded with only one position", MessageChannel.Events, value =>
         {
             var envelope = EventsEnvelope.Parser.ParseFrom(value);
             // Skip records that a new owner resends, because they were already changed.
@@ -33,7 +33,7 @@ internal static class KeyedBugs
 
             return envelope;
         }),
-        () => InOutbox("manifest-sent-twice", "5: a batch is announced once", MessageChannel.Batches, value =>
+        () => InOutbox("manifest-sent-twice", "one-outcome: a batch is announced once", MessageChannel.Batches, value =>
         {
             var envelope = BatchEnvelope.Parser.ParseFrom(value);
             foreach (var manifest in envelope.Manifests.Where(_ => envelope.Manifests.All(other => other.Index == 0)).ToList())
@@ -45,7 +45,7 @@ internal static class KeyedBugs
 
             return envelope;
         }),
-        () => InOutbox("keyed-manifest-not-sent", "5: every batch is announced", MessageChannel.Batches, value =>
+        () => InOutbox("keyed-manifest-not-sent", "one-outcome: every batch is announced", MessageChannel.Batches, value =>
         {
             var envelope = BatchEnvelope.Parser.ParseFrom(value);
             if (envelope.Manifests.Count > 0 && envelope.Manifests[0].Offset % 5 == 4) envelope.Manifests.RemoveAt(0);
@@ -86,7 +86,7 @@ internal static class KeyedBugs
     private static PlantedBug MisplacedAppliedHere()
     {
         var shards = 0;
-        var bug = InRecords("misplaced-applied-here", "3: a part is applied by the shard of its station", (partition, record) =>
+        var bug = InRecords("misplaced-applied-here", "events-once: only the shard of its station applies an event", (partition, record) =>
         {
             if (partition.Topic != Workload.Meters) return record.Value.ToArray();
             var text = System.Text.Encoding.UTF8.GetString(record.Value.Span);

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Simulation;
 /// <summary>Planted bugs that only delay results. They run with the liveness workload.</summary>
 internal static class LivenessBugs
 {
-    private const string KeepsIdleTime = "liveness: a takeover does not restart an idle timer";
+    private const string KeepsIdleTime = "timely-results: a takeover does not restart an idle timer";
 
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
         [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { Workload = WorkloadKind.Liveness }))];
@@ -17,7 +17,7 @@ internal static class LivenessBugs
     [
         WaitsForUnreadOutput("window-waits-for-unread-output", LivenessWorkload.MeterOutput),
         WaitsForUnreadOutput("grid-waits-for-unread-output", LivenessWorkload.LevelOutput),
-        () => new("backlog-keeps-its-turn", "liveness: a backlog does not starve other topics")
+        () => new("backlog-keeps-its-turn", "timely-results: a backlog does not starve other topics")
         {
             OnExecutorLimits = limits => limits with { TurnShare = double.PositiveInfinity },
         },
@@ -27,7 +27,7 @@ internal static class LivenessBugs
 
     // The shards expect a position in the output topic, but no host opens it.
     private static Func<PlantedBug> WaitsForUnreadOutput(string name, string output) => () =>
-        new(name, "liveness: an idle timer waits only for topics that the shard reads")
+        new(name, "timely-results: an idle timer waits only for topics that the shard reads")
         {
             OnSettings = settings => settings with
             {

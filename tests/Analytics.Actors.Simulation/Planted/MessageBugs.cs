@@ -11,10 +11,11 @@ internal static class MessageBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        () => InReceived("taken-behind-a-missing-one", "5: a shard takes only the next message of a lane", (_, entry) => entry.After = 0),
+        () => InReceived("taken-behind-a-missing-one", "exactly-once-output: a shard accepts the messages of a channel in order",
+            (_, entry) => entry.After = 0),
         TakenTwice,
         SentOnce,
-        () => new("acknowledged-before-the-commit", "5: a message is acknowledged when what came of it has committed")
+        () => new("acknowledged-before-the-commit", "exactly-once-output: a message is acknowledged only after its effects have committed")
         {
             OnMessage = (process, message) =>
             {
@@ -29,11 +30,12 @@ internal static class MessageBugs
                 return [message];
             },
         },
-        () => PlantedBugs.InCheckpoint("message-mark-not-stored", "5: what has been taken is remembered", checkpoint => checkpoint with
+        () => PlantedBugs.InCheckpoint("message-mark-not-stored", "exactly-once-output: a receiver stores the deduplication offset of each channel",
+            checkpoint => checkpoint with
         {
             DedupOffsets = [.. checkpoint.DedupOffsets.Where(mark => !mark.Source.StartsWith("o|" + MessageChannel.Batches, StringComparison.Ordinal))],
         })(),
-        () => new("told-before-the-commit", "6: nothing leaves before the checkpoint that recorded it has committed")
+        () => new("told-before-the-commit", "exactly-once-output: a message is sent only after its checkpoint has committed")
         {
             OnEffect = (process, effect) =>
             {
@@ -73,7 +75,7 @@ internal static class MessageBugs
     private static PlantedBug TakenTwice()
     {
         var seen = new HashSet<(int, int, string, long)>();
-        return InReceived("repeated-message-taken", "5: a message that has come before is dropped", (message, entry) =>
+        return InReceived("repeated-message-taken", "exactly-once-output: a receiver drops a duplicate message", (message, entry) =>
         {
             if (!seen.Add((message.From, message.To, entry.Channel, entry.Sequence))
                 && entry.Channel.StartsWith(MessageChannel.Batches, StringComparison.Ordinal))
@@ -84,7 +86,7 @@ internal static class MessageBugs
     private static PlantedBug SentOnce()
     {
         var sent = new HashSet<(int, string, int, long)>();
-        return new PlantedBug("message-sent-once", "5: a message is sent again until it is acknowledged")
+        return new PlantedBug("message-sent-once", "exactly-once-output: a message is resent until it is acknowledged")
         {
             OnEffect = (_, effect) =>
             {

@@ -11,23 +11,37 @@ internal static class OutboxBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        InCheckpoint("outbox-not-stored", "4: an entry is in the checkpoint of what made it", checkpoint => checkpoint with { OutboxAdded = [] }),
+        InCheckpoint("outbox-not-stored", "exactly-once-output: an output is stored with the state that produced it",
+            checkpoint => checkpoint with { OutboxAdded = [] }),
         ReleasedEarly,
-        InCheckpoint("outbox-removed-too-far", "4: only what was acknowledged is removed", checkpoint => checkpoint with
+        InCheckpoint("outbox-removed-too-far", "exactly-once-output: only acknowledged outputs leave the outbox", checkpoint => checkpoint with
         {
             OutboxRemoved = checkpoint.OutboxRemoved.Select(removed => removed with { UpToSequence = removed.UpToSequence + 1 }).ToList(),
         }),
-        InCheckpoint("outbox-never-removed", "7: what was acknowledged goes", checkpoint => checkpoint with { OutboxRemoved = [] }),
-        () => new("outputs-without-waiting", "4: the first entry to a destination goes alone, and none behind a missing one") { SendsWithoutWaiting = true },
-        () => new("producer-never-forgotten", "4: after a long pause an entry goes alone again") { ForgetsNoProducer = true },
-        () => new("goes-on-behind-refused", "4: what is behind a refused entry waits until that is a committed dead letter") { SendsAfterRefused = true },
-        () => new("refused-output-forgotten", "6: what a broker refuses is a dead letter")
+        InCheckpoint("outbox-never-removed", "bounded-resources: acknowledged outputs leave the outbox",
+            checkpoint => checkpoint with { OutboxRemoved = [] }),
+        () => new("outputs-without-waiting", "exactly-once-output: no output overtakes an earlier output to its partition")
+        {
+            SendsWithoutWaiting = true,
+        },
+        () => new("producer-never-forgotten", "exactly-once-output: after a long pause, the first output is sent alone")
+        {
+            ForgetsNoProducer = true,
+        },
+        () => new("goes-on-behind-refused", "exactly-once-output: outputs wait until the dead letter of a rejected output has committed")
+        {
+            SendsAfterRefused = true,
+        },
+        () => new("refused-output-forgotten", "no-silent-loss: an output that the broker rejects becomes a dead letter")
         {
             OnMessage = (_, message) =>
                 [message is OutputRefused refused ? new OutputsSent(refused.Shard, refused.Epoch, refused.Destination, refused.Sequence) : message],
         },
-        () => new("next-output-after-failure", "4: a failed entry stays in its place") { SendsNextAfterFailure = true },
-        () => new("acknowledged-when-sent", "4: an entry is removed when the broker has it")
+        () => new("next-output-after-failure", "exactly-once-output: a failed output is retried before later outputs")
+        {
+            SendsNextAfterFailure = true,
+        },
+        () => new("acknowledged-when-sent", "exactly-once-output: an output is removed only after the broker has acknowledged it")
         {
             OnEffect = (process, effect) =>
             {
@@ -40,7 +54,7 @@ internal static class OutboxBugs
                 return [effect];
             },
         },
-        InCheckpoint("origin-without-partition", "4: sequences are counted per partition, so the origin names it", checkpoint => checkpoint with
+        InCheckpoint("origin-without-partition", "exactly-once-output: the origin names the partition of its sequence number", checkpoint => checkpoint with
         {
             OutboxAdded = checkpoint.OutboxAdded.Select(entry => entry with { Headers = entry.Headers.Select(WithoutPartition).ToList() }).ToList(),
         }),
@@ -55,7 +69,7 @@ internal static class OutboxBugs
     private static PlantedBug ReleasedEarly()
     {
         var sent = new HashSet<(ShardId, Epoch, TopicPartition, long)>();
-        return new PlantedBug("outbox-released-early", "4: nothing leaves before the checkpoint that holds it has committed")
+        return new PlantedBug("outbox-released-early", "exactly-once-output: an output is sent only after its checkpoint has committed")
         {
             OnEffect = (_, effect) =>
             {

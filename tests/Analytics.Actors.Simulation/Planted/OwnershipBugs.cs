@@ -10,26 +10,37 @@ internal static class OwnershipBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        () => new("commit-without-fence", "1: a checkpoint commits only in its epoch, after its predecessor") { StoreWithoutFence = true },
-        () => new("takeover-reads-before-it-raises", "1: raise the epoch, commit, then read") { ReadsBeforeRaising = true },
-        () => new("takeover-raises-nothing", "1: every takeover raises the epoch") { RaisesNoEpoch = true },
-        () => new("fence-ignored", "1: a fenced shard drops out of the commit")
+        () => new("commit-without-fence", "single-owner: a checkpoint commits only in its epoch, after its predecessor")
+        {
+            StoreWithoutFence = true,
+        },
+        () => new("takeover-reads-before-it-raises", "single-owner: a takeover raises the epoch before it reads any state")
+        {
+            ReadsBeforeRaising = true,
+        },
+        () => new("takeover-raises-nothing", "single-owner: every takeover raises the epoch") { RaisesNoEpoch = true },
+        () => new("fence-ignored", "single-owner: a fenced owner gives up its shard")
         {
             OnMessage = (_, message) => [message is CommitFinished finished ? AllCommitted(finished.Outcomes.Count) : message],
         },
-        () => Outcome("unknown-taken-as-committed", "1: an unknown outcome counts as loss of the shard", message => message is CommitUnknown),
-        () => Outcome("failed-taken-as-committed", "1: what was not committed is committed again", message => message is CommitFailed),
-        () => new("failed-commit-forgotten", "1: what was not committed is committed again")
+        () => Outcome("unknown-taken-as-committed", "single-owner: a commit with an unknown outcome causes a new takeover",
+            message => message is CommitUnknown),
+        () => Outcome("failed-taken-as-committed", "exactly-once-state: the changes of a failed commit are committed again",
+            message => message is CommitFailed),
+        () => new("failed-commit-forgotten", "timely-results: a failed commit is retried")
         {
             OnMessage = (_, message) => message is CommitFailed ? [] : [message],
         },
         FencedNeverReturns,
-        () => new("store-id-not-renewed", "4: a restored backup gets a store id of its own") { KeepsStoreId = true },
-        () => new("pause-ignored", "7: of a source whose shards are full no more is fetched")
+        () => new("store-id-not-renewed", "exactly-once-output: a restored backup gets a new store id") { KeepsStoreId = true },
+        () => new("pause-ignored", "bounded-resources: fetching pauses when all shards of a source are full")
         {
             OnEffect = (_, effect) => [PlantedBugs.ChangeReports(effect, report => report is ReadinessChanged ? null : report)],
         },
-        () => new("stations-never-passivated", "7: stations in memory are bounded") { OnSettings = settings => settings with { StationsMax = 10_000 } },
+        () => new("stations-never-passivated", "bounded-resources: the number of stations in memory has a limit")
+        {
+            OnSettings = settings => settings with { StationsMax = 10_000 },
+        },
     ];
 
     private static CommitFinished AllCommitted(int count) => new(Enumerable.Repeat(CheckpointOutcome.Committed, count).ToList());
@@ -41,7 +52,7 @@ internal static class OwnershipBugs
     private static PlantedBug FencedNeverReturns()
     {
         var fenced = new HashSet<(string, ShardId)>();
-        return new PlantedBug("fenced-owner-never-returns", "1: a fenced owner that Kafka still assigns takes over again")
+        return new PlantedBug("fenced-owner-never-returns", "timely-results: a fenced node takes over again if the shard is still assigned to it")
         {
             OnMessage = (process, message) =>
             {

@@ -12,31 +12,37 @@ internal static class RecoveryBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        InRecovered("marks-not-restored", "3: marks are read with the state", recovered => recovered with { DedupOffsets = [] }),
-        InRecovered("positions-not-restored", "2: recovery reads from the stored positions", recovered => recovered with { Positions = [] }),
-        InRecovered("outbox-not-restored", "4: what was not acknowledged is sent again", recovered => recovered with { Outbox = [] }),
-        InRecovered("global-data-not-restored", "2: global data reaches calls after a takeover",
+        InRecovered("marks-not-restored", "events-once: a takeover restores the deduplication offsets",
+            recovered => recovered with { DedupOffsets = [] }),
+        InRecovered("positions-not-restored", "exactly-once-state: a takeover restores the positions",
+            recovered => recovered with { Positions = [] }),
+        InRecovered("outbox-not-restored", "exactly-once-output: the next owner resends unacknowledged outputs",
+            recovered => recovered with { Outbox = [] }),
+        InRecovered("global-data-not-restored", "exactly-once-state: a takeover restores the global data",
             recovered => recovered with { Entities = Change(recovered.Entities, EntityKind.Global, _ => null) }),
-        InRecovered("batches-not-restored", "5: every batch ends",
+        InRecovered("batches-not-restored", "one-outcome: a takeover restores the open batches",
             recovered => recovered with { Entities = Change(recovered.Entities, EntityKind.Batch, _ => null) }),
-        InRecovered("care-not-taken", "5: after a crash a call begins when its attempt has committed", recovered => recovered with { ReleasedGracefully = true }),
-        InLoad("timer-lost-on-recovery", "timers: an interval survives its owner",
+        InRecovered("care-not-taken", "crash-isolation: after a crash, a call starts only after its attempt has committed",
+            recovered => recovered with { ReleasedGracefully = true }),
+        InLoad("timer-lost-on-recovery", "exactly-once-state: an interval timer survives a takeover",
             row => row.Kind == EntityKind.Station ? row.Edit(StationState.Parser, state => state.Intervals.Clear()) : row),
-        InLoad("triggers-not-recovered", "5: a trigger runs again until its answer is recorded",
+        InLoad("triggers-not-recovered", "one-outcome: a trigger runs again until its outcome is stored",
             row => row.Kind == EntityKind.Station ? row.Edit(StationState.Parser, state => state.Triggers.Clear()) : row),
-        InLoad("captured-input-not-recovered", "5: a trigger's input is what the windows held when it fired", row => row.Kind == EntityKind.Station
+        InLoad("captured-input-not-recovered", "exactly-once-state: a restored trigger keeps its captured input",
+            row => row.Kind == EntityKind.Station
             ? row.Edit(StationState.Parser, state =>
             {
                 foreach (var topic in state.Triggers.SelectMany(trigger => trigger.Topics)) topic.Superseded = false;
             })
             : row),
-        InLoad("station-taken-as-new", "2: a station that was passivated comes back with its windows", row => row.Kind == EntityKind.Window ? null : row),
-        () => new("owed-calls-not-searched", "5: a new owner looks for what is owed")
+        InLoad("station-taken-as-new", "exactly-once-state: a passivated station is loaded with its windows",
+            row => row.Kind == EntityKind.Window ? null : row),
+        () => new("owed-calls-not-searched", "one-outcome: a new owner scans the stations for pending calls")
         {
             OnMessage = (_, message) => [message is PageLoaded page ? page with { Rows = [] } : message],
         },
         StaleLoad,
-        () => new("tariff-of-the-restart", "5: a trigger's input is what the windows gave when it fired")
+        () => new("tariff-of-the-restart", "exactly-once-state: a restored trigger sees the tariff of its trigger time")
         {
             OnMessage = (process, message) => [message is StationsLoaded loaded
                 ? loaded with { Rows = Change(loaded.Rows, EntityKind.Station, row => row.Edit(StationState.Parser, state =>
@@ -45,14 +51,14 @@ internal static class RecoveryBugs
                 })) }
                 : message],
         },
-        InRecovered("announced-tariff-not-restored", "2: what is announced is part of the state", recovered => recovered with
+        InRecovered("announced-tariff-not-restored", "exactly-once-state: a takeover restores the announced tariffs", recovered => recovered with
         {
             Entities = Change(recovered.Entities, EntityKind.Global, row => row.Key != Workload.Tariffs ? row : row.Edit(WindowState.Parser, state =>
             {
                 if (state.Entries.Entries.Count > 1) state.Entries.Entries.RemoveAt(state.Entries.Entries.Count - 1);
             })),
         }),
-        () => new("reading-begins-too-late", "2: reading begins at the stored position")
+        () => new("reading-begins-too-late", "exactly-once-state: reading resumes at the stored position")
         {
             OnEffect = (_, effect) =>
                 [ChangeReports(effect, report => report is ReaderStarted { From: > 0 } started ? started with { From = started.From + 1 } : report)],
@@ -69,7 +75,7 @@ internal static class RecoveryBugs
     private static PlantedBug StaleLoad()
     {
         var first = new Dictionary<(string, ShardId, Epoch, EntityKind, string), EntityState>();
-        return new PlantedBug("stale-load", "2: a station comes back as it went")
+        return new PlantedBug("stale-load", "exactly-once-state: a passivated station is loaded with its latest state")
         {
             OnMessage = (process, message) =>
             {

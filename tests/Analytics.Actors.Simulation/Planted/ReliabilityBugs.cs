@@ -12,21 +12,25 @@ internal static class ReliabilityBugs
 
     private static IEnumerable<Func<PlantedBug>> Bugs =>
     [
-        () => new("offline-timer-ignores-lag", "16: a timer waits until the shard has read all partitions")
+        () => new("offline-timer-ignores-lag", "one-gun-state: a timer waits until the shard has read all partitions")
         {
             OnSettings = settings => settings with { ReportsLogEnds = false },
         },
-        InRows("source-activity-not-stored", "16: a silent source makes no charger offline, on any owner", EntityKind.Global, _ => null),
-        InRows("witnesses-not-stored", "16: the heartbeats of other chargers show that a source is silent", EntityKind.Global,
+        InRows("source-activity-not-stored", "one-gun-state: a silent source makes no charger offline, even after a takeover",
+            EntityKind.Global, _ => null),
+        InRows("witnesses-not-stored", "one-gun-state: the heartbeats of other chargers show that a source is silent", EntityKind.Global,
             row => row.Edit(SourceActivityState.Parser, state =>
             {
                 foreach (var partition in state.Partitions) partition.Witnesses.Clear();
             })),
-        InChargers("last-contact-not-stored", "16: a takeover makes no charger offline", state => state.LastMs = state.FirstMs),
-        InChargers("statuses-not-stored", "16: a gun returns to its status after a silence", state => Remove(state, ChargerEventKind.Status)),
-        InChargers("closed-silence-not-stored", "16: an offline queue turns its time into occupied", state => state.Silences.Clear()),
-        InChargers("transaction-not-stored", "16: an attempt counts once", state => Remove(state, ChargerEventKind.Transaction)),
-        () => new("silence-by-arrival-time", "16: silence is measured in record timestamps")
+        InChargers("last-contact-not-stored", "one-gun-state: a takeover makes no charger offline", state => state.LastMs = state.FirstMs),
+        InChargers("statuses-not-stored", "one-gun-state: a gun returns to its status after a silence",
+            state => Remove(state, ChargerEventKind.Status)),
+        InChargers("closed-silence-not-stored", "one-gun-state: a transaction that was queued offline counts as occupied time",
+            state => state.Silences.Clear()),
+        InChargers("transaction-not-stored", "one-gun-state: a charging attempt counts once",
+            state => Remove(state, ChargerEventKind.Transaction)),
+        () => new("silence-by-arrival-time", "one-gun-state: silence is measured in record timestamps")
         {
             OnSource = (process, record) => [record with { TimestampMs = process.ClockMs }],
         },

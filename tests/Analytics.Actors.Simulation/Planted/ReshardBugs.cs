@@ -10,16 +10,27 @@ internal static class ReshardBugs
 {
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        () => new("reshard-gives-origins-twice",
-            "6: a sequence is given once") { OnReshard = rows => new Rows(rows) { OnState = state => state.Destinations.Clear() } },
-        () => new("reshard-hears-old-messages",
-            "5: what was told before the number of shards changed is not heard again") { OnReshard = rows =>
-                new Rows(rows) { OnState = state => state.ReshardedSequence = 0 } },
-        () => new("reshard-anywhere", "2: shards that are behind the others read on first") { SkipsAlignment = true,
-            OnReshard = rows => new Rows(rows) { OnRead = AtFurthestPosition } },
-        () => new("reshard-forgets-marks",
-            "3: what was seen before is not taken again") { OnReshard = rows => new Rows(rows) { OnWrite = shards => shards with { Dedup = [] } } },
-        () => new("reshard-drops-owed-calls", "7: a trigger is answered") { OnReshard = rows => new Rows(rows) { OnMove = WithoutTriggers } },
+        () => new("reshard-gives-origins-twice", "exactly-once-output: resharding never reuses a sequence number")
+        {
+            OnReshard = rows => new Rows(rows) { OnState = state => state.Destinations.Clear() },
+        },
+        () => new("reshard-hears-old-messages", "exactly-once-output: a shard ignores messages from before the resharding")
+        {
+            OnReshard = rows => new Rows(rows) { OnState = state => state.ReshardedSequence = 0 },
+        },
+        () => new("reshard-anywhere", "exactly-once-state: lagging shards catch up before resharding")
+        {
+            SkipsAlignment = true,
+            OnReshard = rows => new Rows(rows) { OnRead = AtFurthestPosition },
+        },
+        () => new("reshard-forgets-marks", "events-once: deduplication offsets survive resharding")
+        {
+            OnReshard = rows => new Rows(rows) { OnWrite = shards => shards with { Dedup = [] } },
+        },
+        () => new("reshard-drops-owed-calls", "one-outcome: pending calls survive resharding")
+        {
+            OnReshard = rows => new Rows(rows) { OnMove = WithoutTriggers },
+        },
     ];
 
     // Falsely reports that all shards are at the position of the furthest shard.

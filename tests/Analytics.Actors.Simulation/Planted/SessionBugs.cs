@@ -12,11 +12,12 @@ internal static class SessionBugs
 
     private static IEnumerable<Func<PlantedBug>> Bugs =>
     [
-        InPipeline("idle-period-not-measured", "17: an idle period is a measured 0", "\"fill\": \"zero\"", "\"fill\": \"missing\""),
-        InPipeline("label-final-too-early", "17: a label is final only after lateness", "\"16s\"", "\"8s\""),
-        InPipeline("silent-station-not-called", "17: the clock closes every period", "\"clock\"", "\"period\""),
-        InPipeline("clock-does-not-stop", "17: the clock stops after the ttl", "\"2min\"", "\"135s\""),
-        InRows("first-session-not-stored", "17: an idle period is a measured 0 on any owner", EntityKind.Window,
+        InPipeline("idle-period-not-measured", "session-energy: an idle period is a measured 0",
+            "\"fill\": \"zero\"", "\"fill\": \"missing\""),
+        InPipeline("label-final-too-early", "session-energy: a label is final only after lateness", "\"16s\"", "\"8s\""),
+        InPipeline("silent-station-not-called", "session-energy: the clock closes idle periods too", "\"clock\"", "\"period\""),
+        InPipeline("clock-does-not-stop", "session-energy: the clock closes idle periods only until the ttl", "\"2min\"", "\"135s\""),
+        InRows("first-session-not-stored", "session-energy: an idle period is a measured 0, even after a takeover", EntityKind.Window,
             row => row.Key.EndsWith("SESSIONS", StringComparison.Ordinal) ? row.Edit(WindowState.Parser, state => state.Sampled?.OldestMs = 0) : row),
     ];
 

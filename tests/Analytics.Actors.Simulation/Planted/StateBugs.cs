@@ -10,21 +10,22 @@ namespace Analytics.Actors.Simulation;
 /// <summary>Planted bugs that lose, leak or misapply the private states of modules, or that falsify the provenance of uploads.</summary>
 internal static class StateBugs
 {
-    private const string Provenance = "5: an upload names the versions and the record that produced it";
+    private const string Provenance = "exactly-once-state: the versions and the record time of an upload survive a takeover";
 
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
-        PlantedBugs.InRows("state-not-saved", "2: a module's state is checkpointed with its outcome", EntityKind.Window, row => IsState(row) ? null : row),
-        () => new("state-not-loaded", "2: a station comes back with the states of its modules")
+        PlantedBugs.InRows("state-not-saved", "exactly-once-state: a module's state commits with its outcome",
+            EntityKind.Window, row => IsState(row) ? null : row),
+        () => new("state-not-loaded", "exactly-once-state: a station is loaded with the states of its modules")
         {
             OnEffect = (_, effect) =>
                 [effect is LoadStations load ? load with { WindowKeys = [.. load.WindowKeys.Where(key => ModuleStateRows.ModuleOf(key) is null)] } : effect],
         },
-        PlantedBugs.InCheckpoint("state-not-deleted", "2: an empty object and forget delete a module's state",
+        PlantedBugs.InCheckpoint("state-not-deleted", "exactly-once-state: an empty object and the command forget delete a module's state",
             checkpoint => checkpoint with { Entities = [.. checkpoint.Entities.Where(row => !IsState(row) || row.State is not null)] }),
         StateOfFailedAttempt,
         StaleStateForQueuedCall,
-        () => new("state-in-upload", "5: a module's state never leaves its station")
+        () => new("state-in-upload", "exactly-once-state: a module's state never leaves its station")
         {
             OnMessage = (_, message) =>
             [
@@ -59,7 +60,7 @@ internal static class StateBugs
     private static PlantedBug StateOfFailedAttempt()
     {
         var left = new Dictionary<CallId, ReadOnlyMemory<byte>>();
-        return new PlantedBug("state-of-failed-attempt", "5: a failed attempt leaves the module's state unchanged")
+        return new PlantedBug("state-of-failed-attempt", "exactly-once-state: a failed attempt leaves the module's state unchanged")
         {
             OnMessage = (_, message) =>
             {
@@ -76,7 +77,7 @@ internal static class StateBugs
     {
         var previous = new Dictionary<(string Station, string Module), ModuleCall>();
         CallId? returned = null;
-        return new PlantedBug("stale-state-for-queued-call", "5: a call receives the state that the call before it left")
+        return new PlantedBug("stale-state-for-queued-call", "exactly-once-state: a call receives the state that the previous call returned")
         {
             OnMessage = (_, message) =>
             {

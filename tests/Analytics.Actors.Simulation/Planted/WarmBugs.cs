@@ -10,7 +10,7 @@ namespace Analytics.Actors.Simulation;
 /// <summary>Planted bugs that break the invariants of warm records. They run with the warm workload.</summary>
 internal static class WarmBugs
 {
-    private const string NoCall = "warm: a warm record calls no module";
+    private const string NoCall = "warm-no-calls: a warm record calls no module";
 
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
         [.. Bugs.Select(make => (Func<PlantedBug>)(() => make() with { Workload = WorkloadKind.Warm }))];
@@ -19,11 +19,11 @@ internal static class WarmBugs
     [
         () => new("warm-header-ignored", NoCall) { OnSource = (_, record) => [record with { IsWarm = false }] },
         InOpening("warm-boundary-ignored", NoCall, (_, opening) => opening with { WarmUntil = -1 }),
-        InOpening("warm-boundary-not-stored", "warm: every record from the boundary on is called",
+        InOpening("warm-boundary-not-stored", "warm-no-calls: history ends at the stored boundary",
             (process, opening) => opening with { WarmUntil = process.Cluster.Log.End(opening.Partition) }),
-        InOpening("warm-history-skipped", "warm: the windows hold the history",
+        InOpening("warm-history-skipped", "warm-no-calls: the windows hold the history",
             (_, opening) => opening with { Begin = Math.Max(opening.Begin, opening.WarmUntil) }),
-        () => InOpening("live-before-history", "warm: live records wait for the history", (_, opening) => opening with { WarmUntil = -1 })() with
+        () => InOpening("live-before-history", "warm-no-calls: live records wait for the history", (_, opening) => opening with { WarmUntil = -1 })() with
         {
             OnSource = (process, record) => [record with
             {
