@@ -13,8 +13,8 @@ using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 namespace Analytics.Actors.Tests.Defects;
 
 /// <summary>
-/// Regression tests for defects of the library that this system replaces (SPEC.md, section 8): lost, duplicated or wrong results between a record and
-/// its upload. Defects 15, 16 and 21 concern windows and are tested with the windows.
+/// Regression tests for defects of the library that this system replaces: lost, duplicated or wrong results between a record and its
+/// upload. <see cref="Windows.DefectTests"/> covers the defects of windows.
 /// </summary>
 public class DeliveryDefects
 {

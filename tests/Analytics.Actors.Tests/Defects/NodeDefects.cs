@@ -11,7 +11,7 @@ using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Defects;
 
-/// <summary>Regression tests for defects of the library that this system replaces (SPEC.md, section 8) that concern the node around the core.</summary>
+/// <summary>Regression tests for defects of the library that this system replaces that concern the node around the core.</summary>
 public class NodeDefects
 {
     [Fact]

@@ -10,9 +10,7 @@ using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Defects;
 
-/// <summary>
-/// Regression tests for defects of the library that this system replaces (SPEC.md, section 8) that concern station state and module input.
-/// </summary>
+/// <summary>Regression tests for defects of the library that this system replaces that concern station state and module input.</summary>
 public class StationDefects
 {
     private const string OrderModule = """ "m": { "topics": ["ORDERS"] } """;

@@ -6,7 +6,7 @@ using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 namespace Analytics.Actors.Tests.Defects;
 
 /// <summary>
-/// Regression tests for defects of the library that this system replaces (SPEC.md, section 8), on a complete node whose pipeline has a single topic.
+/// Regression tests for defects of the library that this system replaces, on a complete node whose pipeline has a single topic.
 /// </summary>
 public sealed class WholeNodeDefects(WholeNodeDefects.OneTopicNode started) : IClassFixture<WholeNodeDefects.OneTopicNode>
 {

@@ -3,7 +3,7 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tests.Pipeline;
 
-/// <summary>Checks that every topic and module in cluster-config/pipeline.json matches the tables of the specification.</summary>
+/// <summary>Checks that every topic and module in cluster-config/pipeline.json has its expected settings.</summary>
 public class DefaultPipelineTests
 {
     private const string Param = "SCHEDULE-STATION-PARAM", Realtime = "SCHEDULE-STATION-REALTIME-DATA", Calendar = "SCHEDULE-ENVIRONMENT-CALENDAR",

@@ -9,7 +9,8 @@ public class GoldenEnvelopeTests
 {
     private const string File = "envelopes.jsonl";
 
-    // The results that SPEC.md requires where it differs from the reference, in the form "stations with item counts | rejections".
+    // The results that intentionally differ from the reference. Invalid input is rejected with a reason, and the valid items of a list
+    // still count. The form is "stations with item counts | rejections".
     private static readonly Dictionary<string, string> Rules = new()
     {
         ["param_not_list"] = "S1 x1 |",

@@ -7,7 +7,7 @@ using Analytics.Actors.Core.Windows.Shaping;
 
 namespace Analytics.Actors.Tests.Windows;
 
-/// <summary>Regression tests for defects of the library that this system replaces (SPEC.md, section 8) that concern records and windows.</summary>
+/// <summary>Regression tests for defects of the library that this system replaces that concern records and windows.</summary>
 public class DefectTests
 {
     private const long NowMs = 1_763_000_000_000;

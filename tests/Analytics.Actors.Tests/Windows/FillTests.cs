@@ -7,7 +7,10 @@ using FsCheck.Fluent;
 
 namespace Analytics.Actors.Tests.Windows;
 
-/// <summary>Tests the filling of missing values (SPEC.md, section 2), for JSON values and for numeric columns.</summary>
+/// <summary>
+/// Tests the filling of missing values, for JSON values and for numeric columns. A fill never moves a known value, never interpolates text,
+/// and never fails.
+/// </summary>
 public class FillTests
 {
     private static readonly Gen<string> Value = Gen.Elements("1", "-2.5", "10", "0", "null", "\"a\"", "true", "[1,2]", "1e400", "9007199254740993");

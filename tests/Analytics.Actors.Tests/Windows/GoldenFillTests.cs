@@ -9,8 +9,8 @@ public class GoldenFillTests
 {
     private const string File = "fill.jsonl";
 
-    // The results that SPEC.md specifies where the reference differs. Linear fill never moves a known value and repeats the end values. An inner null is a
-    // missing value. Text is never interpolated. The result has the requested length.
+    // The results that intentionally differ from the reference. Linear fill never moves a known value and repeats the end values. An inner
+    // null is a missing value. Text is never interpolated. The result has the requested length.
     private static readonly Dictionary<string, string> Rules = new()
     {
         ["pad_linear_empty"] = "[null,null,null]",

@@ -9,7 +9,8 @@ public class GoldenShapeTests
     private const string File = "shapes.jsonl";
     private const long BaseMs = 1_763_000_000_000;
 
-    // The results that SPEC.md specifies for flagged vectors, as changes to the reference's output. Null means that the topic adds nothing.
+    // The expected results of flagged vectors, as changes to the reference's output. Every series of a grid has one value per period, and a
+    // tariff keeps its positions. Null means that the topic adds nothing.
     private static readonly Dictionary<string, Func<JsonNode?, JsonNode?>> Rules = new()
     {
         // Only normalCap is new, and the comparison excludes it.

@@ -17,7 +17,7 @@ public class GoldenWindowTests
 {
     private const string File = "windows.jsonl";
 
-    /// <summary>The result of one message sequence. It is compared with the reference, or with the rules of SPEC.md that replace the reference.</summary>
+    /// <summary>The result of one message sequence. It is compared with the reference, or with its entry in <see cref="Rules"/>.</summary>
     private sealed class Run
     {
         public Dictionary<string, TopicWindow> Windows { get; } = [];
@@ -29,7 +29,7 @@ public class GoldenWindowTests
         public JsonNode Input(string module) => Golden.Compared(JsonNode.Parse(InputAssembler.Assemble(module, "S1", Windows, NowMs).ToJson()))!;
     }
 
-    // The behavior that SPEC.md specifies for flagged vectors. Each entry checks a run against its vector.
+    // The intended behavior for vectors that are flagged as differing from the reference. Each entry checks a run against its vector.
     private static readonly Dictionary<string, Action<JsonObject, Run>> Rules = new()
     {
         ["replace_with_dict_iterates_keys"] = (_, run) =>
@@ -201,8 +201,8 @@ public class GoldenWindowTests
     }
 
     /// <summary>
-    /// Adds the extra topic that two modules have compared with the reference (SPEC.md, section 3), even in unflagged vectors. evaluation_model reads
-    /// PARAM, and operation_optimization depends on load_prediction.
+    /// Adds the extra topic that two modules have compared with the reference, even in unflagged vectors. evaluation_model reads PARAM, and
+    /// operation_optimization depends on load_prediction.
     /// </summary>
     private static void Correct(string module, JsonNode? input)
     {
