@@ -88,7 +88,7 @@ def health(
     if not result["guns"] and not hosts and state is not None:
         return NoResult("the input has no guns and no hosts")
     if all(gun["health"] is None for gun in [*guns, *result["guns"]]):
-        result["error"] = f"no gun can be judged yet: each needs {NEEDED} spans of {SPAN_HOURS} hours in which it charged"
+        result["error"] = f"no gun can be rated yet; a rating requires charging in {NEEDED} periods of {SPAN_HOURS} hours"
     return result
 
 
@@ -102,7 +102,7 @@ def _with_outages(guns: List[Dict[str, Any]], hosts: List[Dict[str, Any]], modul
         own = [outages.get(number) for number in gun_states.guns_of(module_input, host["hostCode"])]
         if own and all(own):
             is_faulted = all(outage.is_faulted for outage in own)
-            host.update(health=0.0 if is_faulted else None, reason="all of its guns are faulted" if is_faulted else "none of its guns is known to work")
+            host.update(health=0.0 if is_faulted else None, reason="all of its guns are faulted" if is_faulted else "all of its guns are down or in an unknown state")
     return {"guns": list(rated.values()), "hosts": hosts}
 
 
@@ -165,11 +165,11 @@ def _limit(gun: str, parts: Dict[str, List[float]], settings: Settings) -> Optio
 def _gun(gun: str, peaks: Dict[str, List[float]], parts: Dict[str, List[float]], settings: Settings) -> Dict[str, Any]:
     if gun not in parts:
         known = len(peaks.get(gun, []))
-        return {"gunNo": gun, "health": None, "reason": f"charged in {known} spans of {SPAN_HOURS} hours so far, {NEEDED} are needed"}
+        return {"gunNo": gun, "health": None, "reason": f"a rating requires charging in {NEEDED} periods of {SPAN_HOURS} hours; the gun has {known}"}
     limit, usual = _limit(gun, parts, settings), _usual(peaks[gun])
     if limit is None:
-        return {"gunNo": gun, "health": 1.0, "reason": f"no sign of a limit below its usual {usual:.4g} kW"}
-    return {"gunNo": gun, "health": round(limit, 2), "reason": f"ends at {limit * usual:.4g} kW; it used to reach {usual:.4g} kW, as its neighbours do"}
+        return {"gunNo": gun, "health": 1.0, "reason": f"no power loss detected; the usual peak is {usual:.4g} kW"}
+    return {"gunNo": gun, "health": round(limit, 2), "reason": f"the peak power has dropped from {usual:.4g} kW to {limit * usual:.4g} kW"}
 
 
 def _hosts(module_input: Dict[str, Any], errors: Dict[str, Any], now: str, settings: Settings) -> List[Dict[str, Any]]:
@@ -177,7 +177,7 @@ def _hosts(module_input: Dict[str, Any], errors: Dict[str, Any], now: str, setti
     # Without the station's parameters, hostCode is that of the gun topic, which has a row of hosts.
     codes = list(dict.fromkeys(code for entry in _list(module_input.get("hostCode")) for code in _list(entry) if code != ""))
     if not now or not any(kind in module_input for kind in ERRORS):
-        return [{"hostCode": host, "health": None, "reason": "no record of errors has come yet"} for host in codes]
+        return [{"hostCode": host, "health": None, "reason": "no error data or no power data has been received yet"} for host in codes]
     today = date.fromisoformat(now[:10])
     named = module_input.get("errorHost") or (codes[0] if len(codes) == 1 else "")
     shown = [f"{kind} {code}" for kind in ERRORS for code in _list(module_input.get(kind))]
@@ -196,7 +196,7 @@ def _hosts(module_input: Dict[str, Any], errors: Dict[str, Any], now: str, setti
         chance = 1 - sum(math.exp(-usual) * usual**fewer / math.factorial(fewer) for fewer in range(min(count, 100)))
         worn = count > usual and chance < settings.errorsByChance
         result.append({"hostCode": host or None, "health": round(usual / count, 2) if worn else 1.0,
-                       "reason": f"{count} new errors in 7 days, usual are {usual:.2g}" + ("" if host else "; their records name no host")})
+                       "reason": f"new errors in the last 7 days: {count}, expected: {usual:.2g}" + ("" if host else "; the error records have no host id")})
     return result
 
 

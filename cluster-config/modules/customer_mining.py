@@ -99,7 +99,8 @@ def _update(memory: Dict[str, Any], previous: Dict[str, Any], module_input: Dict
     memory["table"] = {key: [round(value, 3) for value in counts] for key, counts in table.items()}
     days, sessions = memory["to"] - memory["from"], sum(counts[1] for counts in table.values())
     if days < settings.daysNeeded or sessions < settings.sessionsNeeded:
-        return NoResult(f"{sessions:.0f} sessions in {days:.0f} days are known; {settings.sessionsNeeded:g} in {settings.daysNeeded:g} days are needed")
+        return NoResult(f"the history has {sessions:.0f} sessions in {days:.0f} days; "
+                        f"a result requires at least {settings.sessionsNeeded:g} sessions and {settings.daysNeeded:g} days")
     if int(memory["to"]) == known and "kinds" in previous:
         # A day's sessions change little in what is said of months: they are all counted, and the first of the next day tells.
         return previous

@@ -46,7 +46,7 @@ class SohModelTest(unittest.TestCase):
         self.assertEqual([[]] * 20, found[:20])
         self.assertEqual([["02"]] * 35, found[25:])
         self.assertAlmostEqual(0.8, results[-1]["guns"][1]["health"], delta=0.02)
-        self.assertIn("ends at 48 kW; it used to reach 60 kW", results[-1]["guns"][1]["reason"])
+        self.assertIn("the peak power has dropped from 60 kW to 48 kW", results[-1]["guns"][1]["reason"])
 
     def test_the_history_in_an_earlier_result_is_taken_over(self) -> None:
         def run(upgrade: int) -> List[Dict[str, Any]]:
@@ -80,7 +80,7 @@ class SohModelTest(unittest.TestCase):
 
     def test_a_station_with_too_little_data_is_told_so(self) -> None:
         result = live(2, cars())[-1]
-        self.assertIn("40 spans of 2 hours", result["error"])
+        self.assertIn("40 periods of 2 hours", result["error"])
         self.assertEqual([None] * 4, [gun["health"] for gun in result["guns"]])
         self.assertEqual(NoResult("the input has no guns and no hosts"), call(health, "S1", {}, {}))
 
@@ -123,12 +123,12 @@ class SohModelTest(unittest.TestCase):
         hosts = [result["hosts"][0] for result in live(40, cars(), lambda day: [f"E{day % 2}"] if day % 20 == 3 or day >= 30 else [])]
         self.assertEqual({1}, {host["health"] for host in hosts[:34]})
         self.assertLess(hosts[35]["health"], 0.2)
-        self.assertIn("6 new errors in 7 days", hosts[35]["reason"])
+        self.assertIn("new errors in the last 7 days: 6,", hosts[35]["reason"])
 
     def test_one_value_is_as_good_as_a_list(self) -> None:
         row = {"gunNo": ["01"], "sendTime": [str(START)], "outputPowerPerGunMax": [[5]]}
         host = health("S1", {**row, "hostCode": "H1", "hostError": 7, "acError": None})["hosts"][0]
-        self.assertEqual(("H1", "1 new errors in 7 days, usual are 0.5"), (host["hostCode"], host["reason"]))
+        self.assertEqual(("H1", "new errors in the last 7 days: 1, expected: 0.5"), (host["hostCode"], host["reason"]))
 
     def test_without_records_of_errors_nothing_is_said_of_hosts(self) -> None:
         self.assertIsNone(live(1, cars())[0]["hosts"][0]["health"])

@@ -79,7 +79,7 @@ class CustomerMiningTest(unittest.TestCase):
     def test_a_station_with_too_little_data_is_told_so(self) -> None:
         state: Dict[str, Any] = {}
         results = [call(mine, "S1", {"car_order": orders}, state) for orders in days(0, 3, 1)]
-        self.assertEqual(NoResult("9 sessions in 3 days are known; 30 in 14 days are needed"), results[-1])
+        self.assertEqual(NoResult("the history has 9 sessions in 3 days; a result requires at least 30 sessions and 14 days"), results[-1])
 
     def test_what_it_remembers_stays_small(self) -> None:
         chance = random.Random(3)

@@ -30,7 +30,7 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
         var atWork = Share(input, "equipmentAtWorkShare");
         var guns = LiveGuns.Read(input, settings?.GunStates);
         if (guns is null && load is null && utilisation is null && atWork is null && TolerantInput.Number(input, "energyKwh") is null)
-            return ModuleResult.NoResult("the input has no gun state, and a result of neither load_prediction nor evaluation_model");
+            return ModuleResult.NoResult("the input has no gun state, and no result of load_prediction or evaluation_model");
 
         List<Reason> reasons =
         [
