@@ -98,7 +98,7 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
         }
 
         return Reason.Of(code, OrderPoints, Math.Min(1, guns.Count * PointsPerFreedGun / OrderPoints),
-            _ => string.Create(CultureInfo.InvariantCulture, $"{guns.Count} guns became available after the latest charging orders"), "");
+            _ => string.Create(CultureInfo.InvariantCulture, $"guns that became available after the latest charging orders: {guns.Count}"), "");
     }
 
     private static double? NextLoad(ModuleInput input) => NextLoad(input, "loadMean") ?? NextLoad(input, "loadForecast");
