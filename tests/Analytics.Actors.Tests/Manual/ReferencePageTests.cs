@@ -19,6 +19,9 @@ public partial class ReferencePageTests
 {
     private const string Marker = "<!-- The rest of this page is generated. See docs/testing.md for how to update it. -->";
 
+    /// <summary>An option with the same description in this many commands is described once, under "Shared options".</summary>
+    private const int SharedOptionUsesMin = 4;
+
     [Theory]
     [InlineData("pipeline", "pipeline")]
     [InlineData("node-configuration", "node")]
@@ -30,7 +33,11 @@ public partial class ReferencePageTests
     {
         var commands = Runnable(CommandRoot.Root(CliContext.Default, Workbench.Commands)).ToList();
         var index = Markdown.Table(["Command", "Description"], commands.Select(command => new[] { Markdown.Link(NameOf(command)), command.Description! }));
-        Check("commands", string.Join("\n\n", commands.Select(Section).Prepend(index).Prepend("## All commands")));
+        var shared = commands.SelectMany(OwnEntries).Where(entry => entry.Name.StartsWith("--", StringComparison.Ordinal)).CountBy(entry => entry)
+            .Where(uses => uses.Value >= SharedOptionUsesMin).OrderByDescending(uses => uses.Value).Select(uses => uses.Key)
+            .DistinctBy(OptionName).OrderBy(OptionName, StringComparer.Ordinal).ToList();
+        string[] head = ["## Shared options", Table("Option", shared), "## All commands", index];
+        Check("commands", string.Join("\n\n", head.Concat(commands.Select(command => Section(command, shared)))));
     }
 
     [Fact]
@@ -80,14 +87,23 @@ public partial class ReferencePageTests
 
     private static string NameOf(Command command) => string.Join(' ', HelpText.Names(command));
 
-    private static string Section(Command command)
+    private static string OptionName((string Name, string Description) entry) => entry.Name.Split(' ')[0];
+
+    private static string Table(string subject, IEnumerable<(string Name, string Description)> entries) =>
+        Markdown.Table([subject, "Description"], entries.Select(entry => new[] { $"`{entry.Name}`", entry.Description }));
+
+    // The page's introduction describes the connection options.
+    private static IEnumerable<(string Name, string Description)> OwnEntries(Command command) => HelpText.Entries(command)
+        .Where(entry => !command.Options.Any(option => NodeClient.IsAccess(option) && option.Name == OptionName(entry)));
+
+    private static string Section(Command command, List<(string Name, string Description)> shared)
     {
         List<string> parts = [$"## {NameOf(command)}", Markdown.Escape(command.Description!), $"```text\n{HelpText.Usage(command)}\n```"];
-        var access = command.Options.Where(NodeClient.IsAccess).Select(option => option.Name).ToHashSet();
-        var entries = HelpText.Entries(command).Where(entry => !access.Contains(entry.Name.Split(' ')[0]))
-            .Select(entry => new[] { $"`{entry.Name}`", entry.Description }).ToList();
-        if (entries.Count > 0) parts.Add(Markdown.Table(["Argument or option", "Description"], entries));
-        if (access.Count > 0) parts.Add($"This command also takes the [connection options](#connection-options) {string.Join(", ", access.Select(name => $"`{name}`"))}.");
+        var entries = OwnEntries(command).ToLookup(shared.Contains);
+        if (entries.Contains(false)) parts.Add(Table("Argument or option", entries[false]));
+        var others = entries[true].Select(entry => $"`{OptionName(entry)}`").ToList();
+        if (command.Options.Any(NodeClient.IsAccess)) others.Add("the [connection options](#connection-options)");
+        if (others.Count > 0) parts.Add($"[Shared options](#shared-options): {string.Join(", ", others)}.");
         var more = command.Options.Select(option => option.Action).OfType<HelpWithExamples>().Select(help => help.Text);
         parts.AddRange(more.SelectMany(text => text.Split("\n\n", StringSplitOptions.RemoveEmptyEntries))
             .Select(part => part.Contains("\n  ", StringComparison.Ordinal) ? $"```text\n{part.TrimEnd()}\n```" : Markdown.Escape(part.TrimEnd())));
