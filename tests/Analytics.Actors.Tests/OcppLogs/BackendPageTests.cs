@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Tool.Suggest;
 
 namespace Analytics.Actors.Tests.OcppLogs;
 
@@ -20,7 +21,7 @@ public sealed class BackendPageTests : IDisposable
 
     [Theory, MemberData(nameof(OcppDeclarations))]
     public void A_declaration_gives_the_energy_and_the_sessions(string heading, int index, string sample) =>
-        new ChargingDay(Declaration(heading, index), ChargingDay.Input(sample)).ShouldBeTheSampleMorning();
+        new ChargingDay(Views(heading, index), ChargingDay.Input(sample)).ShouldBeTheSampleMorning();
 
     [Fact]
     public void Every_declaration_of_the_page_has_a_sample() => Page.Split("```jsonc").Skip(1).Count().ShouldBe(OcppDeclarations.Count + 1);
@@ -29,7 +30,7 @@ public sealed class BackendPageTests : IDisposable
     public void The_fields_of_CitrineOS_need_no_underscore()
     {
         var records = File.ReadLines(ChargingDay.Input("19-citrineos-envelope")).Select(line => line.Replace("\"_", "\"", StringComparison.Ordinal));
-        new ChargingDay(Declaration("CitrineOS", 0), files.Write("plain.jsonl", records)).ShouldBeTheSampleMorning();
+        new ChargingDay(Views("CitrineOS", 0), files.Write("plain.jsonl", records)).ShouldBeTheSampleMorning();
     }
 
     [Fact]
@@ -47,6 +48,15 @@ public sealed class BackendPageTests : IDisposable
         var day = new ChargingDay(Declaration("OCPI CDRs", 0), files.Write("cdrs.jsonl", records.Select(record => record.ToJsonString())));
         day.Hours.ShouldBe(["LOC1 08:00 4", "LOC1 09:00 4.5", "LOC1 10:00 2", "LOC1 11:00 4", "LOC2 11:00 4"]);
         day.Problems.ShouldBeEmpty();
+    }
+
+    // The page declares the view "power", and tells the reader to copy that declaration for the other views.
+    private static string Views(string heading, int index)
+    {
+        var power = Declaration(heading, index);
+        var sessions = power.Replace(ShippedNames.Power, ShippedNames.Orders, StringComparison.Ordinal)
+            .Replace("\"ocpp\": \"power\"", "\"ocpp\": \"sessions\"", StringComparison.Ordinal);
+        return $"{power},{sessions}";
     }
 
     private static string Declaration(string heading, int index) =>
