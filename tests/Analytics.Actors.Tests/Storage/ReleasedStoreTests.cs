@@ -21,7 +21,7 @@ namespace Analytics.Actors.Tests.Storage;
 
 /// <summary>
 /// Checks that the current version opens databases written by released versions without loss. Each database is named after the commit of its release.
-/// docs/testing.md describes how they were created.
+/// Released/README.md describes how they were created.
 /// </summary>
 public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
