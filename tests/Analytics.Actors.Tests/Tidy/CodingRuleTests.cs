@@ -158,7 +158,7 @@ public partial class CodingRuleTests
         foreach (var folder in new[] { "src", "tests", "cluster-config", "deploy" }.Where(folder => Directory.Exists(Path.Combine(Repository.Root, folder))))
         {
             foreach (var file in Repository.Files(folder, "*").Where(IsText))
-                findings.AddRange(Lines(file, Unfinished, "do it now, or add it to the limitations in docs/guarantees.md"));
+                findings.AddRange(Lines(file, Unfinished, "do it now, or add it to the limitations in docs/reference/limits.md"));
         }
 
         Report(findings);
