@@ -32,7 +32,7 @@ public partial class ReferencePageTests
     public void The_command_reference_matches_the_help()
     {
         var commands = Runnable(CommandRoot.Root(CliContext.Default, Workbench.Commands)).ToList();
-        var index = Markdown.Table(["Command", "Description"], commands.Select(command => new[] { Markdown.Link(NameOf(command)), command.Description! }));
+        var index = Markdown.Table(["Command", "Description"], commands.Select(command => new[] { Markdown.Link(NameOf(command)), FirstSentence(command) }));
         var shared = commands.SelectMany(OwnEntries).Where(entry => entry.Name.StartsWith("--", StringComparison.Ordinal)).CountBy(entry => entry)
             .Where(uses => uses.Value >= SharedOptionUsesMin).OrderByDescending(uses => uses.Value).Select(uses => uses.Key)
             .DistinctBy(OptionName).OrderBy(OptionName, StringComparer.Ordinal).ToList();
@@ -87,6 +87,8 @@ public partial class ReferencePageTests
 
     private static string NameOf(Command command) => string.Join(' ', HelpText.Names(command));
 
+    private static string FirstSentence(Command command) => $"{command.Description!.Split(". ")[0].TrimEnd('.')}.";
+
     private static string OptionName((string Name, string Description) entry) => entry.Name.Split(' ')[0];
 
     private static string Table(string subject, IEnumerable<(string Name, string Description)> entries) =>
@@ -98,7 +100,8 @@ public partial class ReferencePageTests
 
     private static string Section(Command command, List<(string Name, string Description)> shared)
     {
-        List<string> parts = [$"## {NameOf(command)}", Markdown.Escape(command.Description!), $"```text\n{HelpText.Usage(command)}\n```"];
+        List<string> parts = [$"## {NameOf(command)}", Markdown.Escape(command.Description!)];
+        if (command.Arguments.Count > 0) parts.Add($"```text\n{HelpText.Usage(command)}\n```");
         var entries = OwnEntries(command).ToLookup(shared.Contains);
         if (entries.Contains(false)) parts.Add(Table("Argument or option", entries[false]));
         var others = entries[true].Select(entry => $"`{OptionName(entry)}`").ToList();
