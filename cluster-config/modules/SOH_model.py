@@ -102,7 +102,7 @@ def _with_outages(guns: List[Dict[str, Any]], hosts: List[Dict[str, Any]], modul
         own = [outages.get(number) for number in gun_states.guns_of(module_input, host["hostCode"])]
         if own and all(own):
             is_faulted = all(outage.is_faulted for outage in own)
-            host.update(health=0.0 if is_faulted else None, reason="all of its guns are faulted" if is_faulted else "all of its guns are down or in an unknown state")
+            host.update(health=0.0 if is_faulted else None, reason="all of its guns are faulted" if is_faulted else "all of its guns are down or unknown")
     return {"guns": list(rated.values()), "hosts": hosts}
 
 
