@@ -106,7 +106,8 @@ public partial class ReferencePageTests
         if (entries.Contains(false)) parts.Add(Table("Argument or option", entries[false]));
         var others = entries[true].Select(entry => $"`{OptionName(entry)}`").ToList();
         if (command.Options.Any(NodeClient.IsAccess)) others.Add("the [connection options](#connection-options)");
-        if (others.Count > 0) parts.Add($"[Shared options](#shared-options): {string.Join(", ", others)}.");
+        var lines = others.Chunk(5).Select(line => string.Join(", ", line));
+        if (others.Count > 0) parts.Add($"[Shared options](#shared-options): {string.Join(",\n", lines)}.");
         var more = command.Options.Select(option => option.Action).OfType<HelpWithExamples>().Select(help => help.Text);
         parts.AddRange(more.SelectMany(text => text.Split("\n\n", StringSplitOptions.RemoveEmptyEntries))
             .Select(part => part.Contains("\n  ", StringComparison.Ordinal) ? $"```text\n{part.TrimEnd()}\n```" : Markdown.Escape(part.TrimEnd())));
