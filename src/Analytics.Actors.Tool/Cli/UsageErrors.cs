@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli;
 
@@ -16,17 +16,13 @@ internal static partial class UsageErrors
         if (subcommands.Count > 0 && parsed.UnmatchedTokens.FirstOrDefault() is { } word)
         {
             var isOption = word.StartsWith('-');
-            return [isOption ? NoOption(word, command) : $"Unknown command \"{word}\".{DidYouMean(word, subcommands)}"];
+            return [isOption ? NoOption(word, command) : $"Unknown command \"{word}\".{NameHint.DidYouMean(word, subcommands)}"];
         }
 
         if (subcommands.Count > 0 && parsed.Errors.Count > 0 && command is not RootCommand)
             return [$"\"{string.Join(' ', HelpText.Names(command))}\" requires a subcommand: {string.Join(", ", subcommands)}."];
         return [.. parsed.Errors.Select(error => Rephrase(error.Message, command)).Concat(MisspeltOptions(parsed)).Distinct()];
     }
-
-    /// <summary>Returns a sentence, with a leading space, that suggests the nearest known name. Returns an empty string if no name is close.</summary>
-    public static string DidYouMean(string name, IEnumerable<string> known) =>
-        NearestName.Find(name, known) is { } nearest ? $" Did you mean \"{nearest}\"?" : "";
 
     private static string Rephrase(string message, Command command)
     {
@@ -47,7 +43,7 @@ internal static partial class UsageErrors
         : parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)
             .Where(token => token.Value.StartsWith("--", StringComparison.Ordinal)).Select(token => NoOption(token.Value, parsed.CommandResult.Command));
 
-    private static string NoOption(string word, Command command) => $"Unknown option \"{word}\".{DidYouMean(word, OptionsOf(command))}";
+    private static string NoOption(string word, Command command) => $"Unknown option \"{word}\".{NameHint.DidYouMean(word, OptionsOf(command))}";
 
     private static IEnumerable<string> OptionsOf(Command command) => command.Options.Where(option => !option.Hidden).Select(option => option.Name);
 

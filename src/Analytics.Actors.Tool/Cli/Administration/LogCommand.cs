@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Cli.Rendering;
+using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
@@ -85,7 +86,7 @@ internal sealed class LogCommand(CliContext context)
         var known = nodes.Select(one => Text(one!["node"])).ToList();
         if (nodes.FirstOrDefault(one => Text(one!["node"]) == node) is { } asked)
             return Text(asked["state"]) is "running" or "starting" ? None : $"{node} is not running (state: {asked["state"]}). Read its log on its host.";
-        throw new BadArgumentsException($"Node \"{node}\" was not found. Known nodes: {string.Join(", ", known)}.{UsageErrors.DidYouMean(node, known)}");
+        throw new BadArgumentsException($"Node \"{node}\" was not found. Known nodes: {string.Join(", ", known)}.{NameHint.DidYouMean(node, known)}");
     }
 
     private static string Line(JsonNode line)

@@ -8,6 +8,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Cli.Offline;
 using Analytics.Actors.Tool.Cli.Recompute;
 using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
@@ -59,7 +60,7 @@ internal sealed record PastBatch(string Id, long TimeMs)
         }
 
         var read = KafkaLeadIn.Of(pipeline, new HashSet<string>()).Keys;
-        if (!read.Contains(topic)) throw Refused(id, $"Module {module.Name} does not read this topic.{UsageErrors.DidYouMean(topic, read)}");
+        if (!read.Contains(topic)) throw Refused(id, $"Module {module.Name} does not read this topic.{NameHint.DidYouMean(topic, read)}");
         var ranges = await log.RangesAsync([topic], cancellation).ConfigureAwait(false);
         if (ranges.Count == 0) throw target.NoTopic(topic, []);
         if (partition >= ranges.Count) throw Refused(id, $"Topic {topic} has only the partitions 0 to {ranges.Count - 1}.");

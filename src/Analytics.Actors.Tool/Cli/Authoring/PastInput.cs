@@ -6,6 +6,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Cli.Offline;
+using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
@@ -118,7 +119,7 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
             return new BadArgumentsException(stations.Count == 0
                 ? $"These records do not trigger {module.Name}, which reads {string.Join(", ", module.Topics)}. "
                     + "Run \"analytics trace\" to see how they are processed."
-                : $"These records do not trigger {module.Name} for station {station}.{UsageErrors.DidYouMean(station!, stations)}");
+                : $"These records do not trigger {module.Name} for station {station}.{NameHint.DidYouMean(station!, stations)}");
         }
 
         var named = string.Join(", ", stations.Order(StringComparer.Ordinal).Take(10).Select(id => Visible(id))) + (stations.Count > 10 ? ", ..." : "");

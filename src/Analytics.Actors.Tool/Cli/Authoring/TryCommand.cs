@@ -13,6 +13,7 @@ using Analytics.Actors.Tool.Cli.Processes;
 using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.RecordFiles;
+using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Cli.Rendering.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
@@ -152,7 +153,7 @@ internal sealed class TryCommand
         var log = target is null ? null : new KafkaRecordSource(target, nowMs, error);
         var configured = target?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
         if (!configured.Modules.ContainsKey(wanted))
-            throw new BadArgumentsException($"Module \"{wanted}\" is not in the pipeline.{UsageErrors.DidYouMean(wanted, configured.Modules.Keys)}");
+            throw new BadArgumentsException($"Module \"{wanted}\" is not in the pipeline.{NameHint.DidYouMean(wanted, configured.Modules.Keys)}");
         configured = log?.Select([wanted]) ?? OfflineModules.Only(configured, [wanted], withDependencies: isRecorded);
         var isPast = isRecorded || log is not null;
         await using var debugged = !parse.GetValue(debug) ? null

@@ -6,6 +6,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 
@@ -52,7 +53,7 @@ internal sealed class PastRecordOptions
     public static void RequireModules(PipelineConfiguration pipeline, IEnumerable<string> modules)
     {
         if (modules.FirstOrDefault(name => !pipeline.Modules.ContainsKey(name)) is { } unknown)
-            throw new BadArgumentsException($"The pipeline has no module {unknown}.{UsageErrors.DidYouMean(unknown, pipeline.Modules.Keys)}");
+            throw new BadArgumentsException($"The pipeline has no module {unknown}.{NameHint.DidYouMean(unknown, pipeline.Modules.Keys)}");
     }
 
     private PastRecords OpenFiles(ParseResult parse, string[] files, IReadOnlyList<string> modules, long nowMs, CancellationToken cancellation)

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Cli.Administration;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Topics;
 
@@ -37,7 +38,7 @@ internal sealed record KafkaTarget(KafkaClientOptions Kafka, PipelineConfigurati
     public BadArgumentsException NoTopic(string topic, IEnumerable<string> all, string remedy = "") =>
         SourceOf(topic) is { } source ? new($"{topic} is a declaration of the pipeline and not a Kafka topic. Use its source, {source}.")
         : new($"Topic {topic} does not exist at {Kafka.BootstrapServers}, or this user is not authorized to see it.{remedy}"
-            + UsageErrors.DidYouMean(topic, Pipeline.FindKafkaTopic(topic) is not null ? all : all.Concat(TopicNames(Pipeline))));
+            + NameHint.DidYouMean(topic, Pipeline.FindKafkaTopic(topic) is not null ? all : all.Concat(TopicNames(Pipeline))));
 
     /// <summary>Returns the source of the declaration with this name, or null if no declaration of this name reads another topic.</summary>
     public string? SourceOf(string name) => Pipeline.Topics.GetValueOrDefault(name)?.Source is { } source && source != name ? source : null;

@@ -47,7 +47,7 @@ internal sealed class ResultsCommand
             if (!known.TryGetValue(name, out var configured))
                 throw new BadArgumentsException(
                     $"Module \"{name}\" is not in the pipeline. Declared modules: "
-                        + $"{(known.Count == 0 ? "none" : string.Join(", ", known.Keys))}.{UsageErrors.DidYouMean(name, known.Keys)}");
+                        + $"{(known.Count == 0 ? "none" : string.Join(", ", known.Keys))}.{NameHint.DidYouMean(name, known.Keys)}");
             return await ShowAsync(parse, found, configured, cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
