@@ -275,7 +275,7 @@ internal static class CommandRoot
             CustomParser = argument => Duration(argument),
         };
         var command = new Command("simulate", "Send records of the demo's simulated stations to your Kafka cluster.") { stations, rate, seed, duration };
-        var kafka = new KafkaTarget.Options(command);
+        var kafka = new KafkaTargetOptions(command);
         command.SetAction(async (parse, cancellation) =>
         {
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));

@@ -45,7 +45,7 @@ internal static class ReplayCommand
         var days = new Option<int?>("--days") { Description = "Number of days to replay from the start of the data. [default: all]" };
         var shift = new Option<bool>("--to-now") { Description = "Shift all times by whole weeks so that the data ends at the current time." };
         var command = new Command("replay", "Replay published charging data into Kafka at a chosen speed.") { data, speed, hours, days, shift };
-        var kafkaOptions = new KafkaTarget.Options(command);
+        var kafkaOptions = new KafkaTargetOptions(command);
         command.SetAction((parse, cancellation) => RunAsync(
             new ReplayRequest(
                 parse.GetValue(data)!, parse.GetValue(speed), parse.GetValue(hours), parse.GetValue(days), parse.GetValue(shift)),

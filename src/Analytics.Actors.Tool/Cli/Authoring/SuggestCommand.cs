@@ -46,7 +46,7 @@ internal sealed class SuggestCommand
             source, topic, limit.Current, limit.Released, write, encoding,
         };
         columns.AddTo(command);
-        var kafka = new KafkaTarget.Options(command);
+        var kafka = new KafkaTargetOptions(command);
         TableOptions.AddTo(command, "Time zone of your stations, such as Europe/Berlin or +01:00. --write sets it as the pipeline's timeZone. "
             + "[default: the file's timeZone, else detected from the records, else UTC]");
         command.SetAction(async (parse, cancellation) =>
@@ -196,7 +196,7 @@ internal sealed class SuggestCommand
         $"{file} does not specify a topic, and its rows were not recognized as sessions, which need a start, an end or a duration, and an energy. "
         + "For sessions, name the columns with --start, --end or --duration, and --energy. For other records, use --topic NAME.";
 
-    private async Task<Sampled> OfKafkaAsync(ParseResult parse, KafkaTarget.Options options, string name, CancellationToken cancellation)
+    private async Task<Sampled> OfKafkaAsync(ParseResult parse, KafkaTargetOptions options, string name, CancellationToken cancellation)
     {
         using var kafka = await options.FindAsync(parse, "analytics-suggest", cancellation).ConfigureAwait(false);
         var found = await RecordsCommand.ReadAsync(kafka, name, SampleSize(parse), null, record => record,

@@ -61,7 +61,7 @@ internal sealed class TryCommand
     private readonly CliContext context;
     private readonly ApiView apiView;
     private readonly Command command;
-    private readonly KafkaTarget.Options kafka;
+    private readonly KafkaTargetOptions kafka;
 
     // Standard input can be read only once.
     private PastRecords? piped;
@@ -75,7 +75,7 @@ internal sealed class TryCommand
         };
         TableOptions.AddTo(command);
         apiView = new ApiView(context, command, isWatched: false);
-        kafka = new KafkaTarget.Options(command);
+        kafka = new KafkaTargetOptions(command);
     }
 
     public Command Command()

@@ -18,13 +18,13 @@ internal sealed class PastRecordOptions
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
     private readonly Option<string?> topic = CommandRoot.TopicOption();
     private readonly TimeRangeOptions times = new("Use the module calls");
-    private readonly KafkaTarget.Options kafka;
+    private readonly KafkaTargetOptions kafka;
 
     public PastRecordOptions(Command command)
     {
         foreach (var option in (Option[])[records, times.Since, times.Until, topic, encoding]) command.Add(option);
         TableOptions.AddTo(command);
-        kafka = new KafkaTarget.Options(command);
+        kafka = new KafkaTargetOptions(command);
     }
 
     /// <summary>Returns true if the command line selects records.</summary>

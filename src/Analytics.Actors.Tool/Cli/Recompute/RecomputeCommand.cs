@@ -23,7 +23,7 @@ internal sealed class RecomputeCommand
     private readonly Option<bool> publish = new("--publish") { Description = "Publish the uploads to the module's output topic, after a confirmation." };
     private readonly Option<bool> yes = ApiView.YesOption();
     private readonly CliContext context;
-    private readonly KafkaTarget.Options kafka;
+    private readonly KafkaTargetOptions kafka;
     private readonly Command command;
 
     public RecomputeCommand(CliContext context)
@@ -34,12 +34,12 @@ internal sealed class RecomputeCommand
         {
             module, times.Since, times.Until, station, file, publish, yes,
         };
-        kafka = new KafkaTarget.Options(command);
+        kafka = new KafkaTargetOptions(command);
     }
 
     public Command Command()
     {
-        module.CompletionSources.Add(_ => KafkaTarget.Options.Names(pipeline => pipeline.Modules.Keys));
+        module.CompletionSources.Add(_ => KafkaTargetOptions.Names(pipeline => pipeline.Modules.Keys));
         command.SetAction(RunAsync);
         HelpWithExamples.AddTo(command, """
             Examples:

@@ -45,7 +45,7 @@ internal sealed class ReportSource
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
     private readonly TimeRangeOptions times = new("Report what happened");
     private readonly SessionOptions columns = new();
-    private readonly KafkaTarget.Options kafka;
+    private readonly KafkaTargetOptions kafka;
 
     public ReportSource(Command command)
     {
@@ -53,7 +53,7 @@ internal sealed class ReportSource
         columns.AddTo(command);
         TableOptions.AddTo(command, "Time zone of the report's days and hours, and of a file's times unless the backend's results show it. "
             + "[default: the pipeline's timeZone, else detected, else UTC]");
-        kafka = new KafkaTarget.Options(command);
+        kafka = new KafkaTargetOptions(command);
     }
 
     private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();

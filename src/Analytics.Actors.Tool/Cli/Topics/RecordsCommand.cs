@@ -38,8 +38,8 @@ internal sealed class RecordsCommand
         {
             topic, limit.Current, limit.Released, station, since,
         };
-        var kafka = new KafkaTarget.Options(command);
-        topic.CompletionSources.Add(_ => KafkaTarget.Options.Names(KafkaTarget.TopicNames));
+        var kafka = new KafkaTargetOptions(command);
+        topic.CompletionSources.Add(_ => KafkaTargetOptions.Names(KafkaTarget.TopicNames));
         command.SetAction(async (parse, cancellation) =>
         {
             limit.Require(parse, LimitMax);

@@ -34,8 +34,8 @@ internal sealed class ResultsCommand
         {
             module, limit.Current, limit.Released, station, times.Since, times.Until, recomputed, follow, json,
         };
-        var kafka = new KafkaTarget.Options(command);
-        module.CompletionSources.Add(_ => KafkaTarget.Options.Names(pipeline => pipeline.Modules.Keys));
+        var kafka = new KafkaTargetOptions(command);
+        module.CompletionSources.Add(_ => KafkaTargetOptions.Names(pipeline => pipeline.Modules.Keys));
         command.SetAction(async (parse, cancellation) =>
         {
             limit.Require(parse, LimitMax);
@@ -131,7 +131,7 @@ internal sealed class ResultsCommand
     private static async Task<IEnumerable<(long TimeMs, string Station, string Reason)>> FailingAsync(
         KafkaTarget target, string module, string? only, int most, CancellationToken cancellation)
     {
-        if (target.Node is not { } node || await KafkaTarget.Options.AskAsync(node, "modules", cancellation).ConfigureAwait(false) is not JsonArray all)
+        if (target.Node is not { } node || await KafkaTargetOptions.AskAsync(node, "modules", cancellation).ConfigureAwait(false) is not JsonArray all)
             return [];
         return (all.FirstOrDefault(line => Text(line!["module"]) == module)?["failing"] as JsonArray ?? [])
             .Select(call => ((long)Number(call!["time"]), Text(call["station"]), Text(call["reason"])))

@@ -48,12 +48,12 @@ internal sealed class SendCommand
     {
         var command = new Command("send", "Send records from a file or a pipe to Kafka.") { arguments, form, encoding, key, create, now, warm };
         TableOptions.AddTo(command);
-        var kafka = new KafkaTarget.Options(command);
+        var kafka = new KafkaTargetOptions(command);
         form.AcceptOnlyFromAmong("values", "records", "lines");
         // The argument after the topic is a file, which the shell completes itself.
         arguments.CompletionSources.Add(context => context.ParseResult.GetResult(arguments) is { } given
             && given.Tokens.Count > Math.Min(1, context.WordToComplete.Length)
-            ? [] : KafkaTarget.Options.Names(KafkaTarget.TopicNames));
+            ? [] : KafkaTargetOptions.Names(KafkaTarget.TopicNames));
         command.SetAction(async (parse, cancellation) =>
         {
             var (topic, file) = parse.GetValue(arguments) is [var first, var second] ? (first, second) : (null, parse.GetValue(arguments)![0]);
@@ -367,7 +367,7 @@ internal sealed class SendCommand
             if (target.Node is null || target.Pipeline.FindKafkaTopic(topic) is null) return;
             for (var attempt = 0; attempt < 30; attempt++)
             {
-                if (await KafkaTarget.Options.AskAsync(target.Node, "sources", cancellation)
+                if (await KafkaTargetOptions.AskAsync(target.Node, "sources", cancellation)
                     .ConfigureAwait(false) is System.Text.Json.Nodes.JsonArray sources
                     && sources.Any(source => source?["topic"]?.ToString() == topic)) return;
                 await Task.Delay(TimeSpan.FromSeconds(1), cancellation).ConfigureAwait(false);
