@@ -146,7 +146,7 @@ internal sealed class TryCommand
         var wanted = parse.GetValue(name)!;
         var isRecorded = parse.GetValue(records) is [_, ..];
         var error = parse.InvocationConfiguration.Error;
-        using var inputFile = parse.GetValue(saveInput) is { } path ? PendingFile.For(parse, path, saveInput.Name) : null;
+        using var inputFile = parse.GetValue(saveInput) is { } path ? OutputFile.Create(parse, path, saveInput.Name) : null;
         using var target = isRecorded || parse.GetValue(at) is null ? null
             : await kafka.FindAsync(parse, "analytics-try", cancellation, parse.GetValue(set)).ConfigureAwait(false);
         var nowMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();

@@ -95,7 +95,7 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         if (reportFile is not null) CheckReportFile(reportFile);
         var path = parse.GetValue(destination);
         var createWriter = path is null ? null : ForecastFile.FormatOf(path);
-        using var pending = path is null ? null : PendingFile.For(parse, path);
+        using var pending = path is null ? null : OutputFile.Create(parse, path);
         var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
         var past = await source.OpenAsync(parse, names, cancellation).ConfigureAwait(false);
         foreach (var name in names) CheckModule(past.Pipeline, name);

@@ -46,7 +46,7 @@ internal sealed class ExportCommand
     {
         var (name, path, error) = (parse.GetValue(module)!, parse.GetValue(destination)!, parse.InvocationConfiguration.Error);
         var isParquet = IsParquet(path);
-        using var file = path == StandardOutput ? null : PendingFile.For(parse, path);
+        using var file = path == StandardOutput ? null : OutputFile.Create(parse, path);
         var past = await source.OpenAsync(parse, [name], cancellation).ConfigureAwait(false);
         var pipeline = past.Pipeline;
         // The model that the examples will train usually does not exist yet, so the module's code and files are not loaded.

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
@@ -25,16 +24,6 @@ internal sealed class PendingFile : IDisposable
     }
 
     public string TemporaryPath { get; }
-
-    /// <summary>Creates the file for an option of a command that reads <c>--records</c>.</summary>
-    public static PendingFile For(ParseResult parse, string path, string option = "--out")
-    {
-        // An entry of --records is FILE or TOPIC=FILE.
-        var inputs = (parse.GetValue<string[]>("--records") ?? []).SelectMany(entry => entry.Split('=', 2).TakeLast(1).Append(entry));
-        if (inputs.Any(input => input.Length > 0 && Path.GetFullPath(input) == Path.GetFullPath(path)))
-            throw new BadArgumentsException($"{option} {path}: This file is also the input. Choose another name, so that the records are not overwritten.");
-        return new PendingFile(path, option);
-    }
 
     public void Commit() => File.Move(TemporaryPath, path, overwrite: true);
 
