@@ -26,7 +26,7 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
     /// <summary>Returns the pipeline in which only these modules and the dependencies that must run again are enabled.</summary>
     public PipelineConfiguration Select(IReadOnlyList<string> modules)
     {
-        PastRecordOptions.RequireModules(target.Pipeline, modules);
+        PastRecords.RequireModules(target.Pipeline, modules);
         // Nodes read some outputs back from Kafka, and name batches after those records. The recorded outputs reproduce these inputs and ids.
         var all = new OrderedDictionary<string, ModuleConfiguration>(StringComparer.Ordinal);
         foreach (var (name, module) in target.Pipeline.Modules)

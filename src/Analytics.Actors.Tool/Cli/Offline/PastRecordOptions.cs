@@ -1,12 +1,10 @@
 using System.Collections.Frozen;
 using System.CommandLine;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Cli.Topics;
-using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 
@@ -49,17 +47,10 @@ internal sealed class PastRecordOptions
         return past with { IsCutOff = true };
     }
 
-    /// <exception cref="BadArgumentsException">The pipeline lacks one of the modules.</exception>
-    public static void RequireModules(PipelineConfiguration pipeline, IEnumerable<string> modules)
-    {
-        if (modules.FirstOrDefault(name => !pipeline.Modules.ContainsKey(name)) is { } unknown)
-            throw new BadArgumentsException($"The pipeline has no module {unknown}.{NameHint.DidYouMean(unknown, pipeline.Modules.Keys)}");
-    }
-
     private PastRecords OpenFiles(ParseResult parse, string[] files, IReadOnlyList<string> modules, long nowMs, CancellationToken cancellation)
     {
         var (pipeline, code) = kafka.LocalFiles(parse);
-        RequireModules(pipeline, modules);
+        PastRecords.RequireModules(pipeline, modules);
         var range = times.Read(parse, pipeline.TimeZone, nowMs);
         var past = FileRecordSource.Open(
             OfflineModules.Only(pipeline, modules), code, files, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));

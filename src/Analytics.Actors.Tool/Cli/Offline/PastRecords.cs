@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 
@@ -26,4 +27,11 @@ internal sealed record PastRecords(PipelineConfiguration Pipeline, CodeOptions C
 
     /// <summary>Opens the source again, from the oldest records for these modules. Null if the source always starts at its oldest record.</summary>
     public Func<IReadOnlySet<string>, Task<PastRecords>>? ReopenAsync { get; init; }
+
+    /// <exception cref="BadArgumentsException">The pipeline lacks one of the modules.</exception>
+    public static void RequireModules(PipelineConfiguration pipeline, IEnumerable<string> modules)
+    {
+        if (modules.FirstOrDefault(name => !pipeline.Modules.ContainsKey(name)) is { } unknown)
+            throw new BadArgumentsException($"The pipeline has no module {unknown}.{NameHint.DidYouMean(unknown, pipeline.Modules.Keys)}");
+    }
 }
