@@ -65,7 +65,7 @@ internal static class CommandRoot
             {
                 EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = error, MinTimeout = context.MinTimeout,
             };
-            if (parsed.Action == parsed.CommandResult.Command.Action && ProjectFiles.NoteFor(parsed) is { } note)
+            if (parsed.Action == parsed.CommandResult.Command.Action && InitCommand.NoteFor(parsed) is { } note)
                 await error.WriteLineAsync(HelpText.AsTyped(note)).ConfigureAwait(false);
             return await parsed.InvokeAsync(invocation, stop).ConfigureAwait(false);
         }
@@ -352,7 +352,7 @@ internal static class CommandRoot
         var running = new ConfigCommands(context);
         return new Command("config", "Manage the pipeline and the node configuration.")
         {
-            ProjectFiles.InitCommand(), check, new SuggestCommand().Command(), ConfigImportCommand(), running.Plan(), running.Apply(), running.Show(),
+            InitCommand.Command(), check, new SuggestCommand().Command(), ConfigImportCommand(), running.Plan(), running.Apply(), running.Show(),
         };
     }
 
