@@ -10,7 +10,6 @@ using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
-using Analytics.Actors.Tool.Cli.Authoring;
 
 namespace Analytics.Actors.Tool.Cli.Topics;
 

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
-using Analytics.Actors.Tool.Cli.Authoring;
 
 namespace Analytics.Actors.Tool.Cli.Topics;
 
