@@ -66,7 +66,7 @@ internal static class AdminQueries
         var row = (await SourceQueries.ReadAsync(session).ConfigureAwait(false)).FirstOrDefault(row => row.Partition == record.Partition && row.Next >= 0)
             ?? throw new StoreRefusedException(
                 $"Cannot skip the record at {record}: no node has read this partition. Check the topic name and the partition number.");
-        var positions = (await ShardReader.ReadPositionsAsync(session).ConfigureAwait(false))
+        var positions = (await ShardStateReader.ReadPositionsAsync(session).ConfigureAwait(false))
             .Where(position => position.Position.Partition == record.Partition && position.Position.Incarnation == row.Incarnation)
             .ToDictionary(position => position.Shard, position => position.Position.Next);
         var (_, _, shardCount) = await ReadStoreAsync(session).ConfigureAwait(false);

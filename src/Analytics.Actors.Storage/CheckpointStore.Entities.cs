@@ -14,7 +14,7 @@ internal abstract partial class CheckpointStore
         shard, kind, keys,
         async (session, changed) =>
         {
-            var stored = await ShardReader.ReadEntitiesAsync(session, shard, kind, keys).ConfigureAwait(false);
+            var stored = await ShardStateReader.ReadEntitiesAsync(session, shard, kind, keys).ConfigureAwait(false);
             if (keys is null || changed.Count == 0) return ShardChanges.Merge(stored, changed);
             Dictionary<string, EntityState> found = new(StringComparer.Ordinal);
             foreach (var entity in stored.Concat(changed)) found[entity.Key] = entity;
@@ -30,7 +30,7 @@ internal abstract partial class CheckpointStore
             if (after is not null) changed.RemoveAll(entity => Utf8Order.Instance.Compare(entity.Key, after) <= 0);
             // The page must still be full if every deletion in the log removes one of its rows.
             var wanted = (int)Math.Min(int.MaxValue, (long)limit + changed.Count(entity => entity.State is null));
-            var stored = await ShardReader.ReadPageAsync(session, shard, kind, after, wanted).ConfigureAwait(false);
+            var stored = await ShardStateReader.ReadPageAsync(session, shard, kind, after, wanted).ConfigureAwait(false);
             return changed.Count == 0 ? stored : [.. ShardChanges.Merge(stored, changed).Take(limit)];
         },
         cancellation);
@@ -41,7 +41,7 @@ internal abstract partial class CheckpointStore
         async (session, changed) =>
         {
             changed.RemoveAll(entity => !suffixes.Any(suffix => entity.Key.EndsWith(suffix, StringComparison.Ordinal)));
-            return ShardChanges.Merge(await ShardReader.ReadBySuffixAsync(session, shard, kind, suffixes).ConfigureAwait(false), changed);
+            return ShardChanges.Merge(await ShardStateReader.ReadBySuffixAsync(session, shard, kind, suffixes).ConfigureAwait(false), changed);
         },
         cancellation);
 

@@ -67,7 +67,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
             cancellation);
 
     public ValueTask<IReadOnlyList<ShardPosition>> ReadPositionsAsync(CancellationToken cancellation) =>
-        QueryAsync(ShardReader.ReadPositionsAsync, cancellation);
+        QueryAsync(ShardStateReader.ReadPositionsAsync, cancellation);
 
     public ValueTask<IReadOnlyList<ChangedRule>> PinRulesAsync(IReadOnlyList<RoutingRule> rules, CancellationToken cancellation) =>
         ChangeAsync(session => SourceQueries.PinRulesAsync(session, rules), cancellation);
@@ -96,7 +96,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         QueryAsync(session => DeadLetters.ReadAsync(session, shard, filter, above, limit), cancellation);
 
     public ValueTask<ShardOwner> OwnerAsync(ShardId shard, CancellationToken cancellation) =>
-        QueryAsync(shard, session => ShardReader.ReadOwnerAsync(session, shard), cancellation);
+        QueryAsync(shard, session => ShardStateReader.ReadOwnerAsync(session, shard), cancellation);
 
     public async ValueTask<StoreDescription> DescribeAsync(CancellationToken cancellation) =>
         await ReadAsync(AdminQueries.DescribeAsync, cancellation).ConfigureAwait(false);
@@ -150,9 +150,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     private async ValueTask<RecoveredShard> RecoverAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedGracefully)
     {
-        if (ChangeLogs is null) return await ShardReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
+        if (ChangeLogs is null) return await ShardStateReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
         var (decode, earlierNodes) = (ChangeLogRows.Query(session, shard), MembershipQueries.QueryNodesWithoutChangeLog(session));
-        var stored = await ShardReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
+        var stored = await ShardStateReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
         var changes = decode();
         var recovered = changes.ApplyTo(stored);
         ChangeLogs.HasEarlierNodes = earlierNodes.Count > 0;

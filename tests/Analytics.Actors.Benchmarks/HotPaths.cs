@@ -61,14 +61,14 @@ internal abstract class HotPath(string name, double bytesMax, int operations)
     }
 
     // The clock follows the records' timestamps.
-    private static RecordClock InTime(MixWorkload workload, int records) =>
+    private static SteppedClock InTime(MixWorkload workload, int records) =>
         new(workload.TimeOf(0), recordsPerMs: records / (double)(workload.TimeOf(records) - workload.TimeOf(0)));
 
     /// <summary>Decodes a station-keyed record of the mixed workload and updates its window.</summary>
     internal sealed class Keyed : HotPath
     {
         private readonly RecordRing ring;
-        private readonly RecordClock clock;
+        private readonly SteppedClock clock;
         private readonly CoreDriver core;
 
         public Keyed(int shards, double bytesMax) : base($"keyed record, {shards} shards", bytesMax, 10_000)
@@ -94,14 +94,14 @@ internal abstract class HotPath(string name, double bytesMax, int operations)
     internal sealed class Push : HotPath
     {
         private readonly RecordRing ring;
-        private readonly RecordClock clock;
+        private readonly SteppedClock clock;
         private readonly CoreDriver core;
 
         public Push(double bytesMax) : base("grid push", bytesMax, 100)
         {
             var workload = new GridWorkload(50);
             ring = new RecordRing(workload, 1 + workload.Stations, 2 * workload.Stations, 4, perRun: 10);
-            clock = new RecordClock(ring.LastMs + 3_600_000, recordsPerMs: 1);
+            clock = new SteppedClock(ring.LastMs + 3_600_000, recordsPerMs: 1);
             core = new CoreDriver(GridScenario.GridOnly(workload), clock.NowMs, new CoreDriverOptions { Shards = 4 });
         }
 
@@ -136,7 +136,7 @@ internal abstract class HotPath(string name, double bytesMax, int operations)
     internal sealed class Save : HotPath
     {
         private readonly RecordRing ring;
-        private readonly RecordClock clock;
+        private readonly SteppedClock clock;
         private readonly CoreDriver core;
         private readonly Shard shard;
 

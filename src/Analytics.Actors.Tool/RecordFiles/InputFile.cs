@@ -195,7 +195,7 @@ internal sealed partial class InputFile : IDisposable
 
     private static bool IsConsoleLine(string line) => ConsoleLine.Is(line) || ConsoleLine.IsWarning(line);
 
-    private static bool IsLogLine(string line) => LogLine.Parse(line) is { HasPlainFrame: true };
+    private static bool IsLogLine(string line) => TextLogLine.Parse(line) is { HasPlainFrame: true };
 
     // A line of a log may begin with a bracket too, as in "[INFO ]" and "[2025-11-04 08:00:00]".
     [GeneratedRegex("""^(?:[{"/｛［]|\[\s*(?:$|[\[\]{"/]|(?:-?[0-9.]+|true|false|null)\s*(?:[,\]]|$)))""")]

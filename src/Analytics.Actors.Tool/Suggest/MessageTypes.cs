@@ -19,7 +19,7 @@ internal static class MessageTypes
     private const int TypesMax = 30;
 
     /// <summary>Returns the types with the most frequent first, or a single type without a name.</summary>
-    public static List<MessageType> Of(Sample sample)
+    public static List<MessageType> Of(RecordSample sample)
     {
         var documents = sample.Documents;
         var candidates = sample.Fields

@@ -16,7 +16,7 @@ internal sealed partial record PipelineZone(LocalClock Zone, string Origin, stri
         "America/Halifax", "America/Anchorage", "America/Santiago", "Australia/Sydney", "Australia/Adelaide", "Pacific/Auckland", "Asia/Jerusalem",
     ];
 
-    public static PipelineZone? OfOffsets(Sample sample) => OfOffsets(sample.Documents.Select(document => WithPlusSigns(document.GetRawText())));
+    public static PipelineZone? OfOffsets(RecordSample sample) => OfOffsets(sample.Documents.Select(document => WithPlusSigns(document.GetRawText())));
 
     /// <summary>Returns null if no time has a local offset. Producers everywhere use UTC, so UTC does not show where the stations are.</summary>
     /// <param name="texts">Texts that contain times.</param>

@@ -8,7 +8,7 @@ internal sealed class Readings
 {
     private const int ItemsMax = 50_000;
 
-    public Readings(string topic, Sample whole, Selection selection, LocalClock clock)
+    public Readings(string topic, RecordSample whole, Selection selection, LocalClock clock)
     {
         Topic = topic;
         Selection = selection;
@@ -46,7 +46,7 @@ internal sealed class Readings
     public string Topic { get; }
     public Selection Selection { get; }
     public LocalClock Clock { get; }
-    public Sample Sample { get; }
+    public RecordSample Sample { get; }
     public List<SampleItem> Items { get; }
     public List<FieldProfile> Fields { get; }
     public List<FieldProfile> Times { get; }

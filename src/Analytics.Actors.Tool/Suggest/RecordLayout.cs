@@ -13,7 +13,7 @@ internal sealed record RecordLayout(
     private int Rank => Station is null ? 0 : FieldNameHints.StationRank(Station.Path);
 
     /// <summary>Returns the layout with the most likely station id field.</summary>
-    public static RecordLayout Of(Sample sample)
+    public static RecordLayout Of(RecordSample sample)
     {
         var alone = Of(sample, new EnvelopeForm(EnvelopeKind.Object));
         var list = Of(sample, new EnvelopeForm(EnvelopeKind.List));
@@ -27,7 +27,7 @@ internal sealed record RecordLayout(
         return within.Rank > 0 && both.Rank == within.Rank && both.Station!.Count > within.Station!.Count * 1.05 ? both : within;
     }
 
-    private static RecordLayout Of(Sample sample, params EnvelopeForm[] forms)
+    private static RecordLayout Of(RecordSample sample, params EnvelopeForm[] forms)
     {
         // A record that contains the list is not an item itself.
         var lists = forms.Select(form => form.Member).OfType<string>().ToList();

@@ -7,7 +7,7 @@ using Analytics.Actors.Tool.Suggest.Sessions;
 namespace Analytics.Actors.Tool.Suggest;
 
 /// <summary>Chooses and names the declarations for one Kafka topic: OCPP views, or the declarations of each message type.</summary>
-internal sealed class SourceSuggestion(string topic, Sample sample, LocalClock clock, SuggestionSettings settings)
+internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalClock clock, SuggestionSettings settings)
 {
     // Without a gun, a shorter sample is no evidence of a time series.
     private const long SpanMinMs = 10 * 60_000;

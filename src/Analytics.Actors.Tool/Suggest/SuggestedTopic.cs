@@ -54,7 +54,7 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
     public static SuggestedTopic Of(string topic, IReadOnlyList<RecordedLine> records, LocalClock clock, SuggestionSettings? settings = null)
     {
         settings ??= new SuggestionSettings();
-        var sample = new Sample(records);
+        var sample = new RecordSample(records);
         var declarations = new SourceSuggestion(topic, sample, clock, settings).Declare();
         if (declarations.Count == 0) throw new BadArgumentsException($"{topic}: {ExplainNoObjects(sample)}");
         var sessions = declarations.Find(declaration => declaration.PowerSeries is not null);
@@ -133,7 +133,7 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
     }
 
     // A file of bare values has no timestamps. Without them, the trial run would find all event times too far in the future.
-    private static List<RecordedLine> WithTimestamps(Sample sample, LocalClock clock)
+    private static List<RecordedLine> WithTimestamps(RecordSample sample, LocalClock clock)
     {
         return [.. sample.Records.Zip(sample.Documents, (record, document) => record with { TimestampMs = record.TimestampMs ?? NewestTime("", document) })];
 
@@ -150,16 +150,16 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         + string.Concat(deadLetters.SelectMany(reasons => reasons.Distinct()).Order(StringComparer.Ordinal).CountBy(reason => reason)
             .Select(reason => string.Create(CultureInfo.InvariantCulture, $"; {reason.Value:#,0} with reason {reason.Key}"))) + ".";
 
-    private static string ExplainNoObjects(Sample sample)
+    private static string ExplainNoObjects(RecordSample sample)
     {
         var split = new SplitRecord();
-        RecordSplitter.Split(Sample.DefaultTopic, sample.Records[0].Value, split);
+        RecordSplitter.Split(RecordSample.DefaultTopic, sample.Records[0].Value, split);
         return $"none of the {sample.Records.Count:#,0} sampled records contains a JSON object"
             + (split.Rejected is [var first, ..] ? $". The first record was rejected: {first.Reason}" : "");
     }
 
     // Reports how many records are usable with this declaration, and why the others are not.
-    private static string DescribeUsable(TopicConfiguration topic, Sample sample, ILookup<int, string> deadLetters)
+    private static string DescribeUsable(TopicConfiguration topic, RecordSample sample, ILookup<int, string> deadLetters)
     {
         var split = new SplitRecord();
         var rejected = new SortedDictionary<string, int>(StringComparer.Ordinal);

@@ -13,14 +13,14 @@ internal sealed class TopicSuggestion
     private const int StationsMax = 500;
 
     private readonly string topic;
-    private readonly Sample sample;
+    private readonly RecordSample sample;
     private readonly LocalClock clock;
     private readonly Declaration declaration;
     private readonly RecordLayout form;
     private readonly ILookup<string, SampleItem> byStation;
     private readonly FieldProfile? time;
 
-    private TopicSuggestion(string topic, Sample sample, LocalClock clock, string? type)
+    private TopicSuggestion(string topic, RecordSample sample, LocalClock clock, string? type)
     {
         this.topic = type ?? topic;
         this.sample = sample;
@@ -34,7 +34,7 @@ internal sealed class TopicSuggestion
 
     /// <summary>Returns the topic's entry for the pipeline file.</summary>
     /// <param name="clock">The pipeline's time zone, which applies to times without a zone.</param>
-    public static Declaration Of(string topic, Sample sample, LocalClock clock, Selection selection)
+    public static Declaration Of(string topic, RecordSample sample, LocalClock clock, Selection selection)
     {
         var suggestion = new TopicSuggestion(
             topic, sample.Select(selection), clock, selection.Type is { } type && FieldNameHints.Plain(type).Length > 0 ? type : null);

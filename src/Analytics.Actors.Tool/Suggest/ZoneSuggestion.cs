@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tool.Suggest;
 /// <param name="Doubt">A sentence if no time zone fits; otherwise empty.</param>
 internal sealed record ZoneSuggestion(LocalClock? Zone, long PeriodMs, string Doubt)
 {
-    public static ZoneSuggestion Infer(Sample sample, IEnumerable<SampleItem> items, FieldProfile time, long periodMs, LocalClock clock)
+    public static ZoneSuggestion Infer(RecordSample sample, IEnumerable<SampleItem> items, FieldProfile time, long periodMs, LocalClock clock)
     {
         var newest = items.Where(item => FieldProfile.At(item.Json, time.Path) is { } value && FieldProfile.TimeOf(value) is { IsUtc: false })
             .GroupBy(item => item.Record, (record, rows) => (

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Tests.Demo;
 public sealed class PlantedIncidentTests
 {
     private const long StartMs = 1_762_214_400_000;
-    private static readonly FleetGun Gun = new("CP1", "1");
+    private static readonly GunKey Gun = new("CP1", "1");
 
     private const string Pipeline = """
         {
@@ -49,7 +49,7 @@ public sealed class PlantedIncidentTests
 
         var reported = alerts.Split(", ", StringSplitOptions.RemoveEmptyEntries).Select(alert => alert.Split(' '))
             .Select(words => new GunAlert(Gun, words[0], StartMs + JsonSerializer.Deserialize<int>(words[1]) * MinuteMs, IncidentLedger.Offline));
-        var figures = new Dictionary<FleetGun, GunFigures> { [Gun] = new(StartMs + DayMs, downMinutes, 2, failed) };
+        var figures = new Dictionary<GunKey, GunFigures> { [Gun] = new(StartMs + DayMs, downMinutes, 2, failed) };
         var problems = ProblemsOf(new ReliabilityComparison(ledger, reported, figures, StartMs + DayMs));
         if (expected.Length == 0) problems.ShouldBeEmpty();
         else problems.ShouldHaveSingleItem().ShouldContain(expected);
@@ -81,7 +81,7 @@ public sealed class PlantedIncidentTests
         ProblemsOf(new ReliabilityComparison(fleet.Incidents, alerts, results.Figures, fleet.Timeline.NowMs)).ShouldBeEmpty();
         var attempts = from input in module.Latest.Values
                        from attempt in input.GetElement("attempts").GetProperty("recent").EnumerateArray()
-                       let gun = new FleetGun(input.Station, $"{attempt.GetProperty("gunNo")}")
+                       let gun = new GunKey(input.Station, $"{attempt.GetProperty("gunNo")}")
                        select new PlantedAttempt(gun, attempt.TryGetProperty("reason", out var reason) ? reason.GetString() : null);
         attempts.CountBy(attempt => attempt).ShouldBe(fleet.Incidents.Attempts.CountBy(attempt => attempt), ignoreOrder: true);
     }

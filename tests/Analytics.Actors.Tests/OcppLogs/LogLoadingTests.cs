@@ -44,7 +44,7 @@ public sealed class LogLoadingTests
     {
         string[] endings = ["Logger:27 - ", "PM ", "UTC ", "-0400 ", "- ocpp ", "x 2025-11-04T07:00:00Z "];
         foreach (var prefix in Variants([.. endings.Select(ending => $"[INFO ] 2025-11-04 08:00:00,123 {ending}")]))
-            LogLine.Parse($"{prefix}[chargeBoxId=A, sessionId=7] Sending: [3")!.Value.Time.ShouldBe(LogLine.TimeIn(prefix), prefix);
+            TextLogLine.Parse($"{prefix}[chargeBoxId=A, sessionId=7] Sending: [3")!.Value.Time.ShouldBe(TextLogLine.TimeIn(prefix), prefix);
     }
 
     // Each text with one character replaced or inserted.

@@ -34,10 +34,10 @@ internal static class StoredGuns
     }
 
     // A row of another window type remains from an earlier configuration, and has no guns.
-    private static FieldReader StateOf(byte[] row, int kind)
+    private static ProtobufFieldReader StateOf(byte[] row, int kind)
     {
-        var window = new FieldReader(row);
-        return window.MoveNext() && window.Field == kind ? new FieldReader(window.Bytes) : default;
+        var window = new ProtobufFieldReader(row);
+        return window.MoveNext() && window.Field == kind ? new ProtobufFieldReader(window.Bytes) : default;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -47,7 +47,7 @@ internal static class StoredGuns
         List<(long StartMs, Availability State, bool IsOnline)> past = [];
         ReadOnlySpan<byte> current = default;
         var (hasCurrent, last) = (false, (StartMs: 0L, State: Availability.Unknown, IsOnline: false));
-        for (var fields = new FieldReader(message); fields.MoveNext();)
+        for (var fields = new ProtobufFieldReader(message); fields.MoveNext();)
         {
             if (fields.Field == GunAvailability.GunFieldNumber) gun.Gun = Encoding.UTF8.GetString(fields.Bytes);
             if (fields.Field == GunAvailability.ChargerFieldNumber) gun.Charger = Encoding.UTF8.GetString(fields.Bytes);
@@ -67,7 +67,7 @@ internal static class StoredGuns
     private static (long StartMs, Availability State, bool IsOnline) ReadInterval(ReadOnlySpan<byte> message)
     {
         var (startMs, state, isOnline) = (0L, Availability.Unknown, false);
-        for (var fields = new FieldReader(message); fields.MoveNext();)
+        for (var fields = new ProtobufFieldReader(message); fields.MoveNext();)
         {
             if (fields.Field == GunInterval.StartMsFieldNumber) startMs = fields.Number;
             else if (fields.Field == GunInterval.StateFieldNumber) state = (Availability)fields.Number;
@@ -81,7 +81,7 @@ internal static class StoredGuns
     private static GunAttempts ReadCounts(ReadOnlySpan<byte> message, int fromDay)
     {
         var gun = new GunAttempts();
-        for (var fields = new FieldReader(message); fields.MoveNext();)
+        for (var fields = new ProtobufFieldReader(message); fields.MoveNext();)
         {
             if (fields.Field == GunAttempts.GunFieldNumber) gun.Gun = Encoding.UTF8.GetString(fields.Bytes);
             else if (fields.Field == GunAttempts.ChargerFieldNumber) gun.Charger = Encoding.UTF8.GetString(fields.Bytes);
@@ -101,6 +101,6 @@ internal static class StoredGuns
         var start = 0;
         while (skippedDays > 0 && start < packed.Length)
             if (packed[start++] < 0x80) skippedDays--;
-        for (var days = new FieldReader(packed[start..]); !days.IsAtEnd;) counts.Add((int)days.ReadVarint());
+        for (var days = new ProtobufFieldReader(packed[start..]); !days.IsAtEnd;) counts.Add((int)days.ReadVarint());
     }
 }

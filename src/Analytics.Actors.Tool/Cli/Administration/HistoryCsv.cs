@@ -19,10 +19,10 @@ internal static class HistoryCsv
     /// <param name="isForSpreadsheet">True to write text in a form that spreadsheets do not convert to numbers or dates.</param>
     public static async Task WriteAsync(string station, IReadOnlyList<JsonElement> entries, bool isForSpreadsheet, TextWriter output, TextWriter error)
     {
-        Func<string, string> text = isForSpreadsheet ? CsvText.AsFormula : CsvText.AsText;
+        Func<string, string> text = isForSpreadsheet ? SpreadsheetText.AsFormula : SpreadsheetText.AsText;
         // Without a byte order mark, Excel does not read a file as UTF-8.
         if (isForSpreadsheet) await output.WriteAsync('\uFEFF').ConfigureAwait(false);
-        else if (CsvText.IsChangedAsNumber(station))
+        else if (SpreadsheetText.IsChangedAsNumber(station))
             await error.WriteLineAsync($"A spreadsheet would change the id {station} into a number. For a spreadsheet, pass --spreadsheet instead of --csv.")
                 .ConfigureAwait(false);
         var (root, depth) = ((int[])[int.MaxValue, 1, 0]).Select(levels => (Root: Layout(entries, levels), levels)).First(layout => layout.Root is not null);
@@ -32,8 +32,8 @@ internal static class HistoryCsv
         List<string> names = [.. Leading];
         root!.Number("result", names);
         using var line = new StringWriter();
-        using var csv = new CsvWriter(line, CsvText.Format);
-        await WriteRowAsync(names.Select(CsvText.AsText)).ConfigureAwait(false);
+        using var csv = new CsvWriter(line, SpreadsheetText.Format);
+        await WriteRowAsync(names.Select(SpreadsheetText.AsText)).ConfigureAwait(false);
         foreach (var entry in entries)
         {
             var cells = new string?[names.Count];
@@ -85,7 +85,7 @@ internal static class HistoryCsv
     {
         JsonValueKind.Null => "",
         JsonValueKind.String => text(value.GetString()!),
-        _ => CsvText.AsText(value.GetRawText()),
+        _ => SpreadsheetText.AsText(value.GetRawText()),
     };
 
     /// <summary>One path in the results. The tree keeps the columns of a list or an object together, whichever result has them first.</summary>

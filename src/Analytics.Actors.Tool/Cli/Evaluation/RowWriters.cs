@@ -20,7 +20,7 @@ internal interface IRowWriter : IDisposable
 
 internal sealed class CsvRows(string path) : IRowWriter
 {
-    private readonly CsvWriter csv = new(new StreamWriter(path), CsvText.Format);
+    private readonly CsvWriter csv = new(new StreamWriter(path), SpreadsheetText.Format);
     private string[] header = [];
     private bool hasGrown;
 
@@ -34,7 +34,7 @@ internal sealed class CsvRows(string path) : IRowWriter
 
         WriteRow(csv, row.Select(cell => cell switch
         {
-            string text => CsvText.AsText(text),
+            string text => SpreadsheetText.AsText(text),
             DateTimeOffset time => IRowWriter.Format(time),
             _ => Convert.ToString(cell, CultureInfo.InvariantCulture) ?? "",
         }));
@@ -47,8 +47,8 @@ internal sealed class CsvRows(string path) : IRowWriter
         var narrow = path + ".narrow";
         File.Move(path, narrow);
         using var reader = new StreamReader(new FileStream(narrow, FileMode.Open, FileAccess.Read, FileShare.None, 4096, FileOptions.DeleteOnClose));
-        using var parser = new CsvParser(reader, CsvText.Format);
-        using var wide = new CsvWriter(new StreamWriter(path), CsvText.Format);
+        using var parser = new CsvParser(reader, SpreadsheetText.Format);
+        using var wide = new CsvWriter(new StreamWriter(path), SpreadsheetText.Format);
         for (var isHeader = true; parser.Read(); isHeader = false)
         {
             cancellation.ThrowIfCancellationRequested();

@@ -40,7 +40,7 @@ internal sealed record ChargerReport(string Station, IReadOnlyList<GunReport> Gu
 
 /// <param name="Gun">Null if the input does not name guns.</param>
 /// <param name="Timeline">Null if the gun has no states.</param>
-internal sealed record GunReport(string Station, string? Gun, Totals Totals, GunTimeline? Timeline)
+internal sealed record GunReport(string Station, string? Gun, Totals Totals, GunHistory? Timeline)
 {
     /// <summary>False if the input has no statuses. The durations, the uptime and the attempts are then written as null.</summary>
     public bool HasStatuses { get; init; } = true;

@@ -203,7 +203,7 @@ internal sealed class ReportCollector : IOfflineObserver
         firstMessageMs.TryAdd(item.Charger, first.StartMs);
         if (gun.Timeline is null)
         {
-            gun.Timeline = new GunTimeline(Math.Max(sinceMs, firstMessageMs[item.Charger]), gun.Totals, hours);
+            gun.Timeline = new GunHistory(Math.Max(sinceMs, firstMessageMs[item.Charger]), gun.Totals, hours);
             // The first named gun inherits the outages of the gun that has stood for the charger.
             if (item.Gun != ChargerAttempts.WholeCharger && guns.GetValueOrDefault((item.Charger, ChargerAttempts.WholeCharger))?.Timeline is { } whole)
                 gun.Timeline.Inherit(whole);
@@ -286,7 +286,7 @@ internal sealed class ReportCollector : IOfflineObserver
     private sealed class Gun
     {
         public Totals Totals { get; } = new();
-        public GunTimeline? Timeline { get; set; }
+        public GunHistory? Timeline { get; set; }
         public GunEnergy? Energy { get; set; }
 
         /// <summary>The energy of all sessions, also of those before the start of the report.</summary>

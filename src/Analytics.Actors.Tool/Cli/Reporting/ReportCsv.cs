@@ -63,7 +63,7 @@ internal sealed class ReportCsv : IDisposable
         WriteOutages(report);
         files.ForEach(file => file.Commit());
         emptyFolder = null;
-        if (!isForSpreadsheet && report.Guns.FirstOrDefault(gun => CsvText.IsChangedAsNumber(gun.Station)) is { } changed)
+        if (!isForSpreadsheet && report.Guns.FirstOrDefault(gun => SpreadsheetText.IsChangedAsNumber(gun.Station)) is { } changed)
             error.WriteLine($"A spreadsheet would change the id {changed.Station} into a number. For a spreadsheet, pass --spreadsheet.");
     }
 
@@ -121,7 +121,7 @@ internal sealed class ReportCsv : IDisposable
     private CsvWriter Begin(PendingFile file, string[] columns)
     {
         // Without a byte order mark, Excel does not read a file as UTF-8.
-        var csv = new CsvWriter(new StreamWriter(file.TemporaryPath, append: false, new UTF8Encoding(isForSpreadsheet)), CsvText.Format);
+        var csv = new CsvWriter(new StreamWriter(file.TemporaryPath, append: false, new UTF8Encoding(isForSpreadsheet)), SpreadsheetText.Format);
         foreach (var column in columns) csv.WriteField(column);
         csv.NextRecord();
         return csv;
@@ -134,7 +134,7 @@ internal sealed class ReportCsv : IDisposable
             switch (cell is IEnumerable<string> list ? string.Join(';', list) : cell)
             {
                 case string { Length: > 0 } text:
-                    csv.WriteField(isForSpreadsheet ? CsvText.AsFormula(text) : CsvText.AsText(text), shouldQuote: true);
+                    csv.WriteField(isForSpreadsheet ? SpreadsheetText.AsFormula(text) : SpreadsheetText.AsText(text), shouldQuote: true);
                     break;
                 // All times have the same format, because pandas infers the format of a column from its first value.
                 case DateTimeOffset time:

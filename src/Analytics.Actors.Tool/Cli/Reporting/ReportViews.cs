@@ -54,7 +54,7 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
     /// <summary>Recognizes OCPP as <c>config suggest</c> does. Returns null if the records are not OCPP messages.</summary>
     public static ReportViews? Recognize(string topic, IEnumerable<RecordedLine> records)
     {
-        var sample = new Sample(records);
+        var sample = new RecordSample(records);
         if (sample.Records.Count == 0 || OcppSuggestion.Of(topic, sample, MessageTypes.Of(sample)) is not [var first, ..]) return null;
         var declared = Parse($"{{\n{first.Write(0)}\n}}").Single().Value!.AsObject();
         List<string> evidence = [first.Remarks[0]];

@@ -34,7 +34,7 @@ internal sealed class TimelineSvg(FleetReport report)
         }
     }
 
-    public string Of(GunTimeline timeline)
+    public string Of(GunHistory timeline)
     {
         var svg = new StringBuilder($"<svg class=\"timeline\" viewBox=\"0 -1 {Width} 2\" preserveAspectRatio=\"none\" role=\"img\" aria-label=\"States\">");
         Draw(svg, "available", [(timeline.ObservedFromMs, report.ToMs)]);

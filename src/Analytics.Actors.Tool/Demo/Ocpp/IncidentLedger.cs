@@ -3,20 +3,20 @@ using System.Globalization;
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
 /// <summary>Identifies a gun of the fleet.</summary>
-internal readonly record struct FleetGun(string Charger, string Gun)
+internal readonly record struct GunKey(string Charger, string Gun)
 {
     public override string ToString() => $"{Charger} gun {Gun}";
 }
 
 /// <summary>An attempt of a simulated driver.</summary>
 /// <param name="Reason">Why the attempt failed, as the view <c>attempts</c> names it. Null if it succeeded.</param>
-internal sealed record PlantedAttempt(FleetGun Gun, string? Reason);
+internal sealed record PlantedAttempt(GunKey Gun, string? Reason);
 
 /// <summary>A time in which a simulated gun was faulted, unavailable or offline.</summary>
 /// <param name="cause">The state that the view <c>availability</c> must show.</param>
-internal sealed class PlantedOutage(FleetGun gun, string cause, long fromMs)
+internal sealed class PlantedOutage(GunKey gun, string cause, long fromMs)
 {
-    public FleetGun Gun => gun;
+    public GunKey Gun => gun;
     public string Cause => cause;
     public long FromMs => fromMs;
 
@@ -48,7 +48,7 @@ internal sealed class IncidentLedger
 
     private readonly Dictionary<string, List<PlantedOutage>> latest = [];
 
-    public List<FleetGun> Guns { get; } = [];
+    public List<GunKey> Guns { get; } = [];
     public List<PlantedOutage> Outages { get; } = [];
     public List<PlantedAttempt> Attempts { get; } = [];
 
@@ -75,5 +75,5 @@ internal sealed class IncidentLedger
     /// <param name="reason">Null if the attempt succeeded.</param>
     public void AddAttempt(string charger, int gun, string? reason) => Attempts.Add(new PlantedAttempt(GunOf(charger, gun), reason));
 
-    private static FleetGun GunOf(string charger, int gun) => new(charger, gun.ToString(CultureInfo.InvariantCulture));
+    private static GunKey GunOf(string charger, int gun) => new(charger, gun.ToString(CultureInfo.InvariantCulture));
 }

@@ -45,7 +45,7 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
     /// <summary>Starts the node, runs the demo and prints its report. Returns the exit code.</summary>
     public async Task<int> RunAsync(DemoBroker broker, IDemoCluster cluster, CancellationToken cancellation)
     {
-        var outputs = new OutputReader(
+        var outputs = new UploadCollector(
             broker.Topics.DeadLetters, [.. pipeline.Handlers.Select(handler => handler.OutputTopic)], pipeline.Modules[ReliabilityResults.Module].OutputTopic);
         await using var view = new DemoView(cluster, outputs.Progress, pipeline, options.Duration);
         view.Show();
@@ -190,5 +190,5 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
         return new LedgerCheck(name, all.Count == 0, string.Join("; ", all.Take(ExamplesShown)) + more);
     }
 
-    private sealed record Run(IDemoCluster Cluster, ChargerFleet Fleet, OcppFeed Feed, OutputReader Outputs, DemoView View, Stopwatch Time);
+    private sealed record Run(IDemoCluster Cluster, ChargerFleet Fleet, OcppFeed Feed, UploadCollector Outputs, DemoView View, Stopwatch Time);
 }

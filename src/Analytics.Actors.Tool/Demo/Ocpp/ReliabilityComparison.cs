@@ -16,7 +16,7 @@ internal sealed class ReliabilityComparison
     /// <param name="alerts">The alerts up to <paramref name="endMs"/>.</param>
     /// <param name="figures">The figures at <paramref name="endMs"/>.</param>
     /// <param name="endMs">The end of the simulation.</param>
-    public ReliabilityComparison(IncidentLedger planted, IEnumerable<GunAlert> alerts, IReadOnlyDictionary<FleetGun, GunFigures> figures, long endMs)
+    public ReliabilityComparison(IncidentLedger planted, IEnumerable<GunAlert> alerts, IReadOnlyDictionary<GunKey, GunFigures> figures, long endMs)
     {
         this.endMs = endMs;
         var outagesByGun = planted.Outages.ToLookup(outage => outage.Gun);
@@ -103,7 +103,7 @@ internal sealed class ReliabilityComparison
     }
 
     // Only silences have an uncertain start. The extra minute covers rounding and the corrected clocks.
-    private void CompareDowntime(FleetGun gun, List<PlantedOutage> outages, GunFigures reported)
+    private void CompareDowntime(GunKey gun, List<PlantedOutage> outages, GunFigures reported)
     {
         var minutes = (double)outages.SelectMany(outage => outage.DownParts(endMs)).Sum(part => part.UntilMs - part.FromMs) / MinuteMs;
         var earlierMinutes = outages.Count(outage => outage.Cause == IncidentLedger.Offline) * ToleranceMs / MinuteMs;
@@ -111,7 +111,7 @@ internal sealed class ReliabilityComparison
             wrongOutages.Add(Invariant($"{gun} was down for {minutes:0.#} minutes, but its result has {reported.DownMinutes:0.#}"));
     }
 
-    private void CompareAttempts(FleetGun gun, List<PlantedAttempt> attempts, GunFigures reported)
+    private void CompareAttempts(GunKey gun, List<PlantedAttempt> attempts, GunFigures reported)
     {
         var failed = attempts.Count(attempt => attempt.Reason is not null);
         if (reported.Attempts == attempts.Count && reported.FailedAttempts == failed) return;

@@ -4,7 +4,7 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 
 /// <summary>One entry of <c>changes</c> in a result of the module <c>reliability</c>.</summary>
 /// <param name="Change">Such as <c>down</c> or <c>up</c>.</param>
-internal sealed record GunAlert(FleetGun Gun, string Change, long AtMs, string? State);
+internal sealed record GunAlert(GunKey Gun, string Change, long AtMs, string? State);
 
 /// <summary>The figures of one gun for the last 30 days, which cover the whole simulation.</summary>
 internal sealed record GunFigures(long AsOfMs, double DownMinutes, int Attempts, int FailedAttempts);
@@ -16,7 +16,7 @@ internal sealed class ReliabilityResults
 
     private readonly Lock gate = new();
     private readonly List<GunAlert> alerts = [];
-    private readonly Dictionary<FleetGun, GunFigures> figures = [];
+    private readonly Dictionary<GunKey, GunFigures> figures = [];
 
     /// <summary>The alerts that have arrived so far.</summary>
     public IReadOnlyList<GunAlert> Alerts
@@ -25,7 +25,7 @@ internal sealed class ReliabilityResults
     }
 
     /// <summary>The newest figures of each gun.</summary>
-    public IReadOnlyDictionary<FleetGun, GunFigures> Figures
+    public IReadOnlyDictionary<GunKey, GunFigures> Figures
     {
         get { lock (gate) return figures.ToDictionary(); }
     }
@@ -52,7 +52,7 @@ internal sealed class ReliabilityResults
             }
         }
 
-        FleetGun GunOf(JsonElement entry) => new(result.GetProperty("station_id").ToString(), entry.GetProperty("gunNo").ToString());
+        GunKey GunOf(JsonElement entry) => new(result.GetProperty("station_id").ToString(), entry.GetProperty("gunNo").ToString());
     }
 
     private static long TimeOf(JsonElement entry, string name) => entry.GetProperty(name).GetDateTimeOffset().ToUnixTimeMilliseconds();

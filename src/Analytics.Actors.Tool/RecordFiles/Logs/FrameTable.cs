@@ -65,7 +65,7 @@ internal sealed partial class FrameTable : IFrameSource
             var cell = cells[frameColumn];
             if (chargerColumn is { } charger && cell is ['[', ..] or ['"', '[', ..])
                 yield return new LoggedFrame(line, time, CsvText.WithoutFormula(cells[charger]), cell);
-            else if (hasLogLines && LogLine.Parse(cell) is { } logged)
+            else if (hasLogLines && TextLogLine.Parse(cell) is { } logged)
                 yield return new LoggedFrame(line, time.Length > 0 ? time : logged.Time, logged.Charger, logged.Text[logged.FrameStart..], logged.Prefix);
             else
                 skipped++;
@@ -82,7 +82,7 @@ internal sealed partial class FrameTable : IFrameSource
     // A database exports a frame that it has stored as a JSON string with these quotes. The views read such a string.
     private static bool IsFrame(string cell) => FrameStart().IsMatch(cell);
 
-    private static bool HasFrame(string cell) => IsFrame(cell) || LogLine.Parse(cell) is { HasPlainFrame: true };
+    private static bool HasFrame(string cell) => IsFrame(cell) || TextLogLine.Parse(cell) is { HasPlainFrame: true };
 
     private string NameOf(int column) => table.Columns[column].Name;
 

@@ -21,8 +21,8 @@ internal sealed partial class TextLog(string name, Func<IEnumerable<FileValue>> 
         foreach (var (bytes, number) in lines())
         {
             // Invalid bytes in other lines, such as those that a power failure leaves, must not make the log unreadable.
-            var text = LogLine.WithoutColors(Encoding.UTF8.GetString(bytes));
-            var line = LogLine.Parse(text);
+            var text = TextLogLine.WithoutColors(Encoding.UTF8.GetString(bytes));
+            var line = TextLogLine.Parse(text);
             if (open is not null && (line is not null || open.Length > TextLimit.Row.BytesMax || !Continuation().IsMatch(text)))
             {
                 yield return open.ToFrame();
@@ -43,7 +43,7 @@ internal sealed partial class TextLog(string name, Func<IEnumerable<FileValue>> 
     public string Describe() => FormattableString.Invariant(
         $"from a log of {(writer == LogWriter.Steve ? "SteVe" : "the Python library ocpp")}. Lines without a frame were skipped: {skipped:N0}.");
 
-    private OpenFrame Begin(LogLine line, long number)
+    private OpenFrame Begin(TextLogLine line, long number)
     {
         if (line.Charger.Contains('\uFFFD', StringComparison.Ordinal))
             throw new BadArgumentsException($"{name}:{number}: the charger id is not UTF-8. Pass the file's --encoding, such as gbk or windows-1252.");
@@ -62,7 +62,7 @@ internal sealed partial class TextLog(string name, Func<IEnumerable<FileValue>> 
         private StringBuilder? allLines;
         private (int Depth, bool IsInString, bool IsEscaped) state;
 
-        public OpenFrame(LogLine line, long number) =>
+        public OpenFrame(TextLogLine line, long number) =>
             firstLine = new LoggedFrame(number, line.Time, line.Charger, Scan(line.Text.AsSpan(line.FrameStart)).ToString(), line.Prefix);
 
         public bool IsComplete => state.Depth == 0;

@@ -11,7 +11,7 @@ internal static partial class LogLineSuggestion
     public static bool AreLogLines(IEnumerable<string> texts, int count) => texts.Count(text => WriterOf(text) is not null) * 50 >= Math.Max(1, count);
 
     /// <summary>Returns the transform and the evidence for it, or null if no field has log lines.</summary>
-    public static (string Transform, string Evidence)? Find(Sample sample)
+    public static (string Transform, string Evidence)? Find(RecordSample sample)
     {
         if (sample.Fields.Find(field => AreLogLines(Texts(field), sample.Documents.Count) && IsLog(sample, field)) is not { } found) return null;
         var (writer, count) = Texts(found).Select(WriterOf).OfType<LogWriter>().CountBy(writer => writer).MaxBy(counted => counted.Value);
@@ -26,12 +26,12 @@ internal static partial class LogLineSuggestion
     }
 
     // A table of sessions or faults may quote log lines in a note, so a few frames in a field are not enough evidence.
-    private static bool IsLog(Sample sample, DocumentField field)
+    private static bool IsLog(RecordSample sample, DocumentField field)
     {
         if (field.Expression == "value") return true;
-        var frames = Texts(field).Select(LogLine.Parse).OfType<LogLine>().Select(line => line.Text[(line.FrameStart + 1)..].TrimStart()).ToList();
+        var frames = Texts(field).Select(TextLogLine.Parse).OfType<TextLogLine>().Select(line => line.Text[(line.FrameStart + 1)..].TrimStart()).ToList();
         var hasCallsAndResults = frames.Exists(frame => frame is ['2', ..]) && frames.Exists(frame => frame is ['3', ..]);
-        var hasLogEntries = IsMost(Texts(field).Count(text => WriterOf(text) is not null || LogEntry().IsMatch(LogLine.WithoutColors(text))));
+        var hasLogEntries = IsMost(Texts(field).Count(text => WriterOf(text) is not null || LogEntry().IsMatch(TextLogLine.WithoutColors(text))));
         var hasEnergy = sample.Fields.Exists(other => EnergyName().IsMatch(other.PlainName) && IsMost(other.Values.Count)
             && other.Values.Values.Any(value => value.ToString() is [>= '0' and <= '9', ..]));
         return hasEnergy ? hasLogEntries && hasCallsAndResults : hasLogEntries || (hasCallsAndResults && ShipperName().IsMatch(field.PlainName));
@@ -51,7 +51,7 @@ internal static partial class LogLineSuggestion
     // An id may contain spaces and colons, so the text in front of it is a safer boundary than the last word.
     private static string PythonCharger(IEnumerable<string> texts)
     {
-        var lines = texts.Select(LogLine.Parse).OfType<LogLine>().ToList();
+        var lines = texts.Select(TextLogLine.Parse).OfType<TextLogLine>().ToList();
         var boundary = ((string[])["INFO:ocpp:", "[ocpp] ", "INFO - "])
             .FirstOrDefault(text => lines.TrueForAll(line => line.Text.Contains($"{text}{line.Charger}: ", StringComparison.Ordinal)));
         return boundary is null ? "split(replace($parts[0], ':', ' '), ' ')[-1]" : $"split($parts[0], '{boundary}')[-1]";
@@ -60,7 +60,7 @@ internal static partial class LogLineSuggestion
     private static IEnumerable<string> Texts(DocumentField field) =>
         field.Values.Values.Where(value => value.ValueKind == JsonValueKind.String).Select(value => value.GetString()!);
 
-    private static LogWriter? WriterOf(string text) => LogLine.Parse(text) is { HasPlainFrame: true } line ? line.Writer : null;
+    private static LogWriter? WriterOf(string text) => TextLogLine.Parse(text) is { HasPlainFrame: true } line ? line.Writer : null;
 
     // The texts in a table of faults may contain ERROR and WARN too.
     [GeneratedRegex(@"\b(?:INFO|DEBUG|TRACE)\b|\[chargeBoxId=|^\s+at ")]

@@ -16,7 +16,7 @@ internal static class OcppPayloads
     ];
 
     /// <summary>Returns the match, which is null if there are no payloads, and the actions that occur in the sample.</summary>
-    public static (OcppMatch? Match, HashSet<string> Seen) Find(Sample sample)
+    public static (OcppMatch? Match, HashSet<string> Seen) Find(RecordSample sample)
     {
         var (payload, actions) = sample.Fields.Select(field => (Field: field, Actions: ActionsOf(field))).MaxBy(found => found.Actions.Count);
         var calls = actions.Where(pair => pair.Value != Result).ToList();
@@ -99,7 +99,7 @@ internal static class OcppPayloads
     private static string SnakeCase(string name) => JsonNamingPolicy.SnakeCaseLower.ConvertName(name);
 
     // The message id is the field that the results share with the StartTransaction calls, and that has the most values.
-    private static DocumentField? FindMessageId(Sample sample, Dictionary<int, string> actions)
+    private static DocumentField? FindMessageId(RecordSample sample, Dictionary<int, string> actions)
     {
         List<int> Where(string action) => [.. actions.Where(pair => pair.Value == action).Select(pair => pair.Key)];
         var (starts, results) = (Where(Start), Where(Result));

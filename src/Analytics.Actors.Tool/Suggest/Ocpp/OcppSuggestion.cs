@@ -22,7 +22,7 @@ internal static class OcppSuggestion
     ];
 
     /// <summary>Returns no declarations if the records are not OCPP messages.</summary>
-    public static List<Declaration> Of(string topic, Sample sample, List<MessageType> types)
+    public static List<Declaration> Of(string topic, RecordSample sample, List<MessageType> types)
     {
         if (sample.Fields.Count == 0 || Find(sample, types) is not var (transform, evidence, actions)) return [];
         List<Declaration> declarations = [];
@@ -46,9 +46,9 @@ internal static class OcppSuggestion
 
     /// <summary>Returns the JSON inside a string, or else the value itself.</summary>
     public static JsonElement Unquoted(JsonElement value) =>
-        value.ValueKind == JsonValueKind.String && value.GetString()!.TrimStart() is ['[' or '{', ..] text ? Sample.Parse(text) : value;
+        value.ValueKind == JsonValueKind.String && value.GetString()!.TrimStart() is ['[' or '{', ..] text ? RecordSample.Parse(text) : value;
 
-    private static (string Transform, string Evidence, IReadOnlySet<string>? Actions)? Find(Sample sample, List<MessageType> types)
+    private static (string Transform, string Evidence, IReadOnlySet<string>? Actions)? Find(RecordSample sample, List<MessageType> types)
     {
         if ((FindFrames(sample) ?? FindMessages(sample, types)) is { } match) return WithCharger(sample, match, "");
         if (LogLineSuggestion.Find(sample) is var (transform, evidence)) return (transform, evidence, null);
@@ -63,14 +63,14 @@ internal static class OcppSuggestion
             ? WithCharger(parsed, inner, $"let {Variable} = from_json({strings.Expression}) in ")
             : null;
 
-        static (string, string, IReadOnlySet<string>?) WithCharger(Sample searched, OcppMatch found, string bindings)
+        static (string, string, IReadOnlySet<string>?) WithCharger(RecordSample searched, OcppMatch found, string bindings)
         {
             var (charger, origin) = FindCharger(searched);
             return (bindings + found.Transform(charger), $"{found.Evidence} {origin}", found.Actions);
         }
     }
 
-    private static OcppMatch? FindFrames(Sample sample)
+    private static OcppMatch? FindFrames(RecordSample sample)
     {
         var (field, count) = sample.Fields.Select(field => (Field: field, Count: field.Values.Values.Count(IsFrame))).MaxBy(found => found.Count);
         return count * 5 < sample.Documents.Count ? null : new OcppMatch(
@@ -89,7 +89,7 @@ internal static class OcppSuggestion
         };
 
     // Unchanged payloads are preferred, unless they are only a part of what the gateway's own events report.
-    private static OcppMatch? FindMessages(Sample sample, List<MessageType> types)
+    private static OcppMatch? FindMessages(RecordSample sample, List<MessageType> types)
     {
         var (payloads, seen) = OcppPayloads.Find(sample);
         if (seen.Contains(Start) || seen.Contains(Transaction)) return payloads;
@@ -97,7 +97,7 @@ internal static class OcppSuggestion
         return events is not null && !seen.IsSupersetOf(events.Actions!) ? events : payloads;
     }
 
-    private static (string Expression, string Origin) FindCharger(Sample sample)
+    private static (string Expression, string Origin) FindCharger(RecordSample sample)
     {
         var common = sample.Fields.Where(field => field.IsScalar && field.Expression != "value" && field.Values.Count >= sample.Documents.Count * 0.8).ToList();
         var key = common.Find(field => field.Expression == "key");

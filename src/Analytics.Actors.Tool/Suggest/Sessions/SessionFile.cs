@@ -71,7 +71,7 @@ internal sealed class SessionFile : IDisposable
     /// <summary>Returns the row of a record. It is undefined if the record is not JSON.</summary>
     public JsonElement RowOf(RecordedLine record)
     {
-        var row = Sample.Parse(record.Value);
+        var row = RecordSample.Parse(record.Value);
         if (document is null) return row;
         foreach (var field in document.Path)
             if (row.ValueKind != JsonValueKind.Object || !row.TryGetProperty(field, out row)) return default;

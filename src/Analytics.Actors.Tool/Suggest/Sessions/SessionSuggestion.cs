@@ -12,13 +12,13 @@ internal sealed class SessionSuggestion
 
     private readonly string topic;
     private readonly SessionLayout layout;
-    private readonly Sample sample;
+    private readonly RecordSample sample;
     private readonly Selection selection;
     private readonly ZoneSuggestion? zone;
     private readonly List<(string Name, string Expression, string? Path)> parts = [];
 
     /// <param name="sent">The path of the time at which an item was sent, or null.</param>
-    private SessionSuggestion(string topic, SessionLayout layout, Sample sample, Selection items, ZoneSuggestion? zone, string? sent)
+    private SessionSuggestion(string topic, SessionLayout layout, RecordSample sample, Selection items, ZoneSuggestion? zone, string? sent)
     {
         (this.topic, this.layout, this.sample, this.zone) = (topic, layout, sample, zone);
         var (span, place, energy) = (layout.Span, layout.Place, layout.Energy);
@@ -65,7 +65,7 @@ internal sealed class SessionSuggestion
         return new SessionSuggestion(readings.Topic, layout, readings.Sample, readings.Selection, zone, sent).Declare([]);
     }
 
-    public static List<Declaration> Of(string topic, FoundSessions sessions, Sample sample, LocalClock clock)
+    public static List<Declaration> Of(string topic, FoundSessions sessions, RecordSample sample, LocalClock clock)
     {
         var faults = SessionChecks.Faults(sessions.Layout, sessions.Layout.NamedZone?.Zone ?? clock);
         return new SessionSuggestion(topic, sessions.Layout, sample, sessions.Selection, null, null).Declare([.. faults]);

@@ -19,7 +19,7 @@ internal sealed class AllocationsScenario : InProcessScenario
         var (stations, records) = (options.Stations ?? 1_000, options.Records ?? 200_000);
         var workload = new MixWorkload(stations);
         var ring = new RecordRing(workload, 0, 100_000, 16);
-        var clock = new RecordClock(workload.TimeOf((options.Runs + 3L) * records), recordsPerMs: 1_000);
+        var clock = new SteppedClock(workload.TimeOf((options.Runs + 3L) * records), recordsPerMs: 1_000);
         var core = new CoreDriver(workload.Configuration(keyed: true), clock.NowMs, new CoreDriverOptions());
         var keyed = Measurements.Standalone(
             Name, "keyed by station", "bytes/record", options.Runs, () => Bytes(() => ring.Read(core, records, clock)), BenchGoal.AtMost(64), cancellation);
@@ -47,7 +47,7 @@ internal sealed class UnkeyedFeed
     private readonly List<WorkloadRecord> records;
     private readonly Dictionary<TopicPartition, List<LogRecord>> fetched = [];
     private readonly Dictionary<TopicPartition, long> ends = [];
-    private readonly RecordClock clock;
+    private readonly SteppedClock clock;
     private readonly CoreDriver core;
     private readonly long roundMs;
     private int next;
@@ -58,7 +58,7 @@ internal sealed class UnkeyedFeed
         records = [.. Enumerable.Range(0, round).Select(number => workload.At(number))];
         roundMs = workload.At(round).TimestampMs - records[0].TimestampMs;
         // The clock follows the records. If it were far ahead of them, they would exceed their topic's TTL.
-        clock = new RecordClock(records[0].TimestampMs, recordsPerMs: round / (double)roundMs);
+        clock = new SteppedClock(records[0].TimestampMs, recordsPerMs: round / (double)roundMs);
         core = new CoreDriver(workload.Configuration(keyed: false), clock.NowMs, new CoreDriverOptions());
     }
 

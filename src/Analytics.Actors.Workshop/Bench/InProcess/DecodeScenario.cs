@@ -31,7 +31,7 @@ internal sealed class DecodeScenario : InProcessScenario
         {
             var ring = new RecordRing(workload, 0, Math.Min(records, 200_000), 16);
             // Event time lags behind the clock, as it does while a backlog is read.
-            var clock = new RecordClock(workload.TimeOf((options.Runs + 3L) * records), RecordsPerMs);
+            var clock = new SteppedClock(workload.TimeOf((options.Runs + 3L) * records), RecordsPerMs);
             var store = isStored ? stores.Open("decode.db") : null;
             var core = new CoreDriver(
                 workload.Configuration(keyed: true), clock.NowMs, new CoreDriverOptions { Store = store, CheckpointIntervalMs = isStored ? 1_000 : null });

@@ -17,7 +17,7 @@ internal sealed class GridScenario : InProcessScenario
         // Two hours of pushes, which follow the calendar and the parameters.
         var ring = new RecordRing(workload, 1 + stations, 2 * stations, 16, perRun: 10);
         progress.Report($"{stations} stations, {pushes} pushes per run, {ring.Bytes / (double)ring.Count:0} bytes each");
-        var clock = new RecordClock(ring.LastMs + 3_600_000, recordsPerMs: 1);
+        var clock = new SteppedClock(ring.LastMs + 3_600_000, recordsPerMs: 1);
         var core = new CoreDriver(GridOnly(workload), clock.NowMs, new CoreDriverOptions());
         var values = ring.Values.ToList();
         var megabytes = ring.Bytes / 1e6 / ring.Count;

@@ -63,7 +63,7 @@ internal sealed class RecordRing
     /// <summary>
     /// Reads at least this many records, resuming where the previous call stopped and continuing into further rounds. Returns the number read.
     /// </summary>
-    public int Read(CoreDriver core, int records, RecordClock clock)
+    public int Read(CoreDriver core, int records, SteppedClock clock)
     {
         var read = 0;
         while (read < records)
@@ -128,7 +128,7 @@ internal sealed class RecordRing
 }
 
 /// <summary>A virtual node clock that advances by one millisecond per fixed number of records read.</summary>
-internal sealed class RecordClock(long startMs, double recordsPerMs)
+internal sealed class SteppedClock(long startMs, double recordsPerMs)
 {
     public long Count { get; set; }
 

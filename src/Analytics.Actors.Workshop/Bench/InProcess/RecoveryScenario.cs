@@ -53,7 +53,7 @@ internal sealed class RecoveryScenario : InProcessScenario
     {
         var workload = new ScaleWorkload(stations);
         var name = $"recovery-{stations}.db";
-        var clock = new RecordClock(workload.At(0).TimestampMs, recordsPerMs: 20);
+        var clock = new SteppedClock(workload.At(0).TimestampMs, recordsPerMs: 20);
         var ends = new Dictionary<TopicPartition, long>();
         var core = new CoreDriver(
             workload.Configuration(keyed: true), clock.NowMs, new CoreDriverOptions { Shards = 1, Store = stores.Open(name), CheckpointIntervalMs = 1_000 });

@@ -45,7 +45,7 @@ internal sealed class ScaleScenario : InProcessScenario
     {
         private readonly RecordRing ring;
         private readonly CoreDriver core;
-        private readonly RecordClock clock;
+        private readonly SteppedClock clock;
         private readonly int records;
 
         public Residents(int stations, int records, TemporaryStore? stores, CancellationToken cancellation)
@@ -53,7 +53,7 @@ internal sealed class ScaleScenario : InProcessScenario
             this.records = records;
             var before = GC.GetTotalMemory(forceFullCollection: true);
             var workload = new ScaleWorkload(stations);
-            clock = new RecordClock(workload.At(0).TimestampMs, recordsPerMs: 20);
+            clock = new SteppedClock(workload.At(0).TimestampMs, recordsPerMs: 20);
             core = new CoreDriver(workload.Configuration(keyed: true), clock.NowMs, new CoreDriverOptions
             {
                 Store = stores?.Open($"scale-{stations}.db"),

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tool.Cli.Reporting;
 /// take more memory over time.
 /// </summary>
 /// <remarks>Invariant: the durations in the totals add up to the time from <paramref name="observedFromMs"/> to the end of the last counted interval.</remarks>
-internal sealed class GunTimeline(long observedFromMs, Totals totals, FleetHours hours)
+internal sealed class GunHistory(long observedFromMs, Totals totals, FleetHours hours)
 {
     private readonly List<GunInterval> recent = [];
     private readonly List<Outage> outages = [];
@@ -29,7 +29,7 @@ internal sealed class GunTimeline(long observedFromMs, Totals totals, FleetHours
         foreach (var interval in intervals) GunIntervals.Set(recent, interval);
     }
 
-    public void Inherit(GunTimeline other) => recent.AddRange(other.recent.Select(interval => interval.Clone()));
+    public void Inherit(GunHistory other) => recent.AddRange(other.recent.Select(interval => interval.Clone()));
 
     /// <summary>Counts the intervals whose end can no longer move.</summary>
     public void Settle(long finalUntilMs)

@@ -18,7 +18,7 @@ namespace Analytics.Actors.Tool.Suggest;
 internal readonly record struct SampleItem(JsonElement Json, int Record);
 
 /// <summary>The sample records of a topic, with the wrappers of connectors and other tools removed.</summary>
-internal sealed class Sample
+internal sealed class RecordSample
 {
     private const int BytesMax = 32 * 1024 * 1024, LayersMax = 4;
 
@@ -28,7 +28,7 @@ internal sealed class Sample
 
     private readonly List<JsonElement> values = [];
 
-    public Sample(IEnumerable<RecordedLine> records)
+    public RecordSample(IEnumerable<RecordedLine> records)
     {
         var bytes = 0L;
         List<IReadOnlyList<Wrapping>> wrapped = [];
@@ -54,7 +54,7 @@ internal sealed class Sample
         string TextAt(int index) => Encoding.UTF8.GetString(contents[index].Span);
     }
 
-    private Sample(IReadOnlyList<Wrapping> unwrap) => Unwrap = unwrap;
+    private RecordSample(IReadOnlyList<Wrapping> unwrap) => Unwrap = unwrap;
 
     public List<RecordedLine> Records { get; } = [];
 
@@ -98,10 +98,10 @@ internal sealed class Sample
     }
 
     /// <summary>Returns the sample with the results of the selection's transform as its values.</summary>
-    public Sample Select(Selection selection)
+    public RecordSample Select(Selection selection)
     {
         if (selection.Transform is not { } text) return this;
-        var (transform, selected) = (new Transform(text), new Sample(Unwrap));
+        var (transform, selected) = (new Transform(text), new RecordSample(Unwrap));
         foreach (var (record, document) in Records.Zip(Documents))
         {
             var json = JsonMarshal.GetRawUtf8Value(document);
@@ -121,11 +121,11 @@ internal sealed class Sample
     }
 
     /// <summary>Returns the sample with the fields of the JSON objects in the strings of a field. Their expressions begin with the variable.</summary>
-    public Sample WithParsed(DocumentField strings, string variable)
+    public RecordSample WithParsed(DocumentField strings, string variable)
     {
         var objects = Enumerable.Range(0, Documents.Count).Select(index => OcppSuggestion.Unquoted(strings.Values.GetValueOrDefault(index)));
         var parsed = DocumentField.Of(objects).Select(found => found with { Expression = $"{variable}.{found.Expression}" });
-        var extended = new Sample(Unwrap) { Fields = [.. Fields.Where(other => other != strings), .. parsed] };
+        var extended = new RecordSample(Unwrap) { Fields = [.. Fields.Where(other => other != strings), .. parsed] };
         extended.Records.AddRange(Records);
         extended.values.AddRange(values);
         return extended;

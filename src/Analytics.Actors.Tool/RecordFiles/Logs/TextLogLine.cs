@@ -11,7 +11,7 @@ internal enum LogWriter { Steve, PythonOcpp }
 /// <param name="Text">The line without color codes.</param>
 /// <param name="Time">The date and time in front of the message. Empty if there is none.</param>
 /// <param name="FrameStart">The index of the frame's opening bracket in <paramref name="Text"/>.</param>
-internal readonly partial record struct LogLine(LogWriter Writer, string Text, string Time, string Charger, int FrameStart)
+internal readonly partial record struct TextLogLine(LogWriter Writer, string Text, string Time, string Charger, int FrameStart)
 {
     // The charger id and the time are searched only this far from the message.
     private const int PrefixCharsMax = 512;
@@ -22,7 +22,7 @@ internal readonly partial record struct LogLine(LogWriter Writer, string Text, s
     public ReadOnlyMemory<char> Prefix => Text.AsMemory(0, FrameStart);
 
     /// <summary>Returns null if no frame begins in the line.</summary>
-    public static LogLine? Parse(string line)
+    public static TextLogLine? Parse(string line)
     {
         var text = WithoutColors(line);
         // Capture groups would cost more than the search.
@@ -37,7 +37,7 @@ internal readonly partial record struct LogLine(LogWriter Writer, string Text, s
             : FirstMatch(PythonCharger(), prefix.TrimEnd()).ToString();
         if (charger.Length == 0) return null;
         var time = UsualTimeIn(prefix) ?? TimeIn(prefix.ToString());
-        return new LogLine(isSteve ? LogWriter.Steve : LogWriter.PythonOcpp, text, time, charger, message.Index + message.Length);
+        return new TextLogLine(isSteve ? LogWriter.Steve : LogWriter.PythonOcpp, text, time, charger, message.Index + message.Length);
     }
 
     public static string WithoutColors(string line) => line.Contains('\u001b', StringComparison.Ordinal) ? ColorCode().Replace(line, "") : line;

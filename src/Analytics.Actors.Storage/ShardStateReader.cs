@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Checkpoints;
 namespace Analytics.Actors.Storage;
 
 /// <summary>The SQL that reads the stored state of shards.</summary>
-internal static class ShardReader
+internal static class ShardStateReader
 {
     private const string PositionColumns = "topic, partition, next_offset, last_timestamp_ms, last_checksum, incarnation";
     private const string DedupColumns = "log_topic, log_partition, source, highest_offset, highest_index, highest_ordinal, applied_count, applied_hash";

@@ -10,11 +10,11 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>Adds <c>--data</c> to the <c>evaluate</c> command. It measures the quality of the shipped modules on published data sets.</summary>
-internal static class EvaluateCommand
+internal static class DataSetCommand
 {
     public static Command Command()
     {
-        var command = new Tool.Cli.Evaluation.EvaluateCommand(RunAsync).Command();
+        var command = new EvaluateCommand(RunAsync).Command();
         command.Options.Single(option => option.Name == "--module").CompletionSources.Add([.. Study.All.Select(study => study.Module)]);
         return command;
     }

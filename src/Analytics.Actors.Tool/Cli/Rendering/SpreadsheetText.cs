@@ -5,7 +5,7 @@ using CsvHelper.Configuration;
 namespace Analytics.Actors.Tool.Cli.Rendering;
 
 /// <summary>Keeps untrusted text in a CSV cell from being evaluated or converted by a spreadsheet.</summary>
-internal static partial class CsvText
+internal static partial class SpreadsheetText
 {
     // Excel's limit for a string in a formula.
     private const int FormulaCharsMax = 255;
