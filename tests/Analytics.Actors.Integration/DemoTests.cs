@@ -4,7 +4,6 @@ using System.Text.RegularExpressions;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Tests;
 using Analytics.Actors.Tool.Cli;
-using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Workshop;
 
 namespace Analytics.Actors.Integration;

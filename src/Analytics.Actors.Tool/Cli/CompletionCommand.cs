@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Analytics.Actors.Tool.Cli.Authoring;
+using Analytics.Actors.Tool.Templates;
 
 namespace Analytics.Actors.Tool.Cli;
 

@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli;

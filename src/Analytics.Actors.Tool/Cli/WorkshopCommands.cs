@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Tool.Cli.Evaluation;
+using Analytics.Actors.Tool.Cli.Offline;
 using Analytics.Actors.Tool.Demo.Fleet;
 
 namespace Analytics.Actors.Tool.Cli;

@@ -3,8 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Cli;
-using Analytics.Actors.Tool.Cli.Evaluation;
-using Analytics.Actors.Tool.Cli.Rendering;
+using Analytics.Actors.Tool.Cli.Offline;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Workshop.Replay;

@@ -9,6 +9,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Terminal;
+using Analytics.Actors.Tool.Topics;
 
 namespace Analytics.Actors.Workshop.Replay;
 

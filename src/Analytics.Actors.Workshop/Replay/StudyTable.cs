@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Samples;
-using Analytics.Actors.Tool.Cli.Rendering;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Workshop.Replay;
 

@@ -5,8 +5,8 @@ using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Lookups;
 using Analytics.Actors.Tests;
-using Analytics.Actors.Tool.Cli.Offline;
-using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Offline;
+using Analytics.Actors.Tool.Topics;
 using Confluent.Kafka.Admin;
 
 namespace Analytics.Actors.Integration.Kafka;

@@ -3,10 +3,10 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Tool.Cli.Authoring;
-using Analytics.Actors.Tool.Cli.Offline;
-using Analytics.Actors.Tool.Cli.Recompute;
-using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Authoring;
+using Analytics.Actors.Tool.Offline;
+using Analytics.Actors.Tool.Recompute;
+using Analytics.Actors.Tool.Topics;
 
 namespace Analytics.Actors.Integration.Kafka;
 

@@ -1,7 +1,6 @@
 using System.Text;
 using Analytics.Actors.Tests.Http;
 using Analytics.Actors.Tool.Cli;
-using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Workshop;
 
 namespace Analytics.Actors.Tests.CommandLines;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Analytics.Actors.Tool.Cli;
-using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tests.CommandLines;

@@ -2,7 +2,7 @@ using System.Text;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tool.Cli.Authoring;
+using Analytics.Actors.Tool.Authoring;
 
 namespace Analytics.Actors.Tests.Configuration;
 

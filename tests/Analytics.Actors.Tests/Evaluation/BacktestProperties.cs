@@ -1,5 +1,5 @@
 using Analytics.Actors.Core.Forecasts;
-using Analytics.Actors.Tool.Cli.Evaluation;
+using Analytics.Actors.Tool.Evaluation;
 
 namespace Analytics.Actors.Tests.Evaluation;
 

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Evaluation;
+using Analytics.Actors.Tool.Evaluation;
 
 namespace Analytics.Actors.Tests.Evaluation;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Tool.Cli.Evaluation;
+using Analytics.Actors.Tool.Evaluation;
 
 namespace Analytics.Actors.Tests.Evaluation;
 

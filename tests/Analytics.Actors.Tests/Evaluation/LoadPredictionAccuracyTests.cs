@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Samples;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tool.Cli.Evaluation;
+using Analytics.Actors.Tool.Evaluation;
 using Analytics.Actors.Workshop.Replay;
 using Xunit.Abstractions;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Tests.CommandLines;
-using Analytics.Actors.Tool.Cli.Evaluation;
+using Analytics.Actors.Tool.Evaluation;
 
 namespace Analytics.Actors.Tests.Evaluation;
 

@@ -4,8 +4,8 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
-using Analytics.Actors.Tool.Cli.Offline;
 using Analytics.Actors.Tool.Export;
+using Analytics.Actors.Tool.Offline;
 
 namespace Analytics.Actors.Tests.Export;
 

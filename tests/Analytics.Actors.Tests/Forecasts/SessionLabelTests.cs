@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tests.Evaluation;
-using Analytics.Actors.Tool.Cli.Evaluation;
+using Analytics.Actors.Tool.Evaluation;
 using Analytics.Actors.Tool.Export;
 using static Analytics.Actors.Tests.Forecasts.SessionTable;
 

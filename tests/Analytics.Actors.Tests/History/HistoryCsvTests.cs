@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Analytics.Actors.Node.Texts;
-using Analytics.Actors.Tool.Cli.Administration;
+using Analytics.Actors.Tool.Export;
 
 namespace Analytics.Actors.Tests.History;
 

@@ -11,7 +11,6 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.Cli;
-using Analytics.Actors.Tool.Cli.Rendering;
 
 namespace Analytics.Actors.Tests.Http;
 

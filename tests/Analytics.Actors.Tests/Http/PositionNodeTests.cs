@@ -8,8 +8,8 @@ using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Tests.CommandLines;
+using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Rendering;
 
 namespace Analytics.Actors.Tests.Http;
 

@@ -8,7 +8,7 @@ using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Tests.Hosting;
 using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Rendering;
+using Analytics.Actors.Tool.Terminal;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Tests.Http;

@@ -8,7 +8,6 @@ using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Workshop;
 using Microsoft.Extensions.Logging;
 

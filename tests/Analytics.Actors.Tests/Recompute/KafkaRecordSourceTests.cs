@@ -4,8 +4,8 @@ using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tool.Cli.Offline;
-using Analytics.Actors.Tool.Cli.Recompute;
+using Analytics.Actors.Tool.Offline;
+using Analytics.Actors.Tool.Recompute;
 
 namespace Analytics.Actors.Tests.Recompute;
 

@@ -9,8 +9,8 @@ using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Http;
 using Analytics.Actors.Tests.Kafka;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tool.Cli.Offline;
-using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Offline;
+using Analytics.Actors.Tool.Topics;
 
 namespace Analytics.Actors.Tests.Recompute;
 

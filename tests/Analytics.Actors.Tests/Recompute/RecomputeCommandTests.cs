@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Http;
-using Analytics.Actors.Tool.Cli.Recompute;
+using Analytics.Actors.Tool.Recompute;
 
 namespace Analytics.Actors.Tests.Recompute;
 

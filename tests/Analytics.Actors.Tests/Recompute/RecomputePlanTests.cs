@@ -1,6 +1,6 @@
 using System.Text;
 using Analytics.Actors.Kafka;
-using Analytics.Actors.Tool.Cli.Recompute;
+using Analytics.Actors.Tool.Recompute;
 
 namespace Analytics.Actors.Tests.Recompute;
 

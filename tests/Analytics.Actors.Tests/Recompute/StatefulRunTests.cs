@@ -4,7 +4,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tests.Pipeline;
-using Analytics.Actors.Tool.Cli.Offline;
+using Analytics.Actors.Tool.Offline;
 
 namespace Analytics.Actors.Tests.Recompute;
 

@@ -2,8 +2,8 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.OcppLogs;
-using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Evaluation;
+using Analytics.Actors.Tool.Evaluation;
+using Analytics.Actors.Tool.Export;
 
 namespace Analytics.Actors.Tests.Reporting;
 

@@ -5,8 +5,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Monitoring;
-using Analytics.Actors.Tool.Cli.Rendering;
-using static Analytics.Actors.Tool.Cli.Rendering.Tables;
+using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
 

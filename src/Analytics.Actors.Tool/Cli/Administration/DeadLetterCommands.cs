@@ -3,8 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Tool.Cli.Rendering;
-using static Analytics.Actors.Tool.Cli.Rendering.Tables;
+using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
 

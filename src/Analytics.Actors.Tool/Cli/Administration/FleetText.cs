@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Tool.Terminal;
-using static Analytics.Actors.Tool.Cli.Rendering.Tables;
+using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
 

@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http;
-using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Export;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Administration;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Forecasts;
-using Analytics.Actors.Tool.Cli.Evaluation;
-using static Analytics.Actors.Tool.Cli.Rendering.Tables;
+using Analytics.Actors.Tool.Evaluation;
+using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
 

@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.Cli.Authoring;
-using Analytics.Actors.Tool.Cli.Rendering;
-using static Analytics.Actors.Tool.Cli.Rendering.Tables;
+using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
 

@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
+using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.Import;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;

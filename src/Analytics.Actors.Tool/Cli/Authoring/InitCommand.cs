@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.Demo.Ocpp;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;

@@ -6,14 +6,15 @@ using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.RecordFiles.Logs;
 using Analytics.Actors.Tool.Suggest;
 using Analytics.Actors.Tool.Suggest.Ocpp;
 using Analytics.Actors.Tool.Suggest.Sessions;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
 

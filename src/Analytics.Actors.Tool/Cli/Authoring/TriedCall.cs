@@ -5,9 +5,10 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Offline;
-using static Analytics.Actors.Tool.Cli.Rendering.Tables;
+using Analytics.Actors.Tool.Export;
+using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
 

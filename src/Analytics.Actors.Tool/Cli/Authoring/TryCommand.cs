@@ -8,13 +8,13 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
+using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.Cli.Offline;
-using Analytics.Actors.Tool.Cli.Processes;
-using Analytics.Actors.Tool.Cli.Rendering;
 using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Offline;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Terminal;
-using static Analytics.Actors.Tool.Cli.Rendering.Tables;
+using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Authoring;
 

@@ -4,6 +4,8 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Export;
+using Analytics.Actors.Tool.Offline;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 
@@ -64,7 +66,7 @@ internal sealed class ExportCommand
             (await run.RunAsync(Start).ConfigureAwait(false)).Finish(past.IsCutOff);
             if (count == 0) throw new InvalidDataException($"Nothing was exported, because these records produce no input for module {name}.");
             writer!.Complete();
-            if (writer is ParquetExamples parquet) note = $" Columns with JSON text: {Rendering.Tables.Visible(string.Join(", ", parquet.JsonColumns))}.";
+            if (writer is ParquetExamples parquet) note = $" Columns with JSON text: {Tables.Visible(string.Join(", ", parquet.JsonColumns))}.";
         }
         finally
         {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Export;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 

@@ -5,6 +5,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Offline;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Globalization;
 using Analytics.Actors.Kafka;
-using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Fleet;
+using Analytics.Actors.Tool.Topics;
 
 namespace Analytics.Actors.Tool.Cli.Processes;
 

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Cli.Administration;
+using Analytics.Actors.Tool.Topics;
 
 namespace Analytics.Actors.Tool.Cli.Topics;
 

@@ -10,6 +10,7 @@ using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Topics;
 
 namespace Analytics.Actors.Tool.Cli.Topics;
 

@@ -7,9 +7,9 @@ using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Tool.Cli.Administration;
-using Analytics.Actors.Tool.Cli.Authoring;
 using Analytics.Actors.Tool.Terminal;
-using static Analytics.Actors.Tool.Cli.Rendering.Tables;
+using Analytics.Actors.Tool.Topics;
+using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Topics;
 

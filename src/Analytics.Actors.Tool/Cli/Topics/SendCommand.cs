@@ -14,6 +14,7 @@ using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.RecordFiles.Logs;
 using Analytics.Actors.Tool.Terminal;
+using Analytics.Actors.Tool.Topics;
 
 namespace Analytics.Actors.Tool.Cli.Topics;
 

@@ -1,0 +1,132 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Suggest;
+using Analytics.Actors.Tool.Suggest.Ocpp;
+
+namespace Analytics.Actors.Tool.Authoring;
+
+/// <summary>The pipeline file of <c>config suggest --write</c>. Its comments and its other content stay as they are.</summary>
+internal sealed class SuggestedPipeline
+{
+    private readonly string file;
+    private readonly string text;
+    private readonly JsonObject root;
+    private readonly JsonObject topics;
+
+    public SuggestedPipeline(string file)
+    {
+        this.file = file;
+        if (Path.GetDirectoryName(Path.GetFullPath(file)) is { } folder && !Directory.Exists(folder))
+            throw new BadArgumentsException($"Cannot write {file}, because the folder {folder} does not exist. Create the folder first.");
+        text = File.Exists(file) ? InputFiles.Json(file) : "{\n  \"topics\": {},\n  \"modules\": {}\n}\n";
+        // A file without topics is not a valid pipeline, so it is read as plain JSON.
+        root = Parse(text) ?? [];
+        topics = root["topics"] as JsonObject ?? throw new BadArgumentsException($"{file} has no \"topics\" section.");
+    }
+
+    public IEnumerable<string> TopicNames => topics.Select(topic => topic.Key);
+
+    /// <summary>The time zone on which the file's content relies. Null if the file has neither a time zone nor topics.</summary>
+    public LocalClock? Zone => root[ZoneKey.Name] is { } given && LocalClock.TryParse(given.ToString(), out var zone) ? zone
+        : topics.Count > 0 ? PipelineReader.DefaultTimeZone
+        : null;
+
+    /// <summary>Adds the declarations and returns the report. The file stays unchanged if it has them already, or if they conflict with its content.</summary>
+    /// <param name="given">The zone of <c>--time-zone</c>.</param>
+    /// <param name="found">The zone that the sample shows.</param>
+    public string Write(string topic, SuggestedTopic suggested, LocalClock? given, PipelineZone? found)
+    {
+        var same = Parse($"{{\n{suggested.Text}\n}}")!.ToDictionary(added => added.Key, string? (added) =>
+            topics.Where(old => JsonNode.DeepEquals(Identity(old), Identity(added))).OrderBy(old => !ShippedNames.Contains(old.Key)).FirstOrDefault().Key);
+        var missing = suggested.Names.Zip(suggested.Entries, (name, entry) => (Name: name, Entry: entry)).Where(added => same[added.Name] is null).ToList();
+        if (missing.Count == 0)
+            throw new BadArgumentsException($"{file} already declares {topic} in this way, as {string.Join(", ", same.Values)}. The file was not changed.");
+
+        var sibling = suggested.OcppViews.Select(view => same[view]).OfType<string>().Select(name => topics[name]).FirstOrDefault();
+        var changed = ModuleScaffold.AddEntry(text, "topics", string.Join(",\n", missing.Select(added => Like(sibling, added.Entry))), topics.Count > 0);
+        List<string> report = [$"Added {string.Join(", ", missing.Select(added => added.Name))} to {file}."];
+        var modules = suggested.Modules(name => same[name] ?? name);
+        // Modules that the user has chosen get no others beside them.
+        if (root["modules"] is JsonObject { Count: 0 } && modules.Count > 0)
+        {
+            changed = ModuleScaffold.AddEntry(changed, "modules", OcppModules.Write(modules), hasOthers: false);
+            report.Add($"Added the shipped modules that need only {suggested.Content}: {string.Join(", ", modules.Select(module => module.Name))}.");
+        }
+        else if (root["modules"] is JsonObject chosen && modules.FindAll(module => !chosen.ContainsKey(module.Name)) is [_, ..] others)
+        {
+            report.Add($"The file already has modules, so none were added. {OcppModules.Offer(others, suggested.Content)}");
+        }
+
+        report.AddRange(DescribeUnusedViews(modules, [.. missing.Select(added => added.Name)]));
+        if (given is not null || Zone is null) changed = ZoneKey.Set(changed, given ?? found?.Zone ?? LocalClock.Utc);
+        report.Add(DescribeZone(given, found));
+        report.AddRange(suggested.Advice.Where(advice => same[advice.Key] is null).Select(advice => advice.Value));
+
+        var (before, after) = (ConfigurationFile.ReadPipeline(text, file), ConfigurationFile.ReadPipeline(changed, file));
+        if (after.Configuration is null && (before.Configuration is not null || after.Problems.Count > before.Problems.Count))
+        {
+            throw new BadArgumentsException(
+                $"{suggested.Text}\n\nThe declarations above conflict with {file}, so the file was not changed. Add them by hand.\n"
+                + string.Join('\n', after.Problems));
+        }
+
+        File.WriteAllText(file, changed);
+        return string.Join('\n', report);
+    }
+
+    /// <summary>Returns a sentence that begins with a space if the sample shows a zone other than the one in effect. Otherwise returns no text.</summary>
+    public static string DescribeConflict(LocalClock inEffect, PipelineZone? found) =>
+        found is null || Offsets(inEffect).Intersect(Offsets(found.Zone)).Any() ? "" : $" The sample suggests \"{found.Zone.Text}\", {found.Origin}.";
+
+    // A fixed offset fits a zone that has this offset in one of its seasons.
+    private static IEnumerable<long> Offsets(LocalClock zone) =>
+        ((int[])[0, 120, 240]).Select(days => zone.OffsetAt(DateTimeOffset.UtcNow.AddDays(-days).ToUnixTimeMilliseconds()));
+
+    // New views of a source must have the stations of its other views.
+    private static string Like(JsonNode? sibling, string entry)
+    {
+        var shared = ((string[])["station", ZoneKey.Name]).Where(key => sibling?[key] is not null)
+            .Select(key => $"\"{key}\": {sibling![key]!.ToJsonString(DeclaredValue.Readable)}, ");
+        return entry.Replace("\"ocpp\": ", $"{string.Concat(shared)}\"ocpp\": ", StringComparison.Ordinal);
+    }
+
+    private IEnumerable<string> DescribeUnusedViews(List<(string Name, DeclaredValue Entry)> shipped, List<string> added) =>
+        from module in shipped
+        where (root["modules"] as JsonObject)?.ContainsKey(module.Name) == true
+        from view in added.Intersect(Parse(module.Entry.Indented(0))!["topics"]!.AsArray().GetValues<string>())
+        select $"Add \"{view}\" to the \"topics\" of {module.Name}, so that the module uses this view.";
+
+    private string DescribeZone(LocalClock? given, PipelineZone? found)
+    {
+        const string Advice = "Set it to the zone of your stations, such as \"Europe/Berlin\".";
+        if (given is not null)
+            return $"Set \"timeZone\" to \"{given.Text}\", as --time-zone specifies.{(Zone is { } old && old != given ? $" It was \"{old.Text}\"." : "")}";
+        if (Zone is { } kept)
+        {
+            return root.ContainsKey(ZoneKey.Name)
+                ? $"Kept the \"timeZone\" of the file, \"{kept.Text}\".{DescribeConflict(kept, found)}"
+                : $"The file has no \"timeZone\", so its topics use the default \"{kept.Text}\".{DescribeConflict(kept, found)} {Advice}";
+        }
+
+        return found is null
+            ? $"Set \"timeZone\" to \"+00:00\", because the sample shows no local time zone. Modules get their times in this zone. {Advice}"
+            : $"Set \"timeZone\" to \"{found.Zone.Text}\", {found.Origin}.{found.Doubt}"
+                + (found.Zone.IsFixed ? " For daylight saving time, use a zone name such as \"Europe/Berlin\"." : "");
+    }
+
+    private static JsonObject? Parse(string json) =>
+        JsonNode.Parse(json, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }) as JsonObject;
+
+    // An OCPP view stays the same view if the user changes its options.
+    private static JsonNode? Identity(KeyValuePair<string, JsonNode?> declaration)
+    {
+        var copy = declaration.Value?.DeepClone();
+        if (copy is not JsonObject keys) return copy;
+        keys["source"] ??= declaration.Key;
+        string[] defining = ["source", "ocpp", "transform", "unwrap"];
+        return keys.ContainsKey("ocpp") ? new JsonArray([.. defining.Select(key => keys[key]?.DeepClone())]) : keys;
+    }
+}

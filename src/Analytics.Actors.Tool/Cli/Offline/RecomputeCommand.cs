@@ -1,0 +1,168 @@
+using System.CommandLine;
+using System.Text;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Offline;
+using Analytics.Actors.Tool.Recompute;
+using Analytics.Actors.Tool.Terminal;
+using static Analytics.Actors.Tool.Recompute.Recomputation;
+
+namespace Analytics.Actors.Tool.Cli.Offline;
+
+/// <summary>The <c>recompute</c> command: computes a module's past results again from Kafka with the current code. It never touches live state.</summary>
+internal sealed class RecomputeCommand
+{
+    private readonly Option<string> module = new("--module") { Description = "The module whose results are computed.", HelpName = "NAME", Required = true };
+    private readonly TimeRangeOptions times = new("Compute the calls");
+    private readonly Option<string?> station = new("--station") { Description = "Compute only the results of this station.", HelpName = "ID" };
+    private readonly Option<string?> file = new("--out")
+    {
+        Description = "Write the uploads to this file as JSON Lines. Use - for standard output.", HelpName = "FILE",
+    };
+    private readonly Option<bool> publish = new("--publish") { Description = "Publish the uploads to the module's output topic, after a confirmation." };
+    private readonly Option<bool> yes = ApiView.YesOption();
+    private readonly CliContext context;
+    private readonly KafkaTargetOptions kafka;
+    private readonly Command command;
+
+    public RecomputeCommand(CliContext context)
+    {
+        this.context = context;
+        times.Since.Required = true;
+        command = new Command("recompute", "Compute a module's past results again with the current code, each from the windows as they were then.")
+        {
+            module, times.Since, times.Until, station, file, publish, yes,
+        };
+        kafka = new KafkaTargetOptions(command);
+    }
+
+    public Command Command()
+    {
+        module.CompletionSources.Add(_ => KafkaTargetOptions.Names(pipeline => pipeline.Modules.Keys));
+        command.SetAction(RunAsync);
+        HelpWithExamples.AddTo(command, """
+            Examples:
+              analytics recompute --module load_prediction --since 3d --out results.jsonl
+              analytics recompute --module load_prediction --since 2025-11-04 \
+                --until 2025-11-05 --station 4403001 --publish
+
+            The command reads the source topics from Kafka and runs the code on this machine. It does not change the state of any node.
+            Published uploads have their original batch_id, a higher revision and "recomputed": true. Dependent modules ignore them.
+            You can interrupt the command and repeat it. A repeat skips the results that have already been published.
+            """);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parse, CancellationToken cancellation)
+    {
+        CheckDestination(parse);
+        var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
+        using var target = await kafka.FindAsync(parse, "analytics-recompute", cancellation).ConfigureAwait(false);
+        var nowMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var range = times.Read(parse, target.Pipeline.TimeZone, nowMs);
+        if (range.SinceMs > nowMs) throw new BadArgumentsException($"--since {parse.GetValue(times.Since)}: The time is in the future.");
+        var source = new KafkaRecordSource(target, nowMs, error);
+        var request = new RecomputeRequest(
+            source.Select([parse.GetValue(module)!]), target.PipelineVersion, parse.GetValue(module)!, range.SinceMs!.Value,
+            Math.Min(range.UntilMs ?? long.MaxValue, nowMs + 1), parse.GetValue(station) is { } id ? StationIds.InCase(id, target.Pipeline.IdCase) : null);
+        if (target.Pipeline.Modules[request.Name].Handler is not null) await ExplainHandlerAsync(request, parse.GetValue(publish), error).ConfigureAwait(false);
+        var publisher = parse.GetValue(publish) ? new RecomputePublisher(target, request, error) : null;
+        if (publisher is not null) await publisher.PrepareAsync(cancellation).ConfigureAwait(false);
+
+        using var uploads = SpooledUpload.NewSpool();
+        var run = await Recomputation.RunAsync(request, source, target.Code, uploads, error, cancellation).ConfigureAwait(false);
+        var computed = $"{Count(run.Results, "result")} of {request.Name} in {Count(uploads.Count, "upload")}";
+        if (uploads.Count == 0)
+        {
+            var which = request.Station is null ? "" : $" for station {Tables.Visible(request.Station)}";
+            await error.WriteLineAsync($"There are no results of {request.Name}{which} "
+                + $"from {RecordTimestamp.Format(request.SinceMs)} to {RecordTimestamp.Format(request.UntilMs)}. Nothing was written.").ConfigureAwait(false);
+            return CommandRoot.Failed;
+        }
+
+        if (publisher is not null) return await PublishAsync(parse, request, publisher, uploads, computed, cancellation).ConfigureAwait(false);
+        var path = parse.GetValue(file)!;
+        await WriteAsync(uploads, path, output).ConfigureAwait(false);
+        await (path == "-" ? error : output).WriteLineAsync($"Wrote {computed}{(path == "-" ? "" : $" to {path}")}.").ConfigureAwait(false);
+        return CommandRoot.Done;
+    }
+
+    // A custom payload has no field for the revision, so consumers could not tell a past result from a current one.
+    private static Task ExplainHandlerAsync(RecomputeRequest request, bool publishes, TextWriter error) => publishes
+        ? throw new BadArgumentsException(
+            $"--publish: Module {request.Name} has a batch handler, so {request.Module.OutputTopic} contains custom payloads. Its consumers could mistake "
+            + "a recomputed payload for a current one. Use --out FILE to get the recomputed results that the handler would receive.")
+        : error.WriteLineAsync($"Note: The batch handler of {request.Name} is not called. The output has the results in the standard upload format.");
+
+    // These mistakes are refused before the long computation.
+    private void CheckDestination(ParseResult parse)
+    {
+        var path = parse.GetValue(file);
+        if (parse.GetValue(publish) == (path is not null)) throw new BadArgumentsException("Pass either --out FILE or --publish.");
+        if (path is null && !parse.GetValue(yes) && !context.IsInteractive)
+            throw new BadArgumentsException("--publish writes to the module's output topic, and there is no terminal to ask. Add --yes to confirm.");
+        if (path is null or "-") return;
+        if (Path.GetExtension(path).ToLowerInvariant() is ".parquet" or ".csv")
+            throw new BadArgumentsException($"--out {path}: recompute writes JSON Lines. Use a name that ends in .jsonl.");
+        try
+        {
+            if (!File.Exists(path)) File.Create(path, 1, FileOptions.DeleteOnClose).Dispose();
+        }
+        catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new BadArgumentsException($"--out {path}: cannot write the file: {wrong.Message}");
+        }
+    }
+
+    private static async Task WriteAsync(RecomputeSpool<SpooledUpload> uploads, string path, TextWriter output)
+    {
+        await using var written = path == "-" ? null : new StreamWriter(path);
+        foreach (var upload in uploads.Read()) await (written ?? output).WriteAsync($"{Encoding.UTF8.GetString(upload.Json)}\n").ConfigureAwait(false);
+    }
+
+    private async Task<int> PublishAsync(
+        ParseResult parse, RecomputeRequest request, RecomputePublisher publisher, RecomputeSpool<SpooledUpload> uploads, string computed,
+        CancellationToken cancellation)
+    {
+        var (output, error, topic) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error, request.Module.OutputTopic);
+        var plan = await publisher.PlanAsync(uploads, cancellation).ConfigureAwait(false);
+        var version = RecomputedUpload.Read(uploads.Read().First().Json)!.Version;
+        await output.WriteLineAsync($"Computed {computed}{(version is null ? "" : $" with version {version}")}, "
+            + $"from {RecordTimestamp.Format(request.SinceMs)} to {RecordTimestamp.Format(request.UntilMs)}.").ConfigureAwait(false);
+        var count = plan.Count;
+        if (count < uploads.Count)
+            await output.WriteLineAsync($"Skipping {Count(uploads.Count - count, "upload")}: already published, or superseded.").ConfigureAwait(false);
+        if (count == 0)
+        {
+            await output.WriteLineAsync("There is nothing to publish.").ConfigureAwait(false);
+            return CommandRoot.Done;
+        }
+
+        var intent = $"{Count(count, "upload")} will be published to {topic} with revision {plan.Revision}. Published uploads cannot be withdrawn.";
+        await output.WriteAsync($"{intent}\n{(parse.GetValue(yes) ? "" : "Continue? [y/N] ")}").ConfigureAwait(false);
+        await output.FlushAsync(cancellation).ConfigureAwait(false);
+        if (!parse.GetValue(yes))
+        {
+            var reply = await Task.Run(Console.In.ReadLine, cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+            if (reply?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new BadArgumentsException("Canceled. Nothing was changed.");
+        }
+
+        try
+        {
+            await publisher.PublishAsync(uploads, plan, context.Time, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception)
+        {
+            await error.WriteLineAsync($"Published at least {Count(publisher.Published)} of {Count(count, "upload")}. Repeat the command to publish the rest.")
+                .ConfigureAwait(false);
+            throw;
+        }
+
+        await output.WriteLineAsync($"Published {Count(publisher.Published, "upload")} to {topic}.").ConfigureAwait(false);
+        if (publisher.TooLarge == 0) return CommandRoot.Done;
+        await error.WriteLineAsync($"Not published because of the size limit: {Count(publisher.TooLarge, "upload")}.").ConfigureAwait(false);
+        return CommandRoot.Failed;
+    }
+}

@@ -1,0 +1,80 @@
+using System.CommandLine;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Export;
+using Analytics.Actors.Tool.Reporting;
+
+namespace Analytics.Actors.Tool.Cli.Offline;
+
+/// <summary>The <c>report</c> command: turns past OCPP messages or sessions into a report on the reliability and the use of the chargers.</summary>
+internal sealed class ReportCommand
+{
+    private readonly Option<string?> destination = new("--out")
+    {
+        Description = "An .html file, or a folder such as reports/ for guns.csv, outages.csv and sessions.csv. [default: print a summary]",
+        HelpName = "PATH",
+    };
+    private readonly Option<bool> json = new("--json") { Description = "Print the report as JSON." };
+    private readonly Option<bool> spreadsheet = new("--spreadsheet")
+    {
+        Description = "Write CSV files in which a spreadsheet keeps text, such as the id 007, unchanged.",
+    };
+
+    public Command Command()
+    {
+        var command = new Command("report", "Report the uptime, outages, failed attempts and energy of each gun, from OCPP messages or a table of sessions.")
+        {
+            destination, json, spreadsheet,
+        };
+        var source = new ReportSource(command);
+        command.SetAction((parse, cancellation) => RunAsync(parse, source, cancellation));
+        HelpWithExamples.AddTo(command, """
+            Examples:
+              analytics report --sample
+              analytics report --records steve.log --out report.html
+              analytics report --records sessions.xlsx
+              analytics report --since 30d --out reports/
+
+            A file needs no Kafka, no node and no pipeline. The report ends at the last record. A table of sessions gives only the
+            sessions and the energy.
+            """);
+        return command;
+    }
+
+    private async Task<int> RunAsync(ParseResult parse, ReportSource source, CancellationToken cancellation)
+    {
+        var (path, output, error) = (parse.GetValue(destination), parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
+        var isFolder = path is not null && IsFolder(path);
+        if (parse.GetValue(spreadsheet) && !isFolder) throw new BadArgumentsException("--spreadsheet applies only to CSV files. Add --out FOLDER/.");
+        string[] written = path is null ? [] : isFolder ? ReportCsv.PathsIn(path) : [path];
+        if (Array.Find(written, file => source.Files(parse).Any(input => input.Length > 0 && Path.GetFullPath(input) == Path.GetFullPath(file))) is { } same)
+            throw new BadArgumentsException($"--out {path}: {same} is also the input. Choose another name, so that the records are not overwritten.");
+
+        using var page = path is null || isFolder ? null : new PendingFile(path);
+        using var tables = isFolder ? new ReportCsv(path!, parse.GetValue(spreadsheet)) : null;
+        Action<ReportedSession>? takeSession = tables is null ? null : tables.Add;
+        var report = await source.ReadAsync(parse, takeSession, cancellation).ConfigureAwait(false);
+        tables?.Complete(report, error);
+        if (page is not null)
+        {
+            using (var writer = File.CreateText(page.TemporaryPath)) new ReportPage(report, writer).Write();
+            page.Commit();
+        }
+
+        if (parse.GetValue(json)) ReportJson.Write(report, output);
+        else if (path is null) ReportSummary.Write(report, output);
+        if (path is null) return CommandRoot.Done;
+
+        // The CSV files have no place for warnings.
+        ReportSummary.WriteWarnings(report, error);
+        await error.WriteLineAsync($"{ReportSummary.Headline(report)}\nWrote {string.Join(", ", written)}.").ConfigureAwait(false);
+        return CommandRoot.Done;
+    }
+
+    private static bool IsFolder(string path)
+    {
+        if (Path.EndsInDirectorySeparator(path) || Directory.Exists(path)) return true;
+        return Path.GetExtension(path).ToUpperInvariant() is ".HTML" or ".HTM"
+            ? false
+            : throw new BadArgumentsException($"--out {path}: The name must end with .html, or with / for a folder of CSV files. For JSON, pass --json.");
+    }
+}

@@ -1,0 +1,214 @@
+using System.CommandLine;
+using System.Text;
+using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Cli.Topics;
+using Analytics.Actors.Tool.Offline;
+using Analytics.Actors.Tool.RecordFiles;
+using Analytics.Actors.Tool.Reporting;
+using Analytics.Actors.Tool.Suggest;
+using Analytics.Actors.Tool.Suggest.Sessions;
+using Analytics.Actors.Tool.Terminal;
+using Analytics.Actors.Tool.Topics;
+using static System.FormattableString;
+
+namespace Analytics.Actors.Tool.Cli.Offline;
+
+/// <summary>The options of <c>report</c> that select its records and say how they are read.</summary>
+internal sealed class ReportSource
+{
+    private readonly Option<string[]> records = new("--records")
+    {
+        Description = "Read this file instead of Kafka: an OCPP log, a table of frames or of sessions, or JSON records. Use - for standard input. "
+            + "Repeat the option to merge files by time.",
+        HelpName = "FILE",
+    };
+    private readonly Option<bool> sample = new("--sample") { Description = "Read the synthetic OCPP log that ships with the program." };
+    private readonly Option<string?> topic = new("--topic")
+    {
+        Description = $"Topic of the OCPP messages. [default: the topic of the pipeline's OCPP views, else {ReportViews.DefaultTopic}]",
+        HelpName = "TOPIC",
+    };
+    private readonly Option<string?> pipeline = new("--pipeline")
+    {
+        Description = "Pipeline file whose OCPP views say how to read the messages. [default: the node's pipeline for Kafka, else detected]",
+        HelpName = "FILE",
+    };
+    private readonly Option<TimeSpan?> offlineAfter = new("--offline-after")
+    {
+        Description = "Silence after which a charger is offline, such as 15min. [default: two heartbeat intervals plus a margin]",
+        HelpName = "TIME",
+        CustomParser = argument => CommandRoot.Duration(argument),
+    };
+    private readonly Option<string?> encoding = CommandRoot.EncodingOption();
+    private readonly TimeRangeOptions times = new("Report what happened");
+    private readonly SessionOptions columns = new();
+    private readonly KafkaTargetOptions kafka;
+
+    public ReportSource(Command command)
+    {
+        foreach (var option in (Option[])[records, sample, times.Since, times.Until, offlineAfter, topic, pipeline, encoding]) command.Add(option);
+        columns.AddTo(command);
+        TableOptions.AddTo(command, "Time zone of the report's days and hours, and of a file's times unless the backend's results show it. "
+            + "[default: the pipeline's timeZone, else detected, else UTC]");
+        kafka = new KafkaTargetOptions(command);
+    }
+
+    private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Returns the paths of the input files.</summary>
+    public IEnumerable<string> Files(ParseResult parse) => Entries(parse).Select(entry => RecordInput.Split(entry).Path);
+
+    /// <summary>Opens the records, prints what it assumes, and builds the report.</summary>
+    /// <param name="takeSession">Receives each session of the report.</param>
+    public async Task<FleetReport> ReadAsync(ParseResult parse, Action<ReportedSession>? takeSession, CancellationToken cancellation)
+    {
+        // An invalid option must fail before a long file is read.
+        times.Read(parse, TableOptions.ReadZone(parse) ?? LocalClock.Utc, NowMs);
+        if (Entries(parse) is [_, ..] files) return ReadFiles(parse, files, takeSession, cancellation);
+        if (parse.GetValue(times.Since) is null)
+        {
+            throw new BadArgumentsException(
+                "Pass --records FILE to read a file, or --since TIME to read from Kafka, such as --since 30d. To see an example, pass --sample.");
+        }
+
+        if (parse.GetValue(encoding) is not null) throw new BadArgumentsException("--encoding applies only to a file. Remove it, or add --records FILE.");
+        if (columns.Read(parse).AreSessions) throw new BadArgumentsException("The options that name columns apply only to a file. Add --records FILE.");
+        return await ReadKafkaAsync(parse, takeSession, cancellation).ConfigureAwait(false);
+    }
+
+    private string[] Entries(ParseResult parse) => (parse.GetValue(sample), parse.GetValue(records) ?? []) switch
+    {
+        (false, var given) => given,
+        (true, []) => [SampleFiles.Log],
+        _ => throw new BadArgumentsException("--sample cannot be combined with --records. Remove one of them."),
+    };
+
+    private FleetReport ReadFiles(ParseResult parse, string[] files, Action<ReportedSession>? takeSession, CancellationToken cancellation)
+    {
+        // A log is empty just after its rotation.
+        if (Array.FindAll(files, entry => !IsEmptyFile(RecordInput.Split(entry).Path)) is [_, ..] filled) files = filled;
+        var (named, path) = RecordInput.Split(files[0]);
+        var settings = TableOptions.Read(parse, parse.GetValue(encoding), named ?? parse.GetValue(topic), cancellation) with { SortsByTime = true };
+        using var first = InputFile.Open(path, settings.Encoding);
+        var views = columns.Read(parse).AreSessions ? null
+            : parse.GetValue(pipeline) is null && parse.GetValue<string?>("--config") is null ? FileRecognition.Recognize(first, settings)
+            : ReportViews.Of(kafka.LocalFiles(parse).Pipeline, settings.Topic) ?? throw NoViews(settings.Topic);
+        string[] paths = [.. files.Select(entry => RecordInput.Split(entry).Path)];
+        if (views is null) return TableWarnings.Collect(settings, collecting => ReadSessions(parse, first, collecting, takeSession, paths[1..]));
+        var reading = views.Pipeline(settings.TimeZone ?? views.Zone?.Zone ?? LocalClock.Utc, null);
+        // The declarations of the user's pipeline are not part of the report's pipeline, so the files get the name of the topic itself.
+        using var input = RecordInput.Open(reading, paths, settings with { Topic = views.Topic }, first);
+
+        var warnings = new DataWarnings();
+        foreach (var log in input.Logs.Where(log => log.Skipped > 0))
+            warnings.Add("skipped-lines", () => Invariant($"Lines without an OCPP frame were skipped: {input.Logs.Sum(each => each.Skipped):N0}."));
+        if (input.HasUntimedRecords)
+            warnings.Add("no-timestamps", () => "The records have no timestamps, so the times in the frames are used. The offline times are not reliable.");
+
+        var local = input.Logs.Select(log => log.Zone).FirstOrDefault(zone => zone is { IsFromLog: true } && zone.Zone != LocalClock.Utc);
+        var zone = ZoneOf(parse, views.Zone ?? (local is null ? null : new PipelineZone(local.Zone, "the zone of the log")));
+        var range = times.Read(parse, zone.Zone, NowMs);
+        var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
+        var past = new PastRecords(configured, new CodeOptions(), input.Lines) { File = input.Name, Progress = input.Progress };
+        List<string> assumptions = [.. input.Logs.SelectMany(log => log.Notes), .. Announce(parse, views, zone, configured)];
+        var report = new ReportInput(input.Name ?? "The input", past, zone.Zone, range.SinceMs, assumptions, warnings) { UntilMs = range.UntilMs };
+        return ReportCollector.Run(report, takeSession, settings.Error, cancellation);
+    }
+
+    // All files are read with the columns of the first file, so that their stations agree.
+    private FleetReport ReadSessions(ParseResult parse, InputFile first, FileSettings settings, Action<ReportedSession>? takeSession, string[] others)
+    {
+        var format = first.Format(settings.Separator);
+        if (format == FileFormat.OcppLog) throw new BadArgumentsException($"{first.Name} is an OCPP log. Remove the options that name columns.");
+        using var rows = new SessionFile(first, format, settings);
+        var found = rows.Find(columns.Read(parse), null, settings.Error) ?? throw FileRecognition.NotRecognized(first, settings.Topic);
+        if (found.Layout.AreIntervals && found.Layout.Rows.Count > 2 && !columns.Read(parse).AreSessions)
+            throw FileRecognition.NotRecognized(first, settings.Topic);
+        var zone = ZoneOf(parse, found.Zone);
+        List<string> assumptions = [.. found.Layout.Describe(), $"Days and hours are in {zone.Zone.Text}, {zone.Origin}."];
+        foreach (var line in assumptions) settings.Error.WriteLine(Tables.Visible(line));
+        var report = new SessionReport(found.Layout, zone.Zone, found.Layout.NamedZone?.Zone ?? zone.Zone);
+        report.Add(rows, settings.Cancellation);
+        foreach (var path in others)
+        {
+            using var file = InputFile.Open(path, settings.Encoding);
+            using var more = new SessionFile(file, file.Format(settings.Separator), settings);
+            report.Add(more, settings.Cancellation);
+        }
+
+        var range = times.Read(parse, zone.Zone, NowMs);
+        return report.Finish(range.SinceMs, range.UntilMs, assumptions, settings.Warnings ?? [], takeSession);
+    }
+
+    // A pipe has the length 0 too, but its path is a link or has no extension.
+    private static bool IsEmptyFile(string path) => File.Exists(path) && new FileInfo(path) is { Length: 0, LinkTarget: null, Extension.Length: > 0 };
+
+    private async Task<FleetReport> ReadKafkaAsync(ParseResult parse, Action<ReportedSession>? takeSession, CancellationToken cancellation)
+    {
+        var (error, nowMs, named) = (parse.InvocationConfiguration.Error, NowMs, parse.GetValue(topic));
+        using var target = await kafka.FindAsync(parse, "analytics-report", cancellation).ConfigureAwait(false);
+        var views = ReportViews.Of(target.Pipeline, named);
+        if (views is null && parse.GetValue(pipeline) is not null) throw NoViews(named);
+        views ??= await RecognizeAsync(target, named, error, cancellation).ConfigureAwait(false);
+        var zone = ZoneOf(parse, views.Zone);
+        var range = times.Read(parse, zone.Zone, nowMs);
+        var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
+        var source = new KafkaRecordSource(target, nowMs, error);
+        var (past, keptFromMs) = await source.OpenTopicAsync(configured, views.Topic, range.UntilMs, cancellation).ConfigureAwait(false);
+
+        var warnings = new DataWarnings();
+        foreach (var warning in source.Warnings) warnings.Add("compacted", () => warning);
+        if (keptFromMs is { } keptMs && keptMs > range.SinceMs)
+            warnings.Add("retention", () => $"Retention has removed records from before {RecordTimestamp.Format(keptMs)}. Earlier figures are incomplete.");
+        var input = new ReportInput($"The topic {views.Topic}", past, zone.Zone, range.SinceMs, Announce(parse, views, zone, configured), warnings)
+        {
+            ExpectedUntilMs = Math.Min(range.UntilMs ?? nowMs, nowMs),
+        };
+        return ReportCollector.Run(input, takeSession, error, cancellation);
+    }
+
+    private static async Task<ReportViews> RecognizeAsync(KafkaTarget target, string? named, TextWriter error, CancellationToken cancellation)
+    {
+        var name = named ?? ReportViews.DefaultTopic;
+        List<string> found;
+        try
+        {
+            var latest = await RecordsCommand.ReadAsync(target, name, FileRecognition.SampleSize, null, record => record, error, cancellation)
+                .ConfigureAwait(false);
+            found = [.. latest.Select(record => record.Line)];
+        }
+        catch (BadArgumentsException missing) when (named is null)
+        {
+            throw new BadArgumentsException($"{missing.Message} Pass the topic of your OCPP messages with --topic.");
+        }
+
+        using var lines = new MemoryStream(Encoding.UTF8.GetBytes(string.Join('\n', found)));
+        return ReportViews.Recognize(name, new RecordedLines(name).Read(lines)) ?? throw new BadArgumentsException(found.Count == 0
+            ? $"The topic {name} is empty. Pass the topic of your OCPP messages with --topic."
+            : $"The latest records of the topic {name} are not OCPP messages. Pass another --topic, or --pipeline FILE with an OCPP view that reads them.");
+    }
+
+    private long? OfflineAfterMs(ParseResult parse) => (long?)parse.GetValue(offlineAfter)?.TotalMilliseconds;
+
+    private static PipelineZone ZoneOf(ParseResult parse, PipelineZone? found) => TableOptions.ReadZone(parse) is { } given
+        ? new PipelineZone(given, "as --time-zone specifies")
+        : found ?? new PipelineZone(LocalClock.Utc, "because the input shows no local time zone. Pass --time-zone to use another zone");
+
+    private static List<string> Announce(ParseResult parse, ReportViews views, PipelineZone zone, PipelineConfiguration configured)
+    {
+        var silence = configured.Topics.Values.Max(view => view.OfflineAfterMs) is { } limitMs
+            ? $"A charger is offline after a silence of more than {DurationText.Of(limitMs)}."
+            : "A charger is offline after two missed heartbeats, or after two days if it shows no heartbeat interval. Pass --offline-after to set a time.";
+        List<string> assumptions = [.. views.Evidence, $"Days and hours are in {zone.Zone.Text}, {zone.Origin}.", silence];
+        foreach (var line in assumptions) parse.InvocationConfiguration.Error.WriteLine(Tables.Visible(line));
+        return assumptions;
+    }
+
+    private static BadArgumentsException NoViews(string? topic) => new(
+        $"The pipeline has no OCPP view{(topic is null ? "" : $" of {topic}")}. Remove --pipeline and --config to detect the format, or declare a view.");
+}

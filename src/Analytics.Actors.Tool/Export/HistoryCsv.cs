@@ -1,0 +1,129 @@
+using System.Globalization;
+using System.Text.Json;
+using Analytics.Actors.Core.Records.Timestamps;
+using CsvHelper;
+
+namespace Analytics.Actors.Tool.Export;
+
+/// <summary>Writes past results as CSV: one row per result, and one column per value, such as <c>result.peak</c> or <c>result.next[0]</c>.</summary>
+internal static class HistoryCsv
+{
+    // Results whose field names vary would otherwise make the output grow with the square of their number.
+    private const int ColumnsMax = 2_000;
+
+    private static readonly string[] Leading =
+        ["station_id", "module", "time", "batch_id", "revision", "version", "recomputed", "window_start", "forecast_start"];
+
+    /// <param name="entries">The items of the history route's <c>results</c>.</param>
+    /// <param name="isForSpreadsheet">True to write text in a form that spreadsheets do not convert to numbers or dates.</param>
+    public static async Task WriteAsync(string station, IReadOnlyList<JsonElement> entries, bool isForSpreadsheet, TextWriter output, TextWriter error)
+    {
+        Func<string, string> text = isForSpreadsheet ? SpreadsheetText.AsFormula : SpreadsheetText.AsText;
+        // Without a byte order mark, Excel does not read a file as UTF-8.
+        if (isForSpreadsheet) await output.WriteAsync('\uFEFF').ConfigureAwait(false);
+        else if (SpreadsheetText.IsChangedAsNumber(station))
+            await error.WriteLineAsync($"A spreadsheet would change the id {station} into a number. For a spreadsheet, pass --spreadsheet instead of --csv.")
+                .ConfigureAwait(false);
+        var (root, depth) = ((int[])[int.MaxValue, 1, 0]).Select(levels => (Root: Layout(entries, levels), levels)).First(layout => layout.Root is not null);
+        if (depth < int.MaxValue)
+            await error.WriteLineAsync($"The results have more than {ColumnsMax} different values, so lists and objects are written as JSON.")
+                .ConfigureAwait(false);
+        List<string> names = [.. Leading];
+        root!.Number("result", names);
+        using var line = new StringWriter();
+        using var csv = new CsvWriter(line, SpreadsheetText.Format);
+        await WriteRowAsync(names.Select(SpreadsheetText.AsText)).ConfigureAwait(false);
+        foreach (var entry in entries)
+        {
+            var cells = new string?[names.Count];
+            cells[0] = text(station);
+            for (var index = 1; index < Leading.Length; index++)
+            {
+                var value = entry.GetProperty(Leading[index]);
+                var isTime = Leading[index] is "time" or "forecast_start" && value.ValueKind == JsonValueKind.Number;
+                cells[index] = isTime ? Time(value.GetInt64()) : Cell(value, text);
+            }
+
+            root.Visit(entry.GetProperty("result"), depth, (column, value) => cells[column.Index] = Cell(value, text));
+            await WriteRowAsync(cells).ConfigureAwait(false);
+        }
+
+        // The console flushes after every write, so each row is collected first.
+        async Task WriteRowAsync(IEnumerable<string?> cells)
+        {
+            foreach (var cell in cells) csv.WriteField(cell ?? "");
+            await csv.NextRecordAsync().ConfigureAwait(false);
+            await output.WriteAsync(line.ToString()).ConfigureAwait(false);
+            line.GetStringBuilder().Clear();
+        }
+    }
+
+    // Returns null if the results need too many columns.
+    private static Column? Layout(IReadOnlyList<JsonElement> entries, int depth)
+    {
+        var (root, count) = (new Column(), 0);
+        foreach (var entry in entries)
+        {
+            root.Visit(entry.GetProperty("result"), depth, (column, _) =>
+            {
+                if (!column.IsUsed) count++;
+                column.IsUsed = true;
+            });
+            if (count > ColumnsMax) return null;
+        }
+
+        return root;
+    }
+
+    // All times have the same format, because pandas infers the format of a column from its first value.
+    private static string Time(long ms) => ms is >= 0 and <= 253_402_300_799_999
+        ? DateTimeOffset.FromUnixTimeMilliseconds(ms).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
+        : RecordTimestamp.Format(ms);
+
+    private static string Cell(JsonElement value, Func<string, string> text) => value.ValueKind switch
+    {
+        JsonValueKind.Null => "",
+        JsonValueKind.String => text(value.GetString()!),
+        _ => SpreadsheetText.AsText(value.GetRawText()),
+    };
+
+    /// <summary>One path in the results. The tree keeps the columns of a list or an object together, whichever result has them first.</summary>
+    private sealed class Column
+    {
+        private readonly OrderedDictionary<string, Column> children = [];
+
+        public bool IsUsed { get; set; }
+        public int Index { get; private set; }
+
+        /// <summary>Passes each value to the callback with its column. Lists and objects below the depth count as single values.</summary>
+        public void Visit(JsonElement value, int depth, Action<Column, JsonElement> take)
+        {
+            if (depth > 0 && value.ValueKind == JsonValueKind.Object)
+            {
+                foreach (var field in value.EnumerateObject()) Child(Step(field.Name)).Visit(field.Value, depth - 1, take);
+            }
+            else if (depth > 0 && value.ValueKind == JsonValueKind.Array)
+            {
+                foreach (var (index, item) in value.EnumerateArray().Index()) Child($"[{index}]").Visit(item, depth - 1, take);
+            }
+            else
+            {
+                take(this, value);
+            }
+        }
+
+        /// <summary>Adds the names of the columns that have values, and assigns their positions.</summary>
+        public void Number(string path, List<string> names)
+        {
+            Index = names.Count;
+            if (IsUsed) names.Add(path);
+            foreach (var (step, child) in children) child.Number(path + step, names);
+        }
+
+        // The quotes keep the field "a.b" apart from the field "b" of "a".
+        private static string Step(string name) =>
+            name.AsSpan().ContainsAny('.', '[') ? $"['{name.Replace("'", "''", StringComparison.Ordinal)}']" : $".{name}";
+
+        private Column Child(string step) => children.TryGetValue(step, out var child) ? child : children[step] = new Column();
+    }
+}

@@ -1,0 +1,61 @@
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Kafka;
+
+namespace Analytics.Actors.Tool.Offline;
+
+/// <summary>
+/// Merges the partitions of a <see cref="RangeReader"/> by time, and keeps each partition in offset order. Kafka does not record when a node received a
+/// record, so the merge estimates that time from the timestamps. An impossible timestamp neither holds up its partition nor moves the clock.
+/// </summary>
+internal static class KafkaMerge
+{
+    // The default limit of nodes and brokers for timestamps that are ahead of the clock.
+    private const long AheadMaxMs = 3_600_000;
+
+    // Earlier times come from clocks that were never set.
+    private const long Year2000Ms = 946_684_800_000;
+
+    /// <summary>Returns the records with the estimated time of their arrival, which never decreases and never exceeds <paramref name="nowMs"/>.</summary>
+    public static IEnumerable<(FetchedRecord Fetched, int Range, long ClockMs)> Read(RangeReader reader, int ranges, long nowMs)
+    {
+        var heads = new PriorityQueue<int, (long ClockMs, int Range)>();
+        for (var range = 0; range < ranges; range++) Enqueue(range, null);
+        while (heads.TryDequeue(out var range, out var head))
+        {
+            yield return (reader.Take(range)!, range, head.ClockMs);
+            Enqueue(range, head.ClockMs);
+        }
+
+        void Enqueue(int range, long? previousMs)
+        {
+            if (reader.Peek(range) is not null)
+                heads.Enqueue(range, (ArrivalMs(ahead => reader.Peek(range, ahead)?.Record.TimestampMs, previousMs, nowMs), range));
+        }
+    }
+
+    /// <summary>Estimates when the next record of a partition arrived.</summary>
+    /// <param name="timestampAt">Returns the timestamp of that record (0) or of a later one, or null behind the last record.</param>
+    /// <param name="previousMs">The estimate for the previous record, or null if there is none.</param>
+    internal static long ArrivalMs(Func<int, long?> timestampAt, long? previousMs, long nowMs)
+    {
+        var ownMs = RecordTimestamp.Read(timestampAt(0)!.Value);
+        var isPossible = ownMs != RecordTimestamp.None && ownMs <= nowMs + AheadMaxMs;
+        if (isPossible && previousMs is { } previous && ownMs <= previous + AheadMaxMs) return Math.Min(Math.Max(ownMs, previous), nowMs);
+
+        // The following records contradict a jump if they all continue from the time before it.
+        var floorMs = previousMs is { } before and >= Year2000Ms ? before - AheadMaxMs : Year2000Ms;
+        long? nextMs = null;
+        var (witnesses, newestMs) = (0, long.MinValue);
+        for (var ahead = 1; ahead <= RangeReader.LookAhead && timestampAt(ahead) is { } timestamp; ahead++)
+        {
+            var laterMs = RecordTimestamp.Read(timestamp);
+            if (laterMs < floorMs || laterMs > nowMs + AheadMaxMs) continue;
+            (nextMs, witnesses, newestMs) = (nextMs ?? laterMs, witnesses + 1, Math.Max(newestMs, laterMs));
+        }
+
+        // A single older record is as likely to be the wrong one.
+        var isContradicted = witnesses > 1 && ownMs > newestMs + AheadMaxMs;
+        var estimateMs = isPossible && ownMs >= Year2000Ms && !isContradicted ? ownMs : previousMs ?? nextMs ?? (isPossible ? ownMs : nowMs);
+        return Math.Min(Math.Max(estimateMs, previousMs ?? 0), nowMs);
+    }
+}

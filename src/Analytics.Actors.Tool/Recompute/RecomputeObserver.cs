@@ -1,0 +1,82 @@
+using System.Globalization;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Offline;
+using Analytics.Actors.Tool.Offline;
+
+namespace Analytics.Actors.Tool.Recompute;
+
+/// <summary>What <c>recompute</c> computes. The times are Unix milliseconds, and the end is exclusive.</summary>
+/// <param name="Station">The only station, or null for all stations.</param>
+internal sealed record RecomputeRequest(PipelineConfiguration Pipeline, long PipelineVersion, string Name, long SinceMs, long UntilMs, string? Station)
+{
+    public ModuleConfiguration Module => Pipeline.Modules[Name];
+}
+
+/// <summary>Collects the uploads of one module and time range from an offline run.</summary>
+internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls calls, RecomputeSpool<SpooledUpload> uploads) : IOfflineObserver
+{
+    // The number of uploads that each station has had at its latest time.
+    private readonly Dictionary<string, (long TimeMs, int Count)> latest = new(StringComparer.Ordinal);
+
+    public long Results { get; private set; }
+    public long CallsWithoutResult { get; private set; }
+
+    /// <summary>The number of uploads whose batch id differs from the live one.</summary>
+    public long Renamed { get; private set; }
+
+    /// <summary>The virtual time of the first executed call of each module.</summary>
+    public Dictionary<string, long> FirstCallMs { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The reason of the latest call without a result.</summary>
+    public string? Reason { get; private set; }
+
+    /// <summary>
+    /// Returns the declaration and the station of a batch that a live shard has named after its call counter, or null for any other batch. No record
+    /// determines that number.
+    /// </summary>
+    public static string? NumberedPrefix(PipelineConfiguration pipeline, string batchId, string station) =>
+        batchId.Split(':') is [var topic, _, .., { Length: > 0 } number] && number.All(char.IsAsciiDigit) && batchId == $"{topic}:{station}:{number}"
+        && pipeline.Topics.GetValueOrDefault(topic) is { BatchesByRecord: false } ? $"{topic}:{station}" : null;
+
+    public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
+    {
+        if (call.Module.HandlerOf is null && calls.IsNeeded(call)) FirstCallMs.TryAdd(call.Module.Name, call.Input.TimeMs);
+        return calls.Run(call, runner.Groups);
+    }
+
+    public void OnEvent(OfflineRunner runner, ShardEvent happened)
+    {
+        if (runner.NowMs < request.SinceMs) return;
+        if (happened is Uploaded uploaded && uploaded.Topic == request.Module.OutputTopic) Add(uploaded, runner.NowMs);
+        if (happened is not CallEnded { IsFinal: true } ended || ended.Module != request.Name || ended.Reason == PastCalls.Skipped.Reason) return;
+        if (ended.Outcome == CallOutcomeKind.Nothing) (CallsWithoutResult, Reason) = (CallsWithoutResult + 1, ended.Reason);
+    }
+
+    private void Add(Uploaded uploaded, long nowMs)
+    {
+        // A window batch that is still open at the end of the range lacks its later outcomes.
+        if (request.Module.Batch.Kind == BatchKind.Window && nowMs >= request.UntilMs) return;
+        var upload = RecomputedUpload.Read(uploaded.Value.Span)!;
+        if (upload.Module != request.Name || (request.Station is { } station && upload.Outcomes().All(outcome => outcome.Station != station))) return;
+        string? renamed = null;
+        if (upload.BatchId is { } id && NumberedPrefix(request.Pipeline, id, upload.Outcomes().First().Station) is { } prefix)
+        {
+            renamed = $"{prefix}:recomputed-{TimeId(prefix, nowMs)}";
+            Renamed++;
+        }
+
+        var json = upload.Write(new UploadChanges(request.Station, renamed, request.PipelineVersion));
+        uploads.Add(new SpooledUpload(renamed ?? upload.BatchHeader ?? TimeId(upload.Key, nowMs), json));
+        Results += request.Station is null ? upload.ResultCount : Math.Min(1, upload.ResultCount);
+    }
+
+    // The time alone is not unique, because a station can have several records per millisecond.
+    private string TimeId(string key, long timeMs)
+    {
+        var (newestMs, count) = latest.GetValueOrDefault(key, (long.MinValue, 0));
+        (newestMs, count) = latest[key] = timeMs > newestMs ? (timeMs, 1) : (newestMs, count + 1);
+        return string.Create(CultureInfo.InvariantCulture, $"{newestMs}-{count}");
+    }
+}

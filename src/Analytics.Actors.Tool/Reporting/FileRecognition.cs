@@ -1,0 +1,66 @@
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.RecordFiles;
+
+namespace Analytics.Actors.Tool.Reporting;
+
+/// <summary>Finds out how a file carries OCPP messages, for a report without a pipeline.</summary>
+internal static class FileRecognition
+{
+    public const int SampleSize = 2_000;
+
+    private const string Expected = "Pass a log of SteVe or of the Python library ocpp, a table with a column of frames, or OCPP messages as JSON records. "
+        + "For another format, pass --pipeline FILE with an OCPP view. For a table of sessions, pass --start, --end and --energy.";
+
+    /// <summary>Returns null if the file has no OCPP messages.</summary>
+    /// <exception cref="BadArgumentsException">The file is empty or cannot be read.</exception>
+    public static ReportViews? Recognize(InputFile file, FileSettings settings)
+    {
+        var quiet = settings with { Error = TextWriter.Null };
+        var format = file.Format(settings.Separator);
+        var topic = settings.Topic ?? ReportViews.DefaultTopic;
+        var frames = new ReportViews(topic, [], []);
+        if (FileRecords.FramesOf(file, format, quiet) is not null) return frames;
+        if (format == FileFormat.Json) return OfJson(file, settings.Topic);
+
+        var undeclared = frames.Pipeline(LocalClock.Utc, null) with
+        {
+            Topics = new Dictionary<string, TopicConfiguration>(), Sources = new Dictionary<string, SourceConfiguration>(),
+        };
+        using var table = TableWarnings.Collect(quiet with { Topic = topic }, collecting => TableRecords.Read(undeclared, file, format, collecting));
+        var rows = table.Records().Take(SampleSize).Select(row => row with { Key = null, TimestampMs = null });
+        return ReportViews.Recognize(topic, rows);
+    }
+
+    /// <summary>Returns the error for a file that has neither OCPP messages nor sessions.</summary>
+    public static BadArgumentsException NotRecognized(InputFile file, string? topic) => new(
+        $"{file.Name} has no OCPP messages{(topic is null ? "" : $" of the topic {topic}")} in its first 2,000 records, and is not a table of sessions. "
+        + $"The report does not support tables of meter readings. {Expected}");
+
+    private static ReportViews? OfJson(InputFile file, string? topic)
+    {
+        if (!file.Lines().Any()) throw new BadArgumentsException($"{file.Name} is empty. {Expected}");
+        List<RecordedLine> records;
+        try
+        {
+            using var text = RecordedLines.Edited(file.Name, file.Text());
+            var all = new RecordedLines(file.Name, topic).Read(text);
+            records = [.. all.Where(record => record.IsRecord && (topic is null || record.Topic == topic)).Take(SampleSize)];
+        }
+        catch (TraceInputException invalid) when (file.IsPlainText())
+        {
+            throw new BadArgumentsException($"{file.Name} has no line with an OCPP frame, and is not JSON ({invalid.Message.Split(". ")[0]}). {Expected}");
+        }
+
+        var found = records.GroupBy(record => record.Topic ?? ReportViews.DefaultTopic, ReportViews.Recognize).OfType<ReportViews>().ToList();
+        return found switch
+        {
+            [var only] => only,
+            [] => null,
+            _ => throw new BadArgumentsException(
+                $"{file.Name} has OCPP messages of several topics: {string.Join(", ", found.Select(views => views.Topic))}. Select one with --topic."),
+        };
+    }
+}

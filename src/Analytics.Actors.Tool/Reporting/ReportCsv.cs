@@ -1,0 +1,150 @@
+using System.Globalization;
+using System.Text;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Reliability;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tool.Export;
+using CsvHelper;
+
+namespace Analytics.Actors.Tool.Reporting;
+
+/// <summary>Writes a report as three CSV files. Sessions are written as they end. Existing files are replaced only when all three are complete.</summary>
+internal sealed class ReportCsv : IDisposable
+{
+    private static readonly string[] Names = ["guns.csv", "outages.csv", "sessions.csv"];
+
+    private readonly bool isForSpreadsheet;
+    private readonly List<PendingFile> files = [];
+    private readonly CsvWriter sessions;
+
+    // The folder that this run has created, until it has the files.
+    private string? emptyFolder;
+
+    /// <param name="isForSpreadsheet">True to write text in a form that spreadsheets do not convert to numbers or dates.</param>
+    public ReportCsv(string folder, bool isForSpreadsheet)
+    {
+        this.isForSpreadsheet = isForSpreadsheet;
+        emptyFolder = Directory.Exists(folder) ? null : folder;
+        try
+        {
+            Directory.CreateDirectory(folder);
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            throw new BadArgumentsException($"--out {folder}: Cannot create the folder: {refused.Message}");
+        }
+
+        try
+        {
+            foreach (var path in PathsIn(folder)) files.Add(new PendingFile(path));
+        }
+        catch
+        {
+            files.ForEach(file => file.Dispose());
+            throw;
+        }
+
+        sessions = Begin(files[2], ["station", "gun", "session_id", "start", "end", "energy_kwh", "peak_kw", "stop_reason", "error_codes", "warnings"]);
+    }
+
+    public static string[] PathsIn(string folder) => Array.ConvertAll(Names, name => Path.Combine(folder, name));
+
+    public void Add(ReportedSession session) => WriteRow(sessions,
+    [
+        session.Station, session.Gun, session.Id, Time(session.StartMs), Time(session.EndMs), session.EnergyKwh, session.PeakKw, session.StopReason,
+        session.ErrorCodes, session.Warnings,
+    ]);
+
+    public void Complete(FleetReport report, TextWriter error)
+    {
+        sessions.Dispose();
+        WriteGuns(report);
+        WriteOutages(report);
+        files.ForEach(file => file.Commit());
+        emptyFolder = null;
+        if (!isForSpreadsheet && report.Guns.FirstOrDefault(gun => SpreadsheetText.IsChangedAsNumber(gun.Station)) is { } changed)
+            error.WriteLine($"A spreadsheet would change the id {changed.Station} into a number. For a spreadsheet, pass --spreadsheet.");
+    }
+
+    public void Dispose()
+    {
+        try
+        {
+            sessions.Dispose();
+        }
+        finally
+        {
+            files.ForEach(file => file.Dispose());
+            if (emptyFolder is not null && !Directory.EnumerateFileSystemEntries(emptyFolder).Any()) Directory.Delete(emptyFolder);
+        }
+    }
+
+    private static DateTimeOffset? Time(long? timeMs) => timeMs is { } ms ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null;
+
+    private void WriteGuns(FleetReport report)
+    {
+        using var csv = Begin(files[0],
+        [
+            "station", "gun", "from", "to", "energy_kwh", "sessions", "attempts", "failed_attempts", "uptime", "outage_minutes",
+            .. Totals.States.Select(state => $"{ReliabilityJson.NameOf(state)}_minutes"),
+        ]);
+        foreach (var gun in report.Guns)
+        {
+            var totals = gun.Totals;
+            object?[] ofStatuses =
+            [
+                totals.Attempts, totals.FailedAttempts, ReportFormat.Uptime(totals), ReportFormat.Minutes(totals.DownMs),
+                .. ReportFormat.MinutesByState(totals).Cast<object>(),
+            ];
+            WriteRow(csv,
+            [
+                gun.Station, gun.Gun, Time(gun.Timeline?.ObservedFromMs ?? report.FromMs), Time(report.ToMs), Math.Round(totals.EnergyKwh, 3), totals.Sessions,
+                .. gun.HasStatuses ? ofStatuses : new object?[ofStatuses.Length],
+            ]);
+        }
+    }
+
+    private void WriteOutages(FleetReport report)
+    {
+        using var csv = Begin(files[1], ["station", "gun", "start", "end", "minutes", "cause", "error_codes"]);
+        foreach (var (gun, outage) in report.Outages)
+        {
+            WriteRow(csv,
+            [
+                gun.Station, gun.Gun, Time(outage.StartMs), Time(outage.EndMs), ReportFormat.OutageMinutes(report.DurationOf(outage)),
+                ReliabilityJson.NameOf(outage.Cause), outage.ErrorCodes,
+            ]);
+        }
+    }
+
+    private CsvWriter Begin(PendingFile file, string[] columns)
+    {
+        // Without a byte order mark, Excel does not read a file as UTF-8.
+        var csv = new CsvWriter(new StreamWriter(file.TemporaryPath, append: false, new UTF8Encoding(isForSpreadsheet)), SpreadsheetText.Format);
+        foreach (var column in columns) csv.WriteField(column);
+        csv.NextRecord();
+        return csv;
+    }
+
+    private void WriteRow(CsvWriter csv, object?[] cells)
+    {
+        foreach (var cell in cells)
+        {
+            switch (cell is IEnumerable<string> list ? string.Join(';', list) : cell)
+            {
+                case string { Length: > 0 } text:
+                    csv.WriteField(isForSpreadsheet ? SpreadsheetText.AsFormula(text) : SpreadsheetText.AsText(text), shouldQuote: true);
+                    break;
+                // All times have the same format, because pandas infers the format of a column from its first value.
+                case DateTimeOffset time:
+                    csv.WriteField(ReportFormat.Local(time.ToUnixTimeMilliseconds(), LocalClock.Utc, "yyyy-MM-dd'T'HH:mm:ss.fff'Z'"));
+                    break;
+                case var other:
+                    csv.WriteField((other as IFormattable)?.ToString("0.######", CultureInfo.InvariantCulture) ?? "");
+                    break;
+            }
+        }
+
+        csv.NextRecord();
+    }
+}

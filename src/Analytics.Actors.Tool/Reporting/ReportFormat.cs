@@ -1,0 +1,50 @@
+using System.Globalization;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Tool.Terminal;
+
+namespace Analytics.Actors.Tool.Reporting;
+
+/// <summary>Formats the numbers and times of a report, so that all outputs agree.</summary>
+internal static class ReportFormat
+{
+    /// <summary>The minutes of each of <see cref="Totals.States"/>. They are rounded so that they add up to the observed time.</summary>
+    public static IEnumerable<decimal> MinutesByState(Totals totals)
+    {
+        var beforeMs = 0L;
+        foreach (var state in Totals.States)
+        {
+            var afterMs = beforeMs + totals.MsOf(state);
+            yield return Minutes(afterMs) - Minutes(beforeMs);
+            beforeMs = afterMs;
+        }
+    }
+
+    public static decimal Minutes(long ms) => Math.Round((decimal)ms / Milliseconds.MinuteMs, 2);
+
+    /// <summary>A short outage counts as 0.01 minutes, because 0 would mean that it did not happen.</summary>
+    public static decimal OutageMinutes(long ms) => Math.Max(Minutes(ms), 0.01m);
+
+    /// <summary>Rounds down, so that a gun with an outage never shows a limit such as 97% or 100% that it has missed.</summary>
+    public static double? Uptime(Totals totals, int digits = 6) =>
+        totals.Uptime is { } uptime ? (double)Math.Round((decimal)uptime, digits, MidpointRounding.ToZero) : null;
+
+    public static string UptimeText(Totals totals) => Uptime(totals, 4)?.ToString("0.00%", CultureInfo.InvariantCulture) ?? "-";
+
+    public static string Percent(double? share) => share?.ToString("0.0%", CultureInfo.InvariantCulture) ?? "-";
+
+    public static string Count(long count) => count.ToString("N0", CultureInfo.InvariantCulture);
+
+    public static string Count(long count, string noun) => $"{Count(count)} {noun}{(count == 1 ? "" : "s")}";
+
+    public static string Kwh(double kwh) => kwh.ToString("N1", CultureInfo.InvariantCulture);
+
+    public static string Duration(long ms) => ms == 0 ? "-" : Tables.Span(ms / 1_000.0);
+
+    /// <summary>ISO 8601 in UTC, with milliseconds only if there are any.</summary>
+    public static string Utc(long timeMs) => Local(timeMs, LocalClock.Utc, "yyyy-MM-dd'T'HH:mm:ss.FFF'Z'");
+
+    public static string Local(long timeMs, LocalClock zone, string format = "yyyy-MM-dd HH:mm") =>
+        zone.ToLocalTime(timeMs).ToString(format, CultureInfo.InvariantCulture);
+
+    public static string Period(FleetReport report) => $"{Local(report.FromMs, report.Zone)} to {Local(report.ToMs, report.Zone)} ({report.Zone.Text})";
+}

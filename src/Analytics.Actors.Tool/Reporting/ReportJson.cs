@@ -1,0 +1,90 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Core.Windows.Reliability;
+
+namespace Analytics.Actors.Tool.Reporting;
+
+/// <summary>Writes a report as JSON.</summary>
+internal static class ReportJson
+{
+    private const int PieceBytes = 64 * 1024;
+
+    public static void Write(FleetReport report, TextWriter output)
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        using var json = new Utf8JsonWriter(buffer, new JsonWriterOptions { Indented = true });
+        json.WriteStartObject();
+        json.WriteString("from", ReportFormat.Utc(report.FromMs));
+        json.WriteString("to", ReportFormat.Utc(report.ToMs));
+        WriteList("guns", report.Guns, gun => WriteGun(json, gun));
+        WriteList("outages", report.Outages, entry => WriteOutage(json, entry.Gun, entry.Outage));
+        WriteList("warnings", report.Warnings, json.WriteStringValue);
+        json.WriteEndObject();
+        Flush();
+        output.WriteLine();
+
+        void WriteList<T>(string name, IEnumerable<T> entries, Action<T> write)
+        {
+            json.WriteStartArray(name);
+            foreach (var entry in entries)
+            {
+                write(entry);
+                if (json.BytesPending + buffer.WrittenCount > PieceBytes) Flush();
+            }
+
+            json.WriteEndArray();
+        }
+
+        void Flush()
+        {
+            json.Flush();
+            output.Write(Encoding.UTF8.GetString(buffer.WrittenSpan));
+            buffer.ResetWrittenCount();
+        }
+    }
+
+    private static void WriteGun(Utf8JsonWriter json, GunReport gun)
+    {
+        var totals = gun.Totals;
+        json.WriteStartObject();
+        json.WriteString("station", gun.Station);
+        json.WriteString("gun", gun.Gun);
+        json.WriteNumber("energyKwh", Math.Round(totals.EnergyKwh, 3));
+        json.WriteNumber("sessions", totals.Sessions);
+        WriteNumber(json, "attempts", gun.HasStatuses ? totals.Attempts : null);
+        WriteNumber(json, "failedAttempts", gun.HasStatuses ? totals.FailedAttempts : null);
+        WriteNumber(json, "uptime", ReportFormat.Uptime(totals));
+        if (gun.HasStatuses)
+        {
+            json.WriteStartObject("minutes");
+            foreach (var (state, minutes) in Totals.States.Zip(ReportFormat.MinutesByState(totals)))
+                json.WriteNumber(ReliabilityJson.NameOf(state), (double)minutes);
+            json.WriteEndObject();
+        }
+        else
+        {
+            json.WriteNull("minutes");
+        }
+
+        json.WriteEndObject();
+    }
+
+    private static void WriteOutage(Utf8JsonWriter json, GunReport gun, Outage outage)
+    {
+        json.WriteStartObject();
+        json.WriteString("station", gun.Station);
+        json.WriteString("gun", gun.Gun);
+        json.WriteString("start", ReportFormat.Utc(outage.StartMs));
+        json.WriteString("end", outage.EndMs is { } endMs ? ReportFormat.Utc(endMs) : null);
+        json.WriteString("cause", ReliabilityJson.NameOf(outage.Cause));
+        json.WriteErrorCodes(outage.ErrorCodes);
+        json.WriteEndObject();
+    }
+
+    private static void WriteNumber(Utf8JsonWriter json, string name, double? number)
+    {
+        if (number is { } known) json.WriteNumber(name, known);
+        else json.WriteNull(name);
+    }
+}

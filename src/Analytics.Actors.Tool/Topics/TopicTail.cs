@@ -1,0 +1,211 @@
+using System.Threading.Channels;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Schemas;
+
+namespace Analytics.Actors.Tool.Topics;
+
+/// <summary>An item that a topic tail has extracted from one record.</summary>
+internal interface ITailItem
+{
+    TailPosition Place { get; }
+
+    /// <summary>The number of results or records that the item contributes to the requested count.</summary>
+    int Count { get; }
+}
+
+/// <summary>
+/// Reads a topic from its end: first the latest records, then new records as they arrive. It joins no consumer group and commits no offsets, so it
+/// leaves no state on the brokers.
+/// </summary>
+/// <param name="role">The suffix that follows the group name in the name that the brokers see.</param>
+/// <param name="read">Extracts the item from a record, or returns null to skip the record.</param>
+internal sealed class TopicTail<T>(
+    KafkaClientOptions kafka, string group, string role, string topic, Func<LogRecord, IReadOnlyList<RecordHeader>, T?> read) : IAsyncDisposable
+    where T : class, ITailItem
+{
+    // Limits the search for a station that rarely appears. Scanning more records would take minutes.
+    public const int ScannedMax = 100_000;
+    private const int FirstStep = 20, StepGrowth = 8;
+
+    // Several producers write to a partition, so its timestamps are only roughly in order.
+    private const long DisorderMs = 60_000;
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+
+    private readonly PositionLookup lookup = new(kafka, $"{group}.{role}", timeout: TimeSpan.FromSeconds(5));
+    private readonly Channel<T> incoming = Channel.CreateUnbounded<T>();
+    private readonly List<PartitionTail> tails = [];
+    private readonly AclErrors rights = new();
+    private readonly SchemaDecoder? schemas = SchemaDecoder.For(kafka, null, _ => { }, TimeProvider.System);
+    private DataConsumer? consumer;
+
+    /// <summary>True if the scan stopped before the start of the topic, so older records may still match.</summary>
+    public bool IsTruncated => tails.Exists(tail => tail.From > tail.Low && tail.Count == 0);
+
+    /// <summary>True if a partition has records in the requested range that the scan did not reach.</summary>
+    public bool HasOlder => tails.Exists(tail => tail.From > tail.Low);
+
+    /// <summary>The existing topics that this user is authorized to see.</summary>
+    public IEnumerable<string> Topics { get; private set; } = [];
+
+    /// <summary>True if the topic has no records in the requested time range.</summary>
+    public bool IsEmpty => tails.TrueForAll(tail => tail.Low == tail.High);
+
+    /// <summary>
+    /// Returns the newest items, newest first, whose counts add up to at least <paramref name="least"/> if the topic has that many. Returns null if the
+    /// topic does not exist.
+    /// </summary>
+    /// <param name="sinceMs">The scan ends at the first offset with this time. Null scans back to the start of the topic.</param>
+    /// <param name="untilMs">The scan begins shortly after this time, so the caller must still filter. Null begins at the end of the topic.</param>
+    /// <exception cref="TopicException">This user is not authorized to read the topic.</exception>
+    /// <exception cref="BrokerUnavailableException">The brokers do not respond in time.</exception>
+    public async Task<IReadOnlyList<T>?> NewestAsync(int least, CancellationToken cancellation, long? sinceMs = null, long? untilMs = null)
+    {
+        var counts = await lookup.PartitionCountsAsync().WaitAsync(cancellation).ConfigureAwait(false);
+        Topics = counts.Keys;
+        if (!counts.TryGetValue(topic, out var count)) return null;
+        var logs = await lookup.ReadAsync(Enumerable.Range(0, count).ToDictionary(partition => new TopicPartition(topic, partition), _ => (long?)null))
+            .WaitAsync(cancellation).ConfigureAwait(false);
+        if (logs.Count < count) throw new BrokerUnavailableException($"The brokers for {count - logs.Count} of {count} partitions of {topic} do not respond.");
+        foreach (var (partition, facts) in logs)
+        {
+            var low = sinceMs is not { } ms ? facts.Log.Low
+                : await lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, ms)).WaitAsync(cancellation).ConfigureAwait(false);
+            var high = untilMs is not { } endMs ? facts.Log.High
+                : await lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, endMs + DisorderMs)).WaitAsync(cancellation).ConfigureAwait(false);
+            tails.Add(new PartitionTail(partition, low, Math.Max(low, high)));
+        }
+
+        consumer = new DataConsumer(kafka, $"{group}.{role}", new RangeSink(null, 0, 0, (_, _) => { }), role: role, aclErrors: rights);
+        for (var step = Math.Max(FirstStep, least); ; step = Math.Min(step * StepGrowth, ScannedMax))
+        {
+            // Any single partition may contain all of the newest items.
+            var incomplete = tails.Where(tail => tail.Count < least && tail.From > tail.Low && tail.High - tail.From < ScannedMax).ToList();
+            if (incomplete.Count == 0) break;
+            await Task.WhenAll(incomplete.Select(tail => ReadBackAsync(tail, step))).WaitAsync(cancellation).ConfigureAwait(false);
+        }
+
+        return [.. tails.SelectMany(tail => tail.Found).OrderByDescending(found => found.Place)];
+    }
+
+    /// <summary>Yields the items that arrive after the scan of <see cref="NewestAsync"/>, until cancellation.</summary>
+    public IAsyncEnumerable<T> FollowAsync(CancellationToken cancellation)
+    {
+        foreach (var tail in tails) Follow(tail.Partition, tail.High);
+        return incoming.Reader.ReadAllAsync(cancellation);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (consumer is not null) await consumer.DisposeAsync().ConfigureAwait(false);
+        lookup.Dispose();
+        schemas?.Dispose();
+    }
+
+    // If the topic is re-created, reading restarts at offset 0.
+    private void Follow(TopicPartition partition, long from)
+    {
+        _ = consumer!.Assign(partition, from, new RangeSink(schemas, from, long.MaxValue, Take, () => Follow(partition, 0)));
+
+        void Take(LogRecord record, IReadOnlyList<RecordHeader> headers)
+        {
+            if (read(record, headers) is { } found) incoming.Writer.TryWrite(found);
+        }
+    }
+
+    private async Task ReadBackAsync(PartitionTail tail, int step)
+    {
+        var from = Math.Max(tail.Low, tail.From - step);
+        List<T> found = [];
+        var sink = new RangeSink(schemas, from, tail.From, (record, headers) =>
+        {
+            if (read(record, headers) is { } wanted) found.Add(wanted);
+        });
+        await consumer!.Assign(tail.Partition, from, sink).ConfigureAwait(false);
+        try
+        {
+            await sink.Done.WaitAsync(Limit).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw new BrokerUnavailableException($"Cannot read {tail.Partition} within {Limit.TotalSeconds:0} s.");
+        }
+
+        if (rights.All.GetValueOrDefault(tail.Partition.ToString()) is { } refused)
+            throw new TopicException($"This user is not authorized to read {tail.Partition}: {refused}");
+        await consumer.Unassign(tail.Partition).ConfigureAwait(false);
+        tail.From = from;
+        tail.Found.AddRange(found);
+        tail.Count += found.Sum(wanted => wanted.Count);
+    }
+
+    /// <summary>The offset range of one partition, and the items read from its end so far.</summary>
+    private sealed class PartitionTail(TopicPartition partition, long low, long high)
+    {
+        public TopicPartition Partition => partition;
+        public long Low => low;
+        public long High { get; } = high;
+
+        /// <summary>The offset from which all records have been read.</summary>
+        public long From { get; set; } = high;
+        public List<T> Found { get; } = [];
+        public int Count { get; set; }
+    }
+
+    /// <summary>Receives the records of a partition between two offsets.</summary>
+    private sealed class RangeSink(
+        SchemaDecoder? schemas, long from, long to, Action<LogRecord, IReadOnlyList<RecordHeader>> take, Action? lost = null) : IRecordSink
+    {
+        private readonly TaskCompletionSource done = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Done => done.Task;
+
+        public bool WantsHeaders => true;
+
+        public void OnRecords(RecordRun records)
+        {
+            foreach (var (record, headers) in Plain(records.Records).Zip(records.Headers!))
+            {
+                if (record.Offset >= from && record.Offset < to && !done.Task.IsCompleted) take(record, headers);
+            }
+
+            var last = records.Records[^1].Offset;
+            records.Release();
+            if (last >= to - 1) done.TrySetResult();
+        }
+
+        // If the schema registry does not respond, the values stay undecoded.
+        private IReadOnlyList<LogRecord> Plain(IReadOnlyList<LogRecord> records)
+        {
+            if (schemas is null) return records;
+            List<LogRecord> plain = [];
+            try
+            {
+                while (plain.Count < records.Count)
+                {
+                    plain.AddRange(schemas.Decode([.. records.Skip(plain.Count)], 0, null, out var missing));
+                    if (missing is { } request) schemas.LearnAsync(request).GetAwaiter().GetResult();
+                }
+            }
+            catch (SchemaUnavailableException away)
+            {
+                Console.Error.WriteLine(away.Message);
+            }
+
+            return [.. plain, .. records.Skip(plain.Count)];
+        }
+
+        public void OnSkipped(TopicPartition partition, long next)
+        {
+            if (next >= to) done.TrySetResult();
+        }
+
+        public void OnOutOfRange(TopicPartition partition, long position)
+        {
+            done.TrySetResult();
+            lost?.Invoke();
+        }
+    }
+}
