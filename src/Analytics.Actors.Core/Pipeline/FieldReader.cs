@@ -1,4 +1,3 @@
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 
@@ -23,8 +22,6 @@ internal enum FieldFeatures
 /// </summary>
 internal static class FieldReader
 {
-    private static readonly JsonSerializerOptions PlainJson = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     private const string Form =
         "a field path, or { \"from\": PATH, \"as\": NAME, \"type\": KIND, \"default\": VALUE, \"min\": NUMBER, \"max\": NUMBER, "
             + "\"none\": NUMBER, \"scale\": NUMBER } or { \"indexOf\": PATH, \"as\": NAME }";
@@ -136,7 +133,7 @@ internal static class FieldReader
     }
 
     // The raw text may contain comments, which are valid only in a configuration file.
-    private static string Plain(JsonElement element) => JsonSerializer.Serialize(element, PlainJson);
+    private static string Plain(JsonElement element) => JsonSerializer.Serialize(element, ReadableJson.Compact);
 
     /// <summary>Reads the value as a field path. If it is not a path, reports a problem and returns null.</summary>
     public static string? Path(ConfigurationValue value)

@@ -1,4 +1,3 @@
-using System.Text.Encodings.Web;
 using System.Text.Json;
 
 namespace Analytics.Actors.Core.Routing;
@@ -12,7 +11,6 @@ internal sealed class SectionDiff(JsonElement before, JsonElement after)
     private const int DisplayLengthMax = 100;
 
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
-    private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Parses a pipeline file. An empty text yields an empty object.</summary>
     public static JsonElement Parse(string text)
@@ -42,7 +40,7 @@ internal sealed class SectionDiff(JsonElement before, JsonElement after)
     private static string Show(JsonElement value)
     {
         if (value.ValueKind == JsonValueKind.Undefined) return "default";
-        var text = JsonSerializer.Serialize(value, Plain);
+        var text = JsonSerializer.Serialize(value, ReadableJson.Compact);
         return text.Length <= DisplayLengthMax ? text : $"{text[..DisplayLengthMax]}…";
     }
 

@@ -1,7 +1,6 @@
 using System.Globalization;
-using System.Text.Encodings.Web;
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Node.LogEvents;
 using Microsoft.AspNetCore.Builder;
@@ -28,9 +27,8 @@ internal static class JsonResponses
     private const string ContentType = "application/json; charset=utf-8";
 
     // Ids and payloads contain user text, which should stay readable. Relaxed escaping is safe, because the content type is not HTML.
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public static IResult Json(JsonNode body, int status = StatusCodes.Status200OK) => Text(body.ToJsonString(Readable), status);
+    public static IResult Json(JsonNode body, int status = StatusCodes.Status200OK) => Text(body.ToJsonString(ReadableJson.Compact), status);
 
     /// <summary>Returns a response with JSON that is already serialized.</summary>
     public static IResult Text(string json, int status = StatusCodes.Status200OK) => Results.Text(json, ContentType, statusCode: status);

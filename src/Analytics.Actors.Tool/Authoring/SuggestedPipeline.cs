@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
@@ -89,7 +90,7 @@ internal sealed class SuggestedPipeline
     private static string Like(JsonNode? sibling, string entry)
     {
         var shared = ((string[])["station", ZoneKey.Name]).Where(key => sibling?[key] is not null)
-            .Select(key => $"\"{key}\": {sibling![key]!.ToJsonString(DeclaredValue.Readable)}, ");
+            .Select(key => $"\"{key}\": {sibling![key]!.ToJsonString(ReadableJson.Compact)}, ");
         return entry.Replace("\"ocpp\": ", $"{string.Concat(shared)}\"ocpp\": ", StringComparison.Ordinal);
     }
 

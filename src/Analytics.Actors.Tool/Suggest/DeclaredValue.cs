@@ -1,20 +1,18 @@
-using System.Text.Encodings.Web;
 using System.Text.Json;
+using Analytics.Actors.Core;
 
 namespace Analytics.Actors.Tool.Suggest;
 
 /// <summary>A JSON value of a declaration. A serializer cannot write it, because its line breaks and comments are chosen for a human reader.</summary>
 internal sealed class DeclaredValue
 {
-    public static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     private readonly string json;
 
     private DeclaredValue(string json) => this.json = json;
 
     public static DeclaredValue True { get; } = new("true");
 
-    public static DeclaredValue Of(string text) => new(JsonSerializer.Serialize(text, Readable));
+    public static DeclaredValue Of(string text) => new(JsonSerializer.Serialize(text, ReadableJson.Compact));
 
     public static DeclaredValue Of(double number) => new(JsonSerializer.Serialize(number));
 

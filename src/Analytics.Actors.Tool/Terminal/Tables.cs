@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records.Timestamps;
 
 namespace Analytics.Actors.Tool.Terminal;
@@ -15,8 +15,6 @@ internal static class Tables
 {
     private const int Gap = 2, Indent = 4, FoldedLeast = 20, ShortenedFirst = 24, ShortenedLeast = 8;
     private const string Bars = "▁▂▃▄▅▆▇█";
-
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>
     /// Renders a table. Columns whose name begins with &gt; are numeric and right-aligned. If the table is wider than the terminal, values that all rows
@@ -85,7 +83,7 @@ internal static class Tables
         }
     }
 
-    public static string Json(JsonNode node) => node.ToJsonString(Readable);
+    public static string Json(JsonNode node) => node.ToJsonString(ReadableJson.Compact);
 
     /// <summary>Returns a value as text, or "-" if there is no value.</summary>
     public static string Text(JsonNode? value) => value?.ToString() is { Length: > 0 } text ? text : "-";

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.Suggest;
@@ -178,7 +179,7 @@ public sealed class SessionTableTests : IDisposable
         var run = await CommandRun.RunAsync("report", "--records", file, "--records", file, "--json", "--out", files.PathOf("report.html"));
         run.Code.ShouldBe(0, run.Error);
         var report = JsonNode.Parse(run.Output)!;
-        report["guns"]![0]!.ToJsonString(DeclaredValue.Readable).ShouldBe(FormattableString.Invariant(
+        report["guns"]![0]!.ToJsonString(ReadableJson.Compact).ShouldBe(FormattableString.Invariant(
             $$"""{"station":"<North>","gun":null,"energyKwh":{{Sessions.Where(row => row.Station == "North").Sum(row => row.Kwh):0.###}},"sessions":12,""")
             + """ "attempts":null,"failedAttempts":null,"uptime":null,"minutes":null}""".TrimStart());
         report["warnings"]!.AsArray().ShouldHaveSingleItem()!.ToString().ShouldStartWith("repeated-session: Rows that repeat a session: 24, with ");

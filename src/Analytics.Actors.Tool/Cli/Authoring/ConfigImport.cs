@@ -1,7 +1,7 @@
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
@@ -18,7 +18,6 @@ namespace Analytics.Actors.Tool.Cli.Authoring;
 internal static class ConfigImport
 {
     private const string Brokers = "KAFKA_BOOTSTRAP_SERVERS";
-    private static readonly JsonSerializerOptions Readable = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     private static readonly JsonDocumentOptions Lenient = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
     /// <summary>Imports one file. Throws <see cref="BadArgumentsException"/> if the arguments are invalid or a node could not start with the result.</summary>
@@ -50,11 +49,11 @@ internal static class ConfigImport
                 documentOptions: Lenient)!;
         var imported = PythonImport.Run(source, defaults);
         imported.Node["pipeline"] = Path.GetRelativePath(Path.GetDirectoryName(Path.GetFullPath(nodeFile))!, Path.GetFullPath(pipelineFile));
-        var (node, pipeline) = (imported.Node.ToJsonString(Readable), imported.Pipeline.ToJsonString(Readable));
+        var (node, pipeline) = (imported.Node.ToJsonString(ReadableJson.Indented), imported.Pipeline.ToJsonString(ReadableJson.Indented));
         var hasBrokers = imported.Node["kafka"]?["bootstrapServers"] is not null;
         var remarks = ImportRemarks.Of(source, imported, nodeFile, pipelineFile);
         Write(file, nodeFile, node, pipelineFile, pipeline, hasBrokers, remarks);
-        if (json) output.WriteLine(Report(nodeFile, pipelineFile, imported, source.Unparsed, remarks, hasBrokers).ToJsonString(Readable));
+        if (json) output.WriteLine(Report(nodeFile, pipelineFile, imported, source.Unparsed, remarks, hasBrokers).ToJsonString(ReadableJson.Indented));
         else PrintReport(nodeFile, pipelineFile, imported, source.Unparsed, remarks, hasBrokers, output);
         return 0;
     }

@@ -1,6 +1,5 @@
-using System.Text.Encodings.Web;
-using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History.Journal;
@@ -18,15 +17,13 @@ namespace Analytics.Actors.Tool.Cli.Processes;
 /// </summary>
 internal static class StoreCommands
 {
-    private static readonly JsonSerializerOptions Readable = new() { WriteIndented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     public static async Task<int> ShowAsync(string? config, IReadOnlyList<string> settings, bool json, TextWriter output, CancellationToken stop)
     {
         await using var store = Connect(config, settings);
         var found = await store.DescribeAsync(stop).ConfigureAwait(false);
         if (json)
         {
-            await output.WriteLineAsync(ToJson(found).ToJsonString(Readable)).ConfigureAwait(false);
+            await output.WriteLineAsync(ToJson(found).ToJsonString(ReadableJson.Indented)).ConfigureAwait(false);
             return CommandRoot.Done;
         }
 
@@ -69,7 +66,7 @@ internal static class StoreCommands
         await using var store = Connect(config, settings);
         var renewal = await store.RenewAsync(force, stop).ConfigureAwait(false);
         await output.WriteLineAsync(json
-            ? new JsonObject { ["before"] = renewal.Before, ["after"] = renewal.After, ["shards"] = renewal.Shards }.ToJsonString(Readable)
+            ? new JsonObject { ["before"] = renewal.Before, ["after"] = renewal.After, ["shards"] = renewal.Shards }.ToJsonString(ReadableJson.Indented)
             : $"The store id changed from {renewal.Before} to {renewal.After}. {renewal.Shards} shards have a new epoch.").ConfigureAwait(false);
         return CommandRoot.Done;
     }

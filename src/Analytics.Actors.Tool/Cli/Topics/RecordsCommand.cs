@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -140,8 +140,6 @@ internal sealed class RecordsCommand
     /// </summary>
     private sealed class StationFilter(TopicConfiguration? topic, string station)
     {
-        private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
         private readonly SplitRecord split = new();
         private readonly byte[] id = Encoding.UTF8.GetBytes(station);
 
@@ -163,9 +161,9 @@ internal sealed class RecordsCommand
             var list = new JsonArray();
             foreach (var item in items) list.Add(JsonNode.Parse(item.Span));
             var name = topic!.Envelope.Select(form => form.Member).FirstOrDefault(field => field is not null && fields?[field] is JsonArray);
-            if (fields is null || name is null) return JsonSerializer.SerializeToUtf8Bytes(list, Readable);
+            if (fields is null || name is null) return JsonSerializer.SerializeToUtf8Bytes(list, ReadableJson.Compact);
             fields[name] = list;
-            return JsonSerializer.SerializeToUtf8Bytes(fields, Readable);
+            return JsonSerializer.SerializeToUtf8Bytes(fields, ReadableJson.Compact);
         }
 
         private bool IsAnywhere(ReadOnlySpan<byte> value)

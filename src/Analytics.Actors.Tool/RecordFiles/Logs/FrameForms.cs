@@ -1,7 +1,7 @@
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Ocpp;
@@ -29,8 +29,6 @@ internal sealed partial class FrameForms(PipelineConfiguration pipeline, string 
 {
     private const int ProbesMax = 1_000, ProbeCharsMax = 8 * 1024;
 
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     // One call for each charger and action.
     private readonly Dictionary<(string Charger, string Action), BufferedFrame> probes = [];
 
@@ -46,7 +44,7 @@ internal sealed partial class FrameForms(PipelineConfiguration pipeline, string 
         {
             FrameForm.Frame => frame.Json,
             FrameForm.Entry => [.. frame.Prefix, .. frame.Json],
-            FrameForm.QuotedEntry => JsonSerializer.SerializeToUtf8Bytes(Encoding.UTF8.GetString([.. frame.Prefix, .. frame.Json]), Readable),
+            FrameForm.QuotedEntry => JsonSerializer.SerializeToUtf8Bytes(Encoding.UTF8.GetString([.. frame.Prefix, .. frame.Json]), ReadableJson.Compact),
             _ => MarkedFrame.Wrap(frame.Json),
         };
         return new RecordedLine(frame.Line, topic, value) { Key = frame.Charger.Length > 0 ? frame.Charger : null, TimestampMs = timestampMs };
