@@ -86,7 +86,7 @@ check "packing reuses the compiled assemblies" compiles_nothing_again
 check "the libraries have their XML documentation" has_documentation
 prepare
 cd "$work/own" || exit 2
-check "install the tool" dotnet tool install Analytics.Actors.Tool --prerelease --source "$work/packages" --tool-path "$work/tools"
+check "install the tool" dotnet tool install Analytics.Actors.Tool --source "$work/packages" --tool-path "$work/tools"
 PATH=$work/tools:$PATH
 check "the tool has a notice for each library" tool_has_notices analytics.actors.tool
 check "the tool has the samples" has uptime analytics report --sample

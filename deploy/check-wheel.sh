@@ -32,8 +32,7 @@ alone() { env -i HOME="$work" PATH=/nonexistent "$venv/bin/$1" "${@:2}"; }
 
 has_version() {
   local version
-  version=$(alone analytics --version) && [ -f "$packages/Analytics.Actors.Core.${version%%+*}.nupkg" ] || return
-  version=$(cd "$root/deploy/wheel" && python3 -B -c 'import sys, wheel_tags; print(wheel_tags.python_version(sys.argv[1]))' "$version")
+  version=$(alone analytics --version) && [ -f "$packages/Analytics.Actors.Core.$version.nupkg" ] || return
   [[ $wheel == */analytics_actors-$version-py3-none-manylinux_* ]] && has "$version" alone python -c 'import analytics_actors as a; print(a.__version__)'
 }
 

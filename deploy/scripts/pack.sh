@@ -22,9 +22,9 @@ Usage: pack.sh [--output FOLDER] [--runtime RUNTIME [--build FOLDER]]
   --runtime  Build the tools and the wheel for one platform only [default: all of $all]
   --build    Output directory of build.sh for that platform, to put into the wheel [default: build first]
 
-The version comes from the latest tag, such as v1.2.3. Set MinVerVersionOverride=1.2.3 to override it. To install the program, run one of:
+Directory.Build.props defines the version. To install the program, run one of:
   pip install FOLDER/analytics_actors-*-manylinux_*_x86_64.whl    # or the wheel of your platform
-  dotnet tool install -g Analytics.Actors.Tool --prerelease --source FOLDER
+  dotnet tool install -g Analytics.Actors.Tool --source FOLDER
 END
 }
 while [ $# -gt 0 ]; do

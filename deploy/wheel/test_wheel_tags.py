@@ -3,7 +3,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from wheel_tags import ELF, MACH_O, platform_tag, python_version
+from wheel_tags import ELF, MACH_O, platform_tag
 
 
 def tag_of(runtime, *contents):
@@ -20,13 +20,6 @@ def mach_o(major, minor=0):
 
 
 class WheelTagsTest(unittest.TestCase):
-    def test_converts_versions(self):
-        for nuget, python in [
-            ("1.2.3", "1.2.3"), ("1.2.3+abc", "1.2.3"), ("0.1.0-alpha.0", "0.1.0a0"), ("0.1.0-alpha.0.2861", "0.1.0a0.post2861"),
-            ("1.0.0-rc.1", "1.0.0rc1"), ("1.0.0-beta", "1.0.0b0"), ("1.0.0-Nightly-7.1", "1.0.0.dev0+nightly.7.1"),
-        ]:
-            self.assertEqual(python, python_version(nuget))
-
     def test_takes_the_newest_glibc_of_the_native_files(self):
         files = ELF + b"\0GLIBC_2.4\0GLIBCXX_3.4.22", ELF + b"\0GLIBC_2.2.5\0GLIBC_2.27", b"text\0GLIBC_2.99"
         self.assertEqual("manylinux_2_27_x86_64", tag_of("linux-x64", *files))

@@ -12,7 +12,6 @@ import hashlib
 import io
 import json
 import platform
-import re
 import stat
 import subprocess
 import sys
@@ -21,7 +20,7 @@ import zipfile
 from pathlib import Path
 from typing import Any, Dict, Iterator, Mapping, Optional, Tuple
 
-from wheel_tags import platform_tag, python_version
+from wheel_tags import platform_tag
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGE = "analytics_actors"
@@ -49,7 +48,7 @@ def build_wheel(wheel_directory: str, config_settings: Optional[Mapping[str, Any
 
 
 def build_sdist(sdist_directory: str, config_settings: Optional[Mapping[str, Any]] = None) -> str:
-    raise UnsupportedOperation("The version comes from Git, so there is no source distribution. Build the wheel in a clone.")
+    raise UnsupportedOperation("There is no source distribution. Build the wheel in a clone or in a source archive.")
 
 
 def build(runtime: str, output: Path) -> Path:
@@ -62,7 +61,7 @@ def build(runtime: str, output: Path) -> Path:
 
 def write_wheel(program: Path, runtime: str, output: Path) -> Path:
     """Write the wheel for a program that build.sh has built, and return its path."""
-    version = python_version(_product_version(program, runtime))
+    version = _product_version(program, runtime)
     files = {path.relative_to(program).as_posix(): path for path in sorted(program.rglob("*")) if path.is_file()}
     files = {name: path for name, path in files.items() if not name.startswith(OMITTED)}
     tag = f"py3-none-{platform_tag(runtime, files.values())}"
@@ -97,7 +96,7 @@ def _entries(files: Dict[str, Path], info: str, version: str, tag: str) -> Itera
     """Yield the name and the content of each file, and whether it is executable."""
     source = ROOT / "src/python" / PACKAGE
     for path in [*sorted(source.glob("*.py")), source / "py.typed"]:
-        yield f"{PACKAGE}/{path.name}", re.sub(rb'(?m)^__version__ = ".*"', f'__version__ = "{version}"'.encode(), path.read_bytes()), False
+        yield f"{PACKAGE}/{path.name}", path.read_bytes(), False
     for name, path in files.items():
         yield f"{PACKAGE}/bin/{name}", path.read_bytes(), bool(path.stat().st_mode & stat.S_IXUSR)
     texts = {

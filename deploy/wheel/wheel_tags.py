@@ -1,4 +1,4 @@
-"""Derives the version and the platform tag of a wheel from the program that it contains."""
+"""Derives the platform tag of a wheel from the program that it contains."""
 
 from __future__ import annotations
 
@@ -14,19 +14,6 @@ MACH_O = b"\xcf\xfa\xed\xfe"
 MACH_O_HEADER_BYTES = 32
 # The offset of the oldest macOS version in the load commands LC_VERSION_MIN_MACOSX and LC_BUILD_VERSION.
 MINIMUM_OFFSETS = {0x24: 8, 0x32: 12}
-
-PRERELEASES = {"alpha": "a", "beta": "b", "rc": "rc", "preview": "rc"}
-
-
-def python_version(version: str) -> str:
-    """Convert a NuGet version to PEP 440. The number of commits since a prerelease becomes a post-release, which keeps the order."""
-    release, _, label = version.split("+")[0].partition("-")
-    if not label:
-        return release
-    match = re.fullmatch(r"([a-z]+)(?:\.(\d+))?(?:\.(\d+))?", label)
-    if match is None or match[1] not in PRERELEASES:
-        return f"{release}.dev0+{re.sub('[^a-z0-9]+', '.', label.lower()).strip('.')}"
-    return f"{release}{PRERELEASES[match[1]]}{int(match[2] or 0)}" + (f".post{int(match[3])}" if match[3] else "")
 
 
 def platform_tag(runtime: str, files: Iterable[Path]) -> str:

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core;
 
 namespace Analytics.Actors.Storage;
 
@@ -347,5 +348,5 @@ internal static class Migrations
             """);
 
     /// <summary>The name and version of this binary, as recorded in <c>schema_version</c>.</summary>
-    public static string Binary { get; } = $"analytics {typeof(Migrations).Assembly.GetName().Version!.ToString(3)}";
+    public static string Binary { get; } = $"analytics {ProductVersion.Text}";
 }

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
@@ -109,7 +110,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         var store = await waits.OpenStoreAsync().ConfigureAwait(false);
         if (store.Warning is { } warning) Context.Observer.Warn(warning);
         var identity = new NodeIdentity(
-            options.NodeId, typeof(NodeHost).Assembly.GetName().Version!.ToString(3), options.Roles.Names, StartedAt,
+            options.NodeId, ProductVersion.Text, options.Roles.Names, StartedAt,
             () => NodeRoles.AddressOf(options.Advertise, ListeningAt), SampleAsync);
         // The node joins its cluster in the background while the second phase runs.
         var connected = connections = new NodeConnections(Context, store, identity, () => running is not null);

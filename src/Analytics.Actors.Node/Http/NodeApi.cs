@@ -27,7 +27,7 @@ namespace Analytics.Actors.Node.Http;
 /// </summary>
 internal static class NodeApi
 {
-    internal static readonly string Version = typeof(NodeApi).Assembly.GetName().Version!.ToString(3);
+    internal static readonly string Version = ProductVersion.Text;
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
 

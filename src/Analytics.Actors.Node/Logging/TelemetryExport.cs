@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Tracing;
+using Analytics.Actors.Core;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
@@ -39,7 +40,7 @@ internal sealed class TelemetryExport : IDisposable
             builder.Services.AddSingleton<IConfiguration>(new ConfigurationBuilder().AddInMemoryCollection(variables).Build());
             // The node's log levels have already filtered these entries.
             builder.Services.AddLogging(log => log.SetMinimumLevel(LogLevel.Trace));
-            var version = typeof(TelemetryExport).Assembly.GetName().Version!.ToString(3);
+            var version = ProductVersion.Text;
             // Resource attributes from the environment take precedence over these values.
             builder
                 .ConfigureResource(resource => resource.AddService("analytics", options.Group, version, false, options.NodeId).AddEnvironmentVariableDetector())

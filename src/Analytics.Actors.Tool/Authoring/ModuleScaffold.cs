@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Reflection;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Modules;
@@ -15,9 +15,6 @@ namespace Analytics.Actors.Tool.Authoring;
 internal static class ModuleScaffold
 {
     private const string Topic = "SCHEDULE-STATION-REALTIME-DATA";
-
-    private static readonly string Version =
-        typeof(ModuleScaffold).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
     /// <param name="named">The pipeline file, or null for the one in the current directory. If that has none, the program's bundled configuration is copied
     /// there.</param>
@@ -165,12 +162,12 @@ internal static class ModuleScaffold
 
     // The program already provides this assembly at run time.
     private static string Core(string project) => ProgramName.IsInstalled
-        ? FromPackage($"""Include="Analytics.Actors.Core" Version="{Version}" ExcludeAssets="runtime" """.TrimEnd())
+        ? FromPackage($"""Include="Analytics.Actors.Core" Version="{ProductVersion.Text}" ExcludeAssets="runtime" """.TrimEnd())
         : FromProgram(project, """<Reference Include="Analytics.Actors.Core" HintPath="$(Analytics)/Analytics.Actors.Core.dll" Private="false" />""");
 
     // The test kit runs records as a node does, so it needs all files of a node.
     private static string TestKit(string project) => ProgramName.IsInstalled
-        ? FromPackage($"""Include="Analytics.Actors.Node" Version="{Version}" """.TrimEnd())
+        ? FromPackage($"""Include="Analytics.Actors.Node" Version="{ProductVersion.Text}" """.TrimEnd())
         : FromProgram(project,
             """<Reference Include="$(Analytics)/*.dll" />""",
             """<None Include="$(Analytics)/python/**/*.py" LinkBase="python" CopyToOutputDirectory="PreserveNewest" />""",

@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Reflection;
 using System.Runtime.InteropServices;
+using Analytics.Actors.Core;
 
 namespace Analytics.Actors.Tool.Cli;
 
@@ -15,9 +15,8 @@ internal static partial class WorkshopTool
     {
         get
         {
-            var version = typeof(WorkshopTool).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
             var isGlobal = ToolFolder is null || ToolFolder.EndsWith(Path.Combine(".dotnet", "tools"), StringComparison.Ordinal);
-            return $"dotnet tool install {(isGlobal ? "-g" : $"--tool-path \"{ToolFolder}\"")} {Package} --version {version}";
+            return $"dotnet tool install {(isGlobal ? "-g" : $"--tool-path \"{ToolFolder}\"")} {Package} --version {ProductVersion.Text}";
         }
     }
 
