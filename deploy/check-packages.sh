@@ -38,14 +38,16 @@ runtime=linux-x64
 demo=(demo --duration 3s --stations 20)
 
 # Use a separate package cache, because previously cached packages may have the same version as the new ones.
+# The usual cache supplies only the packages of other projects.
 prepare() {
   local cache
   cache=$(dotnet nuget locals global-packages --list | sed 's/^[^:]*: *//')
-  mkdir -p "$work/own"
+  mkdir -p "$work/own" "$work/third-party"
+  find "${cache%/}/" -mindepth 1 -maxdepth 1 ! -name 'analytics.actors.*' -exec ln -s -t "$work/third-party" {} +
   cat >"$work/own/nuget.config" <<END
 <configuration>
   <packageSources><add key="built" value="$work/packages" /></packageSources>
-  <fallbackPackageFolders><add key="before" value="$cache" /></fallbackPackageFolders>
+  <fallbackPackageFolders><add key="third-party" value="$work/third-party" /></fallbackPackageFolders>
 </configuration>
 END
   export NUGET_PACKAGES=$work/cache

@@ -48,5 +48,6 @@ has_notices() { # has_notices PROGRAM_FOLDER: the notices must name every librar
 }
 
 pip_install() { # pip_install VENV ARGUMENT...: creates the virtual environment, which sees Debian's Python packages
-  /usr/bin/python3 -m venv --system-site-packages "$1" && "$1/bin/pip" install --quiet --no-index --no-cache-dir "${@:2}"
+  # A reused environment may contain an earlier build with the same version.
+  /usr/bin/python3 -m venv --system-site-packages "$1" && "$1/bin/pip" install --quiet --no-index --no-cache-dir --force-reinstall "${@:2}"
 }
