@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
 
 namespace Analytics.Actors.Core.Pipeline;

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Records.Ocpp;
 using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Core.Windows.Devices;
 using Newtonsoft.Json.Linq;

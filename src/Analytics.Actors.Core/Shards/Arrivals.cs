@@ -1,10 +1,10 @@
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Stations.Devices;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Shards;

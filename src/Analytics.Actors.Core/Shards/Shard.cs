@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Batches;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Handlers;
@@ -10,7 +11,6 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Stations.Devices;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 

@@ -1,11 +1,11 @@
 using Analytics.Actors.Core.Batches;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Stations.Devices;
 using Analytics.Actors.Core.Windows;
 using Google.Protobuf;
 

@@ -1,9 +1,8 @@
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Stations.Devices;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Reliability;
 
 namespace Analytics.Actors.Core.Shards;
 

@@ -1,5 +1,5 @@
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Windows.Reliability;
 
 namespace Analytics.Actors.Core.Stations;
 

@@ -1,9 +1,9 @@
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Items;
-using Analytics.Actors.Core.Windows.Reliability;
 using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Windows;

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Records.Ocpp;
 using Analytics.Actors.Core.Records.Timestamps;
 
 namespace Analytics.Actors.Node.Tracing;

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Reliability;
 
 namespace Analytics.Actors.Tool.Reporting;
 

@@ -1,5 +1,5 @@
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Reliability;
 
 namespace Analytics.Actors.Tool.Reporting;
 

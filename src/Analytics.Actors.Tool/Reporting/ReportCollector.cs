@@ -1,10 +1,11 @@
 using System.Runtime.InteropServices;
+using Analytics.Actors.Core.Charging.Chargers;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Timestamps;
-using Analytics.Actors.Core.Windows.Reliability;
 using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Node.Configuration;

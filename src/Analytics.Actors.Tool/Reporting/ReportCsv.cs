@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Reliability;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Export;
 using CsvHelper;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Windows.Reliability;
+using Analytics.Actors.Core.Charging.Reliability;
 
 namespace Analytics.Actors.Tool.Reporting;
 

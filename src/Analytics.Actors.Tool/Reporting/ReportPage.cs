@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Net;
+using Analytics.Actors.Core.Charging.Chargers;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Reliability;
 using Analytics.Actors.Tool.Evaluation;
 using Analytics.Actors.Tool.Templates;
 using Analytics.Actors.Tool.Terminal;

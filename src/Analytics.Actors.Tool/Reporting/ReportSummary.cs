@@ -1,4 +1,4 @@
-using Analytics.Actors.Core.Windows.Reliability;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Reporting.ReportFormat;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Analytics.Actors.Core.Windows.Reliability;
+using Analytics.Actors.Core.Charging.Reliability;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Reporting;

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Batches;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Outputs;
@@ -8,7 +9,6 @@ using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Stations.Devices;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Tests.CoreRules;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Tests.CommandLines;
 

@@ -1,12 +1,13 @@
 using System.Text;
+using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Chargers;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Items;
-using Analytics.Actors.Core.Windows.Reliability;
-using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Tests.Pipeline;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 

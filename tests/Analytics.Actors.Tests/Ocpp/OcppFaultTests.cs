@@ -1,5 +1,5 @@
+using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Devices;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Ocpp;

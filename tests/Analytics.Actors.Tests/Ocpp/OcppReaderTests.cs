@@ -1,5 +1,5 @@
 using System.Text;
-using Analytics.Actors.Core.Records.Ocpp;
+using Analytics.Actors.Core.Charging.Ocpp;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Ocpp;

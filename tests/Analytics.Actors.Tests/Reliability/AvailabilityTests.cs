@@ -206,7 +206,7 @@ public sealed class AvailabilityTests
         for (var step = 0; step < 600; step++) fleet.At(step / 60.0, Status(step / 60.0, 1, step % 2 == 0 ? "Faulted" : "Available"));
 
         var station = fleet.Node.Shard.Stations["CP1"];
-        ((Core.Windows.Reliability.AvailabilityWindow)station.Windows.Find("A")!).Guns.Single().Intervals.Count.ShouldBe(600);
+        ((Core.Charging.Reliability.AvailabilityWindow)station.Windows.Find("A")!).Guns.Single().Intervals.Count.ShouldBe(600);
         station.Device!.All.Values.Single().Save().Length.ShouldBeLessThan(12_000);
     }
 

@@ -1,10 +1,10 @@
+using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Reliability;
-using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Stations.Devices;
 

@@ -1,9 +1,9 @@
+using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Reliability;
-using Analytics.Actors.Core.Windows.Validation;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Devices;

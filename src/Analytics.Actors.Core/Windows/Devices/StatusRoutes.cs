@@ -1,8 +1,8 @@
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
-using Analytics.Actors.Core.Windows.Reliability;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Devices;

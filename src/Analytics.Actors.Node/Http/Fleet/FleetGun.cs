@@ -1,5 +1,6 @@
+using Analytics.Actors.Core.Charging.Chargers;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Reliability;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Reliability;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 

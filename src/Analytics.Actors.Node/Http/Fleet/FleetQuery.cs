@@ -1,6 +1,6 @@
 using System.Globalization;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Reliability;
 using Analytics.Actors.Node.Hosting;
 using Microsoft.AspNetCore.Http;
 

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging.Chargers;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;
@@ -8,7 +10,6 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Reliability;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Http.Fleet;

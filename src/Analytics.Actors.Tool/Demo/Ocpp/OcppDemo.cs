@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Tool.Demo.Fleet;

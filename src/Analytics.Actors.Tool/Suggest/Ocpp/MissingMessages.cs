@@ -1,5 +1,5 @@
+using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Records.Ocpp;
 using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;

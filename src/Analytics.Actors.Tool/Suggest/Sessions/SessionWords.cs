@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Charging.Chargers;
 
 namespace Analytics.Actors.Tool.Suggest.Sessions;
 

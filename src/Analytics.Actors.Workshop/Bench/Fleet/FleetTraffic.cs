@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Workshop.Bench.Workloads;
 using static System.FormattableString;

@@ -1,0 +1,197 @@
+using System.Buffers;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Analytics.Actors.Core.Charging.Metering;
+using Analytics.Actors.Core.Charging.Ocpp;
+using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Core.Windows.Samples;
+
+namespace Analytics.Actors.Core.Charging.Chargers;
+
+/// <summary>Writes the items of the OCPP views, with the fields of the default topics. The instance is shared by all chargers of a shard.</summary>
+internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
+{
+    private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly byte[] PhaseField = Encoding.UTF8.GetBytes(SampleLayout.PhaseField);
+
+    private readonly ArrayBufferWriter<byte> buffer = new();
+    private readonly TopicConfiguration[][] byView = [.. Enum.GetValues<OcppView>().Select(kind => views.Where(view => view.Ocpp == kind).ToArray())];
+
+    public OcppReader Reader { get; } = new();
+
+    /// <summary>The number of items written so far.</summary>
+    public long Count { get; private set; }
+
+    public bool IncludesIdTag { get; } = views.Any(view => view.IncludesIdTag);
+
+    public bool HasSessions { get; } = views.Any(view => view.Ocpp == OcppView.Sessions);
+
+    public bool HasAvailability { get; } = views.Any(view => view.Ocpp == OcppView.Availability);
+
+    public bool HasAttempts { get; } = views.Any(view => view.Ocpp == OcppView.Attempts);
+
+    public long? OfflineAfterMs { get; } = views.Max(view => view.OfflineAfterMs);
+
+    /// <summary>True if a view may combine several chargers into one station.</summary>
+    public bool HasLookup { get; } = views.Any(view => view.Lookup is not null);
+
+    public Reconciler Reconciler => field ??= new Reconciler(new MeteringLimits(
+        byView[(int)OcppView.Power].Max(view => view.Grid?.KeyedSeries[0].Numbers?.Max) ?? OcppPresets.DefaultMaxPowerKw,
+        byView[(int)OcppView.Power].DefaultIfEmpty(views[0]).Min(view => view.LatenessMs), AliveIntervalMs));
+
+    /// <summary>The interval at which an idle gun is reported. It is at most 15 minutes, so that it never spans two periods in any time zone.</summary>
+    public long AliveIntervalMs { get; } = views.Select(view => view.PeriodMs).OfType<long>().Append(15 * 60_000).Min();
+
+    private Utf8JsonWriter Writer => field ??= new Utf8JsonWriter(buffer, Writing);
+
+    public void Power(string gun, in GridSample sample, in ItemOrigin origin, IDeviceOutput output)
+    {
+        foreach (var view in byView[(int)OcppView.Power])
+        {
+            var json = Begin(output);
+            json.WriteString("gunNo"u8, GunName(view, gun, output));
+            json.WriteNumber("sendTime"u8, sample.TimeMs);
+            WriteNumber("energyKwh"u8, sample.Kwh);
+            WriteNumber("powerKw"u8, sample.Kw);
+            WriteNumber("intervalKwh"u8, sample.IntervalKwh);
+            WriteNumber("exportKwh"u8, sample.ExportKwh);
+            if (sample.Phase != SamplePhase.None) json.WriteNumber(PhaseField, (int)sample.Phase);
+            End(view, origin, output);
+        }
+    }
+
+    public void Session(TransactionState transaction, EndedSession session, double energyKwh, LocalClock clock, in ItemOrigin origin, IDeviceOutput output)
+    {
+        var state = session.State;
+        var id = transaction.Id.Length > 0 ? transaction.Id : FormattableString.Invariant($"{transaction.Gun}-{state.BeginMs}");
+        foreach (var view in byView[(int)OcppView.Sessions])
+        {
+            var json = Begin(output);
+            json.WriteString("hostCode"u8, output.Device);
+            json.WriteString("transactionSerialNo"u8, id);
+            json.WriteString("gunNo"u8, GunName(view, transaction.Gun, output));
+            WriteLocal("startChargeTime"u8, state.BeginMs, clock);
+            WriteLocal("endChargeTime"u8, session.EndMs, clock);
+            WriteLocal("sendTime"u8, session.EndMs, clock);
+            if (output.IsDiverted)
+            {
+                json.WriteNumber("startMs"u8, state.BeginMs);
+                json.WriteNumber("endMs"u8, session.EndMs);
+            }
+
+            WriteNumber("chargedEnergy"u8, Math.Round(energyKwh, 6));
+            WriteNumber("exportedEnergy"u8, session.ExportKwh);
+            WriteNumber("peakPower"u8, Math.Round(session.PeakKw, 3));
+            if (session.ChargingMs is { } chargingMs) json.WriteNumber("chargingSeconds"u8, chargingMs / 1_000);
+            if (state.HasLastSoc)
+            {
+                WriteNumber("beginSOC"u8, state.FirstSoc);
+                WriteNumber("soc"u8, state.LastSoc);
+            }
+
+            if (state.ErrorCodes.Count > 0) WriteList("errorCodes"u8, state.ErrorCodes);
+            if (!session.IsComplete) json.WriteBoolean("incomplete"u8, true);
+            if (state.Warnings != 0) WriteList("warnings"u8, ChargerWarning.NamesOf(state.Warnings));
+            if (transaction.StopReason.Length > 0) json.WriteString("stopReason"u8, transaction.StopReason);
+            if (view.IncludesIdTag && transaction.IdTag.Length > 0) json.WriteString("idTag"u8, transaction.IdTag);
+            End(view, origin, output);
+        }
+    }
+
+    public void Status(string gun, string status, long timeMs, in ItemOrigin origin, IDeviceOutput output)
+    {
+        foreach (var view in byView[(int)OcppView.Status])
+        {
+            Begin(output).WriteString("sendTime"u8, DateTime.UnixEpoch.AddMilliseconds(timeMs));
+            WriteList("gunNo"u8, [GunName(view, gun, output)]);
+            WriteList("hostCode"u8, [output.Device]);
+            WriteList("status"u8, [status]);
+            End(view, origin, output);
+        }
+    }
+
+    public void Errors(IEnumerable<FaultState> faults, in ItemOrigin origin, IDeviceOutput output)
+    {
+        var active = faults.Where(fault => fault.Code.Length > 0).ToLookup(fault => fault.Gun.Length > 0, fault => fault.Code);
+        foreach (var view in byView[(int)OcppView.Errors])
+        {
+            Begin(output).WriteString("hostCode"u8, output.Device);
+            WriteList("hostError"u8, active[false].Distinct().Order(StringComparer.Ordinal));
+            WriteList("terminalError"u8, active[true].Distinct().Order(StringComparer.Ordinal));
+            End(view, origin, output);
+        }
+    }
+
+    public void Availability(AvailabilityItem item, in ItemOrigin origin, IDeviceOutput output)
+    {
+        foreach (var view in byView[(int)OcppView.Availability])
+        {
+            var json = Begin(output);
+            json.WriteString("gunNo"u8, GunName(view, item.Gun, output));
+            json.WriteTime("asOf"u8, item.AsOfMs);
+            json.WriteNumber("sequence"u8, item.Sequence);
+            json.WriteIntervals(item.Intervals);
+            if (item.IsStable) json.WriteBoolean("stable"u8, true);
+            if (item.IsRemoved) json.WriteBoolean("removed"u8, true);
+            End(view, origin, output);
+        }
+    }
+
+    public void Attempt(string gun, ChargeAttempt? attempt, bool isWithdrawn, in ItemOrigin origin, IDeviceOutput output)
+    {
+        foreach (var view in byView[(int)OcppView.Attempts])
+        {
+            var json = Begin(output);
+            json.WriteString("gunNo"u8, GunName(view, gun, output));
+            if (attempt is not null) json.WriteAttempt(attempt);
+            if (isWithdrawn) json.WriteBoolean("withdrawn"u8, true);
+            End(view, origin, output);
+        }
+    }
+
+    private static string GunName(TopicConfiguration view, string gun, IDeviceOutput output) => view.Lookup is null ? gun : $"{output.Device}/{gun}";
+
+    // The charger is part of every item, so that a dead letter of the item can be replayed.
+    private Utf8JsonWriter Begin(IDeviceOutput output)
+    {
+        buffer.ResetWrittenCount();
+        Writer.Reset();
+        Writer.WriteStartObject();
+        Writer.WriteString(OcppPresets.ChargerField, output.Device);
+        return Writer;
+    }
+
+    private void End(TopicConfiguration view, in ItemOrigin origin, IDeviceOutput output)
+    {
+        Writer.WriteEndObject();
+        Writer.Flush();
+        Count++;
+        output.Emit(view, buffer.WrittenSpan, origin);
+    }
+
+    // Formatting a decimal is several times as fast as finding the shortest form of a double.
+    private void WriteNumber(ReadOnlySpan<byte> name, double value)
+    {
+        if (Math.Abs(value) < 1e12) Writer.WriteNumber(name, (decimal)value);
+    }
+
+    private void WriteLocal(ReadOnlySpan<byte> name, long utcMs, LocalClock clock)
+    {
+        Span<byte> text = stackalloc byte[19];
+        EventTime.FormatLocal(clock.ToLocalMs(utcMs), false, text);
+        Writer.WriteString(name, text);
+    }
+
+    private void WriteList(ReadOnlySpan<byte> name, IEnumerable<string> values)
+    {
+        Writer.WriteStartArray(name);
+        foreach (var value in values) Writer.WriteStringValue(value);
+        Writer.WriteEndArray();
+    }
+}

@@ -1,0 +1,105 @@
+using Analytics.Actors.Core.Charging.Metering;
+using Analytics.Actors.Core.Protocol;
+using static Analytics.Actors.Core.Times.Milliseconds;
+
+namespace Analytics.Actors.Core.Charging.Chargers;
+
+/// <summary>Finds the transaction of a <c>StopTransaction</c>, which names no connector and whose id may be absent, foreign or reused.</summary>
+internal readonly struct StopMatcher(Charger charger)
+{
+    /// <summary>What speaks against a gun. A higher flag outweighs all lower ones.</summary>
+    [Flags]
+    private enum Doubts { None = 0, NoEndingStatus = 1, OtherRegister = 2, OtherTag = 4, JustStarted = 8, OtherId = 16, EndsElsewhere = 32 }
+
+    /// <param name="DistanceKwh">The difference between the message's register and the expected one.</param>
+    private sealed record Candidate(string Gun, SessionState Session, Doubts Doubts, double DistanceKwh);
+
+    private ChargerTransactions Transactions => charger.Transactions;
+
+    /// <summary>Returns null if the stop must wait for further messages.</summary>
+    /// <param name="gun">The gun if the message names it.</param>
+    public TransactionState? Find(string? gun, bool mayGuess)
+    {
+        var (id, timeMs, kwh) = (charger.Message.TransactionId.ToString(), charger.TimeMs, charger.Message.MeterKwh);
+        var all = charger.State.Transactions;
+        if (all.FirstOrDefault(known => known.StopMs == timeMs && known.StopKwh == kwh && (id.Length > 0 ? known.Id == id : kwh > 0)) is { } repeated)
+            return repeated;
+
+        var named = Transactions.Find(id, timeMs, gun);
+        // Without results, the readings have shown the id of a transaction that stops after the next start.
+        var isOverlapping = named is { HasStartMs: false, HasStopMs: false } && Transactions.IsReused(named, timeMs);
+        if (isOverlapping && Transactions.StartOf(named!, named!.SeenMs + 1) is { } own) Transactions.Identify(named = own, id);
+        var isRetry = named is { StopKwh: > 0 } && named.StopKwh == kwh && named.StartKwh > 0;
+        var isOver = named is { HasStopMs: true } && timeMs > named.StopMs && !isRetry;
+        var isShared = gun is null && named is not null && all.Any(known => known.Id == id && known.Gun != named.Gun && !known.HasStopMs && !known.IsReported);
+        if (named is not null && !isOver && !isShared && !(named is { HasStartMs: false } && Transactions.IsReused(named, timeMs)))
+        {
+            if (id == named.FormerId && !named.IsReported) (named.Id, named.FormerId) = (id, named.Id);
+            return named;
+        }
+
+        if (gun is null && !mayGuess) return null;
+        gun ??= GuessGun(kwh);
+        if (gun is null) return named ?? all.FirstOrDefault(known => id.Length == 0 && known.StopMs == timeMs);
+
+        var (started, _) = RunningOn(gun);
+        if (started is { Id: "" } && id.Length > 0) Transactions.Identify(started, id);
+        if (started is not null && (id.Length == 0 || started.Id == id)) return started;
+        return Transactions.Find(id, timeMs, gun) is { HasStopMs: false, HasStartMs: false } alias && !Transactions.IsReused(alias, timeMs)
+            ? alias : Transactions.Add(id, gun, timeMs);
+    }
+
+    /// <summary>Returns the gun whose running session fits the current message best, or null.</summary>
+    public string? GuessGun(double kwh)
+    {
+        List<Candidate> candidates = [];
+        foreach (var gun in charger.State.Guns)
+            if (Judge(gun, kwh) is { } candidate) candidates.Add(candidate);
+        candidates = [.. candidates.OrderBy(one => one.Doubts).ThenBy(one => one.DistanceKwh).ThenBy(one => one.Session.BeginMs)];
+        if (candidates is [{ Session.HasReadings: false } best, var second, ..] && best.Doubts == second.Doubts && second.DistanceKwh < Plausibility.BatteryKwh)
+            charger.Warn(ChargerWarningKind.AmbiguousGun, best.Gun, $"A message without a known id also fits gun {second.Gun}.", best.DistanceKwh);
+        return candidates.FirstOrDefault()?.Gun;
+    }
+
+    private Candidate? Judge(string gun, double kwh)
+    {
+        if (RunningOn(gun) is not (var started, { } session)) return null;
+        var timeMs = charger.TimeMs;
+        var idHash = ChargerTransactions.HashOf(charger.Message.TransactionId.ToString());
+        var tagHash = ChargerTransactions.HashOf(charger.Message.IdTag);
+        var points = charger.Timelines.Find(gun, Math.Max(session.BeginMs, timeMs - 1))?.State.Points ?? [];
+        var meter = session.ImportMeter;
+        var growthKwh = kwh - meter.TotalKwh + meter.OffsetKwh;
+        if (growthKwh < -Plausibility.RoundingKwh && meter.HasOtherOffsetKwh) growthKwh = kwh - meter.TotalKwh + meter.OtherOffsetKwh;
+        var fits = Plausibility.IsPossible(growthKwh, timeMs - meter.TotalMs, charger.Reconciler.Limits);
+        var hasId = session.IdHash != 0 || started?.Id.Length > 0;
+        var hasOtherId = idHash != 0 && hasId && session.IdHash != idHash;
+        var continues = points.Any(point => point.TimeMs > timeMs + MinuteMs && point.IdHash != 0 && (point.StartMs != 0 || point.IdHash == session.IdHash));
+        // The message may be of a transaction whose start was lost, so a transaction with another id needs evidence.
+        if (hasOtherId && (continues || (charger.State.Guns.Count > 1 && kwh > 0 && !fits))) return null;
+
+        var doubts = Doubts.None;
+        if (continues || (session.IsAvailable && timeMs - session.EndMs > Charger.ResultWaitMs)) doubts |= Doubts.EndsElsewhere;
+        if (hasOtherId || (idHash == 0 && hasId && Transactions.HasRefusedStart)) doubts |= Doubts.OtherId;
+        if (session.BeginMs == timeMs) doubts |= Doubts.JustStarted;
+        if (tagHash == 0 || started?.IdTagHash != tagHash) doubts |= Doubts.OtherTag;
+        if (!fits) doubts |= Doubts.OtherRegister;
+        if (!points.Any(point => point.Kind is PointKind.Finishing or PointKind.Available && Math.Abs(point.TimeMs - timeMs) <= MinuteMs))
+            doubts |= Doubts.NoEndingStatus;
+        return new Candidate(gun, session, doubts, fits ? Math.Abs(growthKwh - new PowerIntegral(meter).EstimateAt(timeMs)) : double.MaxValue);
+    }
+
+    // A start at the time of the stop belongs to the next transaction, unless the transaction was aborted at once.
+    private (TransactionState? Started, SessionState? Session) RunningOn(string gun)
+    {
+        var timeMs = charger.TimeMs;
+        foreach (var segment in (ReadOnlySpan<GunSegment?>)[charger.Timelines.Find(gun, timeMs - 1), charger.Timelines.Find(gun, timeMs)])
+        {
+            if (segment?.StateAt(timeMs).Session is not { } session) continue;
+            var started = charger.State.Transactions.FirstOrDefault(known => known.Gun == gun && known.HasStartMs && known.StartMs == session.BeginMs);
+            if (started is not { HasStopMs: true }) return (started, session);
+        }
+
+        return default;
+    }
+}

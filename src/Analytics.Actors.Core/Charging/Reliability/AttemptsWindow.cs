@@ -1,0 +1,140 @@
+using System.Globalization;
+using System.Text.Json;
+using Analytics.Actors.Core.Charging.Chargers;
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Items;
+using Analytics.Actors.Core.Windows.Shaping;
+using static Analytics.Actors.Core.Times.Milliseconds;
+
+namespace Analytics.Actors.Core.Charging.Reliability;
+
+/// <summary>The newest attempts of one station, and the number of attempts per gun and day.</summary>
+internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(context)
+{
+    private const int DaysMax = 400;
+
+    private AttemptsState state = new();
+
+    /// <summary>The counts of each gun, sorted by name. The caller must not change them.</summary>
+    public IReadOnlyList<GunAttempts> Guns => state.Guns;
+
+    /// <summary>The newest attempts, sorted by start. The caller must not change them.</summary>
+    public IReadOnlyList<ChargeAttempt> Recent => state.Recent;
+
+    public override bool IsEmpty => state.Guns.Count == 0;
+
+    public override long? NewestTimeMs => IsEmpty ? null : state.NewestMs;
+
+    public override long SizeBytes => state.CalculateSize();
+
+    public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
+    {
+        foreach (var update in Array.ConvertAll(items.ToArray(), ReliabilityJson.ReadAttempt)) Apply(update);
+        while (state.Recent.Count > Topic.Window) state.Recent.RemoveAt(0);
+        state.NewestMs = Math.Max(state.NewestMs, recordTimeMs);
+        MarkChanged();
+        return new WindowChange(true, []);
+    }
+
+    public override bool Expire(long nowMs) => false;
+
+    internal void Restore(AttemptsState saved) => state = saved;
+
+    private protected override void Save(StateWriter writer) => writer.Message(WindowState.AttemptsFieldNumber, state);
+
+    protected override InputFragment ShapeCore()
+    {
+        using var buffer = new PooledBuffer();
+        using (var json = new Utf8JsonWriter(buffer))
+        {
+            json.WriteStartObject();
+            json.WriteStartArray("recent"u8);
+            foreach (var attempt in state.Recent)
+            {
+                json.WriteStartObject();
+                json.WriteString("gunNo"u8, attempt.Gun);
+                json.WriteAttempt(attempt);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+            json.WriteStartArray("guns"u8);
+            foreach (var gun in state.Guns) Write(json, gun);
+            json.WriteEndArray();
+            json.WriteEndObject();
+        }
+
+        return new JsonFragment(Context.FieldNames, [buffer.ToArray()]);
+    }
+
+    private static void Write(Utf8JsonWriter json, GunAttempts gun)
+    {
+        json.WriteStartObject();
+        json.WriteString("gunNo"u8, gun.Gun);
+        json.WriteString("charger"u8, gun.Charger);
+        var firstDay = DateTime.UnixEpoch.AddDays(gun.FirstDay).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
+        json.WriteString("firstDay"u8, gun.Attempts.Count == 0 ? null : firstDay);
+        foreach (var (name, counts) in (ReadOnlySpan<(string, IList<int>)>)[("attempts", gun.Attempts), ("failed", gun.Failed)])
+        {
+            json.WriteStartArray(name);
+            foreach (var count in counts) json.WriteNumberValue(count);
+            json.WriteEndArray();
+        }
+
+        json.WriteEndObject();
+    }
+
+    private void Apply(AttemptItem update)
+    {
+        // The gun 0 stands for the charger only until another gun is announced, unless it has attempts.
+        if (update.Attempt is null && state.Guns.FirstOrDefault(known => known.Charger == update.Charger && IsPlaceholder(known)) is { } placeholder)
+            state.Guns.Remove(placeholder);
+        var index = 0;
+        while (index < state.Guns.Count && string.CompareOrdinal(state.Guns[index].Gun, update.Gun) < 0) index++;
+        if (index == state.Guns.Count || state.Guns[index].Gun != update.Gun)
+            state.Guns.Insert(index, new GunAttempts { Gun = update.Gun, Charger = update.Charger });
+        if (update.IsRemoved)
+        {
+            state.Guns.RemoveAt(index);
+            foreach (var known in state.Recent.Where(known => known.Gun == update.Gun).ToList()) state.Recent.Remove(known);
+        }
+        else if (update.Attempt is { } attempt)
+        {
+            Count(state.Guns[index], attempt, update.IsWithdrawn ? -1 : 1);
+            if (update.IsWithdrawn) Withdraw(attempt);
+            else state.Recent.Insert(state.Recent.Count(known => Precedes(known, attempt)), attempt);
+        }
+    }
+
+    private static bool IsPlaceholder(GunAttempts gun) => gun.Attempts.Count == 0 && gun.Gun.Split('/')[^1] == ChargerAttempts.WholeCharger;
+
+    private static bool Precedes(ChargeAttempt left, ChargeAttempt right) =>
+        left.StartMs == right.StartMs ? string.CompareOrdinal(left.Gun, right.Gun) <= 0 : left.StartMs < right.StartMs;
+
+    private void Withdraw(ChargeAttempt attempt)
+    {
+        if (state.Recent.LastOrDefault(known => known.Gun == attempt.Gun && known.StartMs == attempt.StartMs) is { } listed) state.Recent.Remove(listed);
+    }
+
+    private void Count(GunAttempts gun, ChargeAttempt attempt, int step)
+    {
+        var day = (int)(Context.Times.Clock.ToLocalMs(attempt.StartMs) / DayMs);
+        if (gun.Attempts.Count == 0) gun.FirstDay = day;
+        if (day <= gun.FirstDay + gun.Attempts.Count - 1 - DaysMax) return;
+        var firstDay = Math.Max(Math.Min(gun.FirstDay, day), day + 1 - DaysMax);
+        var length = Math.Max(gun.FirstDay + gun.Attempts.Count, day + 1) - firstDay;
+        foreach (var counts in (ReadOnlySpan<IList<int>>)[gun.Attempts, gun.Failed])
+        {
+            for (var shift = gun.FirstDay; shift > firstDay; shift--) counts.Insert(0, 0);
+            for (var shift = gun.FirstDay; shift < firstDay && counts.Count > 0; shift++) counts.RemoveAt(0);
+            while (counts.Count < length) counts.Add(0);
+        }
+
+        gun.FirstDay = firstDay;
+        // A charger that has moved can withdraw an attempt that counted at its previous station.
+        gun.Attempts[day - firstDay] = Math.Max(0, gun.Attempts[day - firstDay] + step);
+        if (attempt.Failure != AttemptFailure.None) gun.Failed[day - firstDay] = Math.Max(0, gun.Failed[day - firstDay] + step);
+    }
+}

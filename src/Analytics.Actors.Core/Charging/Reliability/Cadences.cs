@@ -1,0 +1,26 @@
+using Analytics.Actors.Core.Protocol;
+
+namespace Analytics.Actors.Core.Charging.Reliability;
+
+/// <summary>Learns the interval of recurring messages. Only several similar distances in a row change it, because an outage is a long distance too.</summary>
+internal static class Cadences
+{
+    private const long DistanceMinMs = 1_000, RepeatMaxMs = 30_000;
+
+    public static void Observe(this Cadence cadence, long timeMs)
+    {
+        var distanceMs = timeMs - cadence.LastMs;
+        if (distanceMs < Math.Clamp(Math.Max(cadence.IntervalMs, cadence.DistanceMs) / 10, DistanceMinMs, RepeatMaxMs)) return;
+        var isFirst = cadence.LastMs == 0;
+        cadence.LastMs = timeMs;
+        if (isFirst) return;
+
+        cadence.Count = IsSimilar(distanceMs, cadence.DistanceMs) ? Math.Min(cadence.Count + 1, 4) : 1;
+        cadence.DistanceMs = distanceMs;
+        // An interval that is too short causes false outages, so it needs the most evidence.
+        var needed = cadence.IntervalMs == 0 ? 2 : distanceMs > cadence.IntervalMs ? 3 : 4;
+        if (cadence.Count >= needed && !IsSimilar(distanceMs, cadence.IntervalMs)) cadence.IntervalMs = distanceMs;
+    }
+
+    private static bool IsSimilar(long ms, long knownMs) => knownMs > 0 && Math.Abs(ms - knownMs) <= Math.Max(knownMs / 10, DistanceMinMs);
+}

@@ -1,0 +1,55 @@
+using Analytics.Actors.Core.Protocol;
+using static Analytics.Actors.Core.Times.Milliseconds;
+
+namespace Analytics.Actors.Core.Charging.Reliability;
+
+/// <summary>Decides whether a silent charger was offline.</summary>
+/// <remarks>Invariant: a charger is offline only if its silence exceeds the limit while its source is not silent.</remarks>
+internal static class Silences
+{
+    // Real heartbeat intervals are up to a day long.
+    private const long UnknownIntervalMs = DayMs;
+    private const long RecheckMs = 10_000;
+
+    /// <summary>The default for <c>offlineAfter</c>, which tolerates one lost heartbeat.</summary>
+    public static long LimitOf(Cadence? heartbeat)
+    {
+        var intervalMs = heartbeat is { IntervalMs: > 0 } ? heartbeat.IntervalMs : UnknownIntervalMs;
+        return 2 * intervalMs + Math.Max(intervalMs / 5, 30_000);
+    }
+
+    /// <summary>Returns the silence with the judgment that is possible so far.</summary>
+    /// <param name="clockMs">The time up to which the shard has read all partitions. An open silence is judged until this time.</param>
+    public static ChargerSilence Judge(ChargerSilence silence, SourceActivity source, long clockMs)
+    {
+        var (isOpen, limitMs) = (silence.UntilMs == 0, silence.LimitMs);
+        if (isOpen && !silence.IsOffline && source.MayBeSilent(clockMs, clockMs + limitMs)) return new ChargerSilence(silence) { DueMs = clockMs + RecheckMs };
+
+        var untilMs = isOpen ? clockMs : silence.UntilMs;
+        var judged = new ChargerSilence { FromMs = silence.FromMs, UntilMs = silence.UntilMs, LimitMs = limitMs };
+        var (activeFromMs, isFinal) = (silence.FromMs, true);
+        foreach (var gap in source.GapsIn(silence.FromMs, untilMs, clockMs).Where(gap => gap.IsSilence || !gap.IsFinal))
+        {
+            judged.IsOffline |= gap.FromMs - activeFromMs > limitMs;
+            activeFromMs = Math.Max(activeFromMs, gap.UntilMs);
+            isFinal &= gap.IsFinal;
+            var lasts = isOpen && gap.UntilMs == untilMs;
+            // Until the charger has been offline, the source can explain all of its silence.
+            var fromMs = judged.IsOffline ? gap.FromMs : silence.FromMs;
+            if (gap.IsSilence) judged.Unknown.Add(new SourceGap { FromMs = fromMs, UntilMs = lasts ? long.MaxValue : gap.UntilMs });
+        }
+
+        // An outage that a timer has reported stands until the judgment is final.
+        judged.IsOffline |= untilMs - activeFromMs > limitMs || (silence.IsOffline && !isFinal);
+        if (!isFinal && !judged.IsOffline)
+        {
+            judged.Unknown.Clear();
+            judged.Unknown.Add(new SourceGap { FromMs = silence.FromMs, UntilMs = untilMs });
+        }
+
+        // An open silence is judged again and again, because its source may fall silent or resume.
+        if (isOpen) judged.DueMs = judged.IsOffline || activeFromMs == untilMs ? clockMs + Math.Max(limitMs, MinuteMs) : activeFromMs + limitMs + 1;
+        else if (!isFinal) judged.DueMs = untilMs;
+        return judged;
+    }
+}
