@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Windows.Values;
+
 namespace Analytics.Actors.Core.Cluster;
 
 /// <summary>

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Pipeline;
 

@@ -3,6 +3,7 @@ using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Transforms;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Pipeline;
 

@@ -2,10 +2,10 @@ using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations.Devices;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Shaping;
 
 namespace Analytics.Actors.Core.Stations;
 

@@ -9,6 +9,7 @@ using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows;
 

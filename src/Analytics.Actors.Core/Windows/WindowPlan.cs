@@ -7,7 +7,6 @@ using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Windows;
@@ -165,6 +164,16 @@ internal sealed class WindowPlan
     /// <summary>Returns true if the topic reads this field from the elements of its columns list.</summary>
     public bool ReadsElementField(string name) =>
         Fields.Length == 0 || Fields.Select(field => ReadFields.FirstName(field.Source)).Contains(name.Trim(), StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>For the shape <c>columns</c>, returns the part of the item that holds the list of objects.</summary>
+    public ReadOnlyMemory<byte> ColumnsOf(ReadOnlyMemory<byte> item)
+    {
+        if (ColumnsSlot < 0) return item;
+        var found = new JsonSlice[Locator.SlotCount];
+        if (!Locator.TryLocate(item.Span, found) || found[ColumnsSlot].Kind != JsonTokenType.StartArray)
+            throw new ShapeException($"The field {Topic.ColumnsField} is not a list.");
+        return found[ColumnsSlot].Of(item);
+    }
 
     /// <summary>Checks the field types and the lengths of related lists. Returns null if the item is valid.</summary>
     /// <param name="isDayFirst">The date order that neighbouring dates imply. See <see cref="EventTime.IsDayFirst"/>.</param>

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Node.Workers;
 

@@ -5,7 +5,7 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Node.Workers;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Core.Windows.Values;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Simulation;
 

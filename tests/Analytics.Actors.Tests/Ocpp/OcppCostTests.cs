@@ -7,7 +7,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Items;
+using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Tests.Pipeline;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 

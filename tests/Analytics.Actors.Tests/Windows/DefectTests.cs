@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Tests.Windows;
 

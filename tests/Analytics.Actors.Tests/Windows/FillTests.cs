@@ -1,7 +1,8 @@
 using System.Text;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Windows.Values;
 using FsCheck;
 using FsCheck.Fluent;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Tests.Windows;
 

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Core.Windows.Values;
 using FsCheck;
 using FsCheck.Fluent;
 

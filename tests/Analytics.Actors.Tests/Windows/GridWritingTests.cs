@@ -8,6 +8,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Windows.Values;
 using FsCheck;
 using FsCheck.Fluent;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Records.Json;
 using FsCheck;
 using FsCheck.Fluent;
 

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Charging.Chargers;

@@ -2,7 +2,6 @@ using Analytics.Actors.Core.Charging.Metering;
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Items;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Chargers;

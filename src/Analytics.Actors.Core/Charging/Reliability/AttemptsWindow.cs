@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Shaping;
 using static Analytics.Actors.Core.Times.Milliseconds;
 

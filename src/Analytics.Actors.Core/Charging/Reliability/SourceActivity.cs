@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Items;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 

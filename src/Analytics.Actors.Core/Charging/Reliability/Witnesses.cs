@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Items;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;

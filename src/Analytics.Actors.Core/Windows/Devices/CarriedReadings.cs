@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Samples;
-using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Devices;

@@ -6,7 +6,6 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Shaping;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Devices;

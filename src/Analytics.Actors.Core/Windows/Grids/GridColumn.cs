@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Runtime.Intrinsics;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Grids;
 

@@ -3,7 +3,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
-using Analytics.Actors.Core.Windows.Shaping;
 
 namespace Analytics.Actors.Core.Windows.Grids;
 

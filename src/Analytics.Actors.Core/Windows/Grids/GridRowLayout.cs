@@ -2,6 +2,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Grids;
 

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Items;
 

@@ -5,9 +5,9 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
-using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Items;
 

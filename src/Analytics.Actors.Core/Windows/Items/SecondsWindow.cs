@@ -1,9 +1,11 @@
 using System.Runtime.CompilerServices;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Items;
 

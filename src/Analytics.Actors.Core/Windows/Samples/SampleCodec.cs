@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Analytics.Actors.Core.Windows.Grids;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Samples;
 

@@ -9,9 +9,8 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Shaping;
 using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Samples;
 

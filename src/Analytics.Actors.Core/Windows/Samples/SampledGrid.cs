@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Shaping;
 
 namespace Analytics.Actors.Core.Windows.Samples;
 

@@ -10,7 +10,7 @@ internal static class ColumnsShape
 {
     public static InputFragment Shape(WindowPlan plan, ReadOnlyMemory<byte> item)
     {
-        var list = List(plan, item);
+        var list = plan.ColumnsOf(item);
         var elements = JsonList.Elements(list.Span);
         var columns = new JsonBuilder[plan.Fields.Length];
         for (var field = 0; field < columns.Length; field++) columns[field] = new JsonBuilder(elements.Count * 8 + 2).StartList();
@@ -30,15 +30,5 @@ internal static class ColumnsShape
         var builder = new FragmentBuilder(plan, columns.Length);
         for (var field = 0; field < columns.Length; field++) builder.Add(plan.Fields[field].Name, columns[field].EndList().ToArray());
         return builder.ToFragment()!;
-    }
-
-    /// <summary>Returns the part of the item that holds the list of objects.</summary>
-    public static ReadOnlyMemory<byte> List(WindowPlan plan, ReadOnlyMemory<byte> item)
-    {
-        if (plan.ColumnsSlot < 0) return item;
-        var found = new JsonSlice[plan.Locator.SlotCount];
-        if (!plan.Locator.TryLocate(item.Span, found) || found[plan.ColumnsSlot].Kind != System.Text.Json.JsonTokenType.StartArray)
-            throw new ShapeException($"The field {plan.Topic.ColumnsField} is not a list.");
-        return found[plan.ColumnsSlot].Of(item);
     }
 }

@@ -1,8 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Shaping;
 

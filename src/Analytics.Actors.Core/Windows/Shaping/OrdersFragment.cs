@@ -1,6 +1,5 @@
 using System.Buffers;
-using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Items;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Shaping;
 

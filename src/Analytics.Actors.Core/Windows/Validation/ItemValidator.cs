@@ -6,9 +6,7 @@ using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Lenient;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Items;
-using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Validation;
 

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Node.Hosting.Loop;
 

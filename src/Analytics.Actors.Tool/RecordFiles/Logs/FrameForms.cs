@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Storage.ChangeLog;
 
 namespace Analytics.Actors.Tests.Storage.ChangeLogs;

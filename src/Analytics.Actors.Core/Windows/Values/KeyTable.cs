@@ -1,8 +1,7 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Shaping;
 
-namespace Analytics.Actors.Core.Windows.Items;
+namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
 /// Assigns ids to the keys (guns) of a window in order of first appearance. A key is a string or an integer. "1", 1 and "1 " are the same key, which

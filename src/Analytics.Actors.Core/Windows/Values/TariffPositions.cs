@@ -3,9 +3,8 @@ using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Shaping;
 
-namespace Analytics.Actors.Core.Windows.Grids;
+namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
 /// The numbered positions of a tariff item (<c>feeNo1</c>, <c>feeNo2</c>, ...). They divide the day into equal parts, so the number of positions

@@ -1,6 +1,6 @@
 using System.Numerics;
 
-namespace Analytics.Actors.Core.Windows.Items;
+namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
 /// A pool of arrays for the item copies that windows hold. A window returns an array when it has replaced the item and no fragment shares the array.

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Json;
 
-namespace Analytics.Actors.Core.Windows.Grids;
+namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>Parses a JSON list of numbers, or a list of equally long lists of numbers, as a series. A JSON null becomes NaN.</summary>
 internal static class SeriesParser

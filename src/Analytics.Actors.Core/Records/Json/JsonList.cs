@@ -2,9 +2,8 @@ using System.Numerics;
 using System.Runtime.Intrinsics;
 using System.Text.Json;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Records.Json;
 
-namespace Analytics.Actors.Core.Windows.Shaping;
+namespace Analytics.Actors.Core.Records.Json;
 
 /// <summary>Counts and locates the elements of a JSON list that is known to be well-formed.</summary>
 internal static class JsonList

@@ -1,6 +1,6 @@
 using Analytics.Actors.Core.Records.Json;
 
-namespace Analytics.Actors.Core.Windows.Grids;
+namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
 /// A parsed number for a grid. A decimal of up to 15 digits is held as an integer and a count of decimal places, and integer / 10^decimals equals the

@@ -3,9 +3,8 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Grids;
 
-namespace Analytics.Actors.Core.Windows.Shaping;
+namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
 /// Formats the scaled integers of a column as decimal numbers, without converting them to doubles. The output equals that of

@@ -1,4 +1,4 @@
-namespace Analytics.Actors.Core.Windows.Items;
+namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>A window's copy of an item, with its time in Unix milliseconds. A future time has been clamped to the current time.</summary>
 /// <param name="Array">A pooled array that starts with the item, unless <see cref="HeaderLength"/> is set.</param>

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
 
-namespace Analytics.Actors.Core.Windows.Grids;
+namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
 /// Fills missing values in a sequence, with one algorithm for numeric columns and for JSON values. Filling never changes a known value or the length,

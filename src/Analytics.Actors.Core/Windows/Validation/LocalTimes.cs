@@ -3,9 +3,8 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Validation;
 
-namespace Analytics.Actors.Core.Windows.Shaping;
+namespace Analytics.Actors.Core.Windows.Validation;
 
 /// <summary>
 /// Converts the fields with the type <c>localTime</c> to <c>yyyy-MM-dd HH:mm:ss</c>. Items are converted before they are stored, because the station's
@@ -22,7 +21,7 @@ internal static class LocalTimes
         bool? isDayFirst = null;
         if (plan.Topic.Shape == ShapeKind.Columns)
         {
-            var list = ColumnsShape.List(plan, item);
+            var list = plan.ColumnsOf(item);
             item.Span.Overlaps(list.Span, out var listStart);
             var elements = JsonList.Elements(list.Span);
             isDayFirst = EventTime.IsDayFirst(ItemValidator.TimesOf(plan, list, elements));

@@ -4,7 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Binary;
 
-namespace Analytics.Actors.Core.Windows.Shaping;
+namespace Analytics.Actors.Core.Records.Json;
 
 /// <summary>Builds JSON from values that are already serialized. The builder inserts commas, and the caller must balance the brackets.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "ToArray returns the buffer. The buffer of an abandoned builder is garbage collected.")]

@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Protocol;
 using Google.Protobuf;
 
-namespace Analytics.Actors.Core.Windows.Items;
+namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
 /// Stores the charging orders of one second in one array, in the protobuf encoding of the field <c>items</c> of <see cref="SecondState"/>: a tag, a

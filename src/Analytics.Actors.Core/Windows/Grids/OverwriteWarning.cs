@@ -3,10 +3,10 @@ using System.Text.Json;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Windows.Validation;
+using Analytics.Actors.Core.Windows.Values;
 
-namespace Analytics.Actors.Core.Windows.Validation;
+namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
 /// Warns once per topic and shard when a record in mode <c>replace</c>, <c>append</c> or <c>device</c> erases data that mode <c>merge</c> would keep.
