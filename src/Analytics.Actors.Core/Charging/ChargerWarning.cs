@@ -35,3 +35,7 @@ internal sealed record ChargerWarning(ChargerWarningKind Kind, string Gun, long 
         return $"Charger {charger}{gun}, {Records.Timestamps.RecordTimestamp.Format(TimeMs)}: {Text}{energy}";
     }
 }
+
+/// <summary>The messages of an OCPP charger needed a correction, or left a doubt.</summary>
+/// <param name="Topic">The first view of the charger's source.</param>
+internal sealed record ChargerWarned(ShardId Shard, string Charger, string Topic, ChargerWarning Warning) : ShardEvent(Shard);

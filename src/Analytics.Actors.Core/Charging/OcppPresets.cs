@@ -52,14 +52,17 @@ internal static class OcppPresets
         return known;
     }
 
-    /// <summary>Adds the settings of a view that the pipeline file cannot express.</summary>
-    public static TopicConfiguration Complete(TopicConfiguration topic, ConfigurationObject section)
+    /// <inheritdoc cref="ProtocolView.Complete"/>
+    public static TopicConfiguration Complete(DeclaredView view, TopicConfiguration topic, ConfigurationObject section)
     {
         topic = topic with
         {
             StationPaths = [ChargerField],
-            OfflineAfterMs = section.Find("offlineAfter")?.Duration(),
-            IncludesIdTag = section.Find("idTag")?.Flag() ?? topic.Fields.Any(field => field.Source == "idTag"),
+            View = view with
+            {
+                OfflineAfterMs = section.Find("offlineAfter")?.Duration(),
+                IncludesIdTag = section.Find("idTag")?.Flag() ?? topic.Fields.Any(field => field.Source == "idTag"),
+            },
         };
         if (topic is not { Ocpp: OcppView.Power, Grid: { } grid }) return topic;
         if (grid.KeyedSeries is not [var energy, var power, var interval, var export] || grid.KeyedSeries.Any(series => series.Sampling is null)) return topic;

@@ -1,16 +1,9 @@
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Outputs;
-
-// Events that a shard reports to its observers (traces, metrics, logs, tests and checkers). Observers never change state.
-
-/// <summary>An event that a shard reports to its observers.</summary>
-internal abstract record ShardEvent(ShardId Shard);
 
 /// <summary>A station event was applied to a window. The station is empty for a global topic.</summary>
 /// <param name="IsRemoval">True if the record was a tombstone, which cleared the window.</param>
@@ -19,7 +12,7 @@ internal sealed record EventApplied(ShardId Shard, string Station, SourcePartiti
 /// <summary>A tombstone was ignored because its key identifies no station.</summary>
 internal sealed record TombstoneIgnored(ShardId Shard, SourcePartition Source, EventOffset Place) : ShardEvent(Shard);
 
-/// <summary>A record was skipped, because the transform of a declaration selects nothing in it, or because no OCPP view needs it.</summary>
+/// <summary>A record was skipped, because the transform of a declaration selects nothing in it, or because no view needs it.</summary>
 internal sealed record RecordFiltered(ShardId Shard, string Topic) : ShardEvent(Shard);
 
 /// <summary>A station event was dropped as a duplicate.</summary>
@@ -133,21 +126,12 @@ internal sealed record OrderLate(ShardId Shard, string Station, string Topic, in
 /// <summary>Entries of a topic raised data quality warnings, for example about their timestamps. The station is empty for a global topic.</summary>
 internal sealed record WarningsRaised(ShardId Shard, string Station, string Topic, WindowWarnings Warnings) : ShardEvent(Shard);
 
-/// <summary>The messages of an OCPP charger needed a correction, or left a doubt.</summary>
-/// <param name="Topic">The first view of the charger's source.</param>
-internal sealed record ChargerWarned(ShardId Shard, string Charger, string Topic, ChargerWarning Warning) : ShardEvent(Shard);
-
-/// <summary>A charger has produced an item of an OCPP view. Raised only with <c>ShardSettings.DivertsOcppItems</c>.</summary>
+/// <summary>A device has produced an item of a view. Raised only with <c>ShardSettings.DivertsViewItems</c>.</summary>
 /// <param name="RecordMs">The timestamp of the record that caused the item.</param>
-/// <param name="FinalUntilMs">No later item changes the timelines of the charger's guns before this time.</param>
-internal sealed record OcppItemDiverted(
-    ShardId Shard, string Charger, Pipeline.OcppView View, ReadOnlyMemory<byte> Item, long RecordMs, long FinalUntilMs) : ShardEvent(Shard);
-
-/// <summary>
-/// All chargers of a source have fallen silent together. A live silence is reported when it is recognized, and every silence is reported after its end.
-/// </summary>
-/// <param name="UntilMs">Null while the silence lasts.</param>
-internal sealed record SourceSilent(ShardId Shard, string Topic, long FromMs, long? UntilMs) : ShardEvent(Shard);
+/// <param name="FinalUntilMs">No later item changes the timelines of the device before this time.</param>
+internal sealed record ViewItemDiverted(
+    ShardId Shard, string Device, Pipeline.TopicConfiguration Topic, ReadOnlyMemory<byte> Item, long RecordMs, long FinalUntilMs)
+    : ShardEvent(Shard);
 
 /// <summary>An upload or a single result was added to the outbox.</summary>
 internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value) : ShardEvent(Shard);

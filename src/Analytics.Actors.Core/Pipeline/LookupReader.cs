@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
 
@@ -26,14 +25,15 @@ internal static class LookupReader
 
     /// <summary>Reads <c>{ "lookup": NAME, "by": PATH }</c>.</summary>
     public static (LookupConfiguration? Lookup, string? By) ReadReference(
-        ConfigurationObject station, IReadOnlyDictionary<string, TopicConfiguration> lookups, bool isOcpp)
+        ConfigurationObject station, IReadOnlyDictionary<string, TopicConfiguration> lookups, bool isView)
     {
         var (named, by) = (station.Find("lookup"), station.Find("by"));
         if (named is null) station.ReportMissing("lookup", "must be the name of an entry of \"lookups\"");
-        if (by is null && !isOcpp) station.ReportMissing("by", "must be the path of the device id in an item");
+        if (by is null && !isView) station.ReportMissing("by", "must be the path of the device id in an item");
         station.Close();
         var path = by is null ? null : FieldReader.Path(by);
-        if (isOcpp && path is not (null or OcppPresets.ChargerField)) by!.Reject($"must be \"{OcppPresets.ChargerField}\" for an OCPP view");
+        var deviceField = IDeviceProtocol.Instance.DeviceField;
+        if (isView && path is not null && path != deviceField) by!.Reject($"must be \"{deviceField}\" for an OCPP view");
         if (named?.Text("the name of a lookup") is not { } name) return (null, path);
         var known = lookups.Count == 0 ? "Declare it in \"lookups\"" : $"The lookups are \"{string.Join("\", \"", lookups.Keys)}\"";
         if (!lookups.TryGetValue(name, out var window)) named.Reject($"unknown lookup. {known}{NearestName.Suggest(name, lookups.Keys)}");

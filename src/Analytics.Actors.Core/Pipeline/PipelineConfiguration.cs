@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Pipeline;
@@ -37,7 +38,7 @@ internal sealed record PipelineConfiguration
     public TopicConfiguration? FindWindow(string name) =>
         Topics.GetValueOrDefault(name) ?? Spans.GetValueOrDefault(name) ?? DeviceWindows.GetValueOrDefault(name);
 
-    /// <summary>The configurations of the windows in which devices keep their lookup entries and their OCPP state. Modules never see them.</summary>
+    /// <summary>The configurations of the windows in which devices keep their lookup entries and their protocol state. Modules never see them.</summary>
     public IReadOnlyDictionary<string, TopicConfiguration> DeviceWindows { get; init; } = new Dictionary<string, TopicConfiguration>();
 
     /// <summary>The Kafka topics whose readers are derived. See <see cref="TopicConfiguration.IsDerived"/>.</summary>
@@ -322,7 +323,7 @@ internal sealed record TopicConfiguration
     public string? Transform { get; init; }
 
     /// <summary>
-    /// True if the declaration has its own source name, a transform, a lookup or an OCPP view, or shares its source. Its items then travel with
+    /// True if the declaration has its own source name, a transform, a lookup or a view, or shares its source. Its items then travel with
     /// the name of the declaration.
     /// </summary>
     public bool IsDerived { get; init; }
@@ -333,19 +334,11 @@ internal sealed record TopicConfiguration
     /// </summary>
     public LookupConfiguration? Lookup { get; init; }
 
-    public OcppView? Ocpp { get; init; }
+    /// <summary>The view of the device protocol that supplies the declaration's items, or null.</summary>
+    public ProtocolView? View { get; init; }
 
-    /// <summary>For the OCPP view <c>sessions</c>, whether items contain the <c>idTag</c>, which is personal data.</summary>
-    public bool IncludesIdTag { get; init; }
-
-    /// <summary>For the OCPP view <c>availability</c>, the silence after which a charger is offline. If null, it follows the heartbeat interval.</summary>
-    public long? OfflineAfterMs { get; init; }
-
-    /// <summary>For the device window of an OCPP protocol, the declarations that it feeds.</summary>
-    public IReadOnlyList<TopicConfiguration> OcppViews { get; init; } = [];
-
-    /// <summary>True for the device window of an OCPP protocol that feeds the view <c>availability</c> or <c>attempts</c>.</summary>
-    public bool HasReliability => OcppViews.Any(view => view.Ocpp is OcppView.Availability or OcppView.Attempts);
+    /// <summary>For a device window of the protocol, the declarations that it feeds.</summary>
+    public IReadOnlyList<TopicConfiguration> Views { get; init; } = [];
 
     /// <summary>True if this configuration is one of the <see cref="PipelineConfiguration.DeviceWindows"/>.</summary>
     public bool IsDeviceWindow { get; init; }
@@ -353,7 +346,7 @@ internal sealed record TopicConfiguration
     /// <summary>
     /// True if records of the source open the batches of this topic. Otherwise each station opens its own batches when modules are triggered.
     /// </summary>
-    public bool BatchesByRecord => !TriggersOnPeriod && Lookup is null && Ocpp is null && !IsDeviceWindow;
+    public bool BatchesByRecord => !TriggersOnPeriod && Lookup is null && View is null && !IsDeviceWindow;
 
     /// <summary>For a sampled grid, the path of the id by which a new version of a sample replaces the previous one.</summary>
     public string? IdField { get; init; }

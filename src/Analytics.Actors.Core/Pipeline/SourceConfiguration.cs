@@ -2,16 +2,13 @@ namespace Analytics.Actors.Core.Pipeline;
 
 /// <summary>A Kafka topic that is not read by exactly one plain declaration of the same name. It is fetched once for all of its readers.</summary>
 /// <param name="Topic">The settings for consuming the topic, under the name of the Kafka topic.</param>
-/// <param name="Readers">The declarations, lookups and OCPP protocols that receive each record.</param>
+/// <param name="Readers">The declarations, lookups and device windows of the protocol that receive each record.</param>
 internal sealed record SourceConfiguration(TopicConfiguration Topic, IReadOnlyList<TopicConfiguration> Readers)
 {
     /// <summary>True if a transform may read record headers. Consumers copy the headers only in that case.</summary>
     public bool NeedsHeaders { get; } = Readers.Any(reader => reader.Transform is { } text
         && (text.Contains("headers", StringComparison.Ordinal) || text.AsSpan().ContainsAny('@', '*', '$')));
 }
-
-/// <summary>What an OCPP declaration derives from the messages of a charger.</summary>
-internal enum OcppView { Power, Sessions, Status, Errors, Availability, Attempts }
 
 /// <summary>A table that maps device ids to stations.</summary>
 internal sealed record LookupConfiguration(string Name)

@@ -1,5 +1,5 @@
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Windows.Devices;
 
 namespace Analytics.Actors.Core.Pipeline;
 
@@ -14,14 +14,14 @@ internal static class SourceGrouping
         var windows = lookups.Values.ToDictionary(window => window.Name, StringComparer.Ordinal);
         foreach (var group in topics.Values.Concat(lookups.Values.Where(window => window.Source is not null)).GroupBy(topic => topic.SourceName).ToList())
         {
-            if (group.ToList() is [{ Transform: null, Lookup: null, Ocpp: null } only] && only.Name == group.Key) continue;
+            if (group.ToList() is [{ Transform: null, Lookup: null, View: null } only] && only.Name == group.Key) continue;
             var members = group.Select(topic => topic.IsDeviceWindow ? topic : topics[topic.Name] = topic with { IsDerived = true }).ToList();
             var sections = members.ConvertAll(topic =>
                 topic.IsDeviceWindow ? root.Section("lookups").Section(topic.Lookup!.Name) : root.Section("topics").Section(topic.Name));
             Validate(group.Key, members, sections, topics.GetValueOrDefault(group.Key));
 
-            var protocols = members.Where(topic => topic.Ocpp is not null).GroupBy(topic => (topic.Transform, Wrappings.Write(topic.Unwrap)))
-                .Select((views, index) => Protocol($"{group.Key}#ocpp{(index == 0 ? "" : index + 1)}", [.. views])).ToList();
+            var protocols = members.Where(topic => topic.View is not null).GroupBy(topic => (topic.Transform, Wrappings.Write(topic.Unwrap)))
+                .Select((views, index) => Protocol($"{group.Key}#{IDeviceProtocol.Instance.Key}{(index == 0 ? "" : index + 1)}", [.. views])).ToList();
             foreach (var protocol in protocols) windows.Add(protocol.Name, protocol);
             var settings = members[0] with
             {
@@ -39,8 +39,8 @@ internal static class SourceGrouping
                     section.Find("warm")?.Warn($"has no effect, because another reader of \"{group.Key}\" starts at \"earliest\"");
             }
 
-            ValidateAvailability([.. members.Zip(sections).Where(member => member.First.Ocpp == OcppView.Availability)], settings.Keyed);
-            sources.Add(group.Key, new SourceConfiguration(settings, [.. members.Where(topic => topic.Ocpp is null), .. protocols]));
+            IDeviceProtocol.Instance.ValidateViews([.. members.Zip(sections).Where(member => member.First.View is not null)], settings.Keyed);
+            sources.Add(group.Key, new SourceConfiguration(settings, [.. members.Where(topic => topic.View is null), .. protocols]));
 
             // A source has one position, so a key that one reader sets applies to all readers.
             T Shared<T>(string key, Func<TopicConfiguration, T> valueOf)
@@ -62,7 +62,8 @@ internal static class SourceGrouping
         {
             if (topic.OutputOf is not null)
             {
-                foreach (var key in (string[])["source", "transform", "ocpp"]) section.Forbid(key, true, "does not apply to the output topic of a module");
+                foreach (var key in (string[])["source", "transform", IDeviceProtocol.Instance.Key])
+                    section.Forbid(key, true, "does not apply to the output topic of a module");
                 section.Forbid("station", topic.Lookup is not null, "cannot use a lookup in the output topic of a module");
             }
             else if (namesake is { OutputOf: { } module })
@@ -78,22 +79,11 @@ internal static class SourceGrouping
         }
     }
 
-    private static void ValidateAvailability(List<(TopicConfiguration View, ConfigurationObject Section)> views, bool isKeyed)
-    {
-        foreach (var (view, section) in views)
-        {
-            if (view.OfflineAfterMs != views[0].View.OfflineAfterMs)
-                section.ReportMissing("offlineAfter", $"must be the same as in {views[0].Section.Path}, because both read topic \"{view.SourceName}\"");
-            if (isKeyed)
-                section.Find("ocpp")!.Warn("reads a keyed topic, so an outage of the backend is recognized only in partitions with at least three chargers");
-        }
-    }
-
     private static TopicConfiguration Protocol(string name, List<TopicConfiguration> views) => new()
     {
         Name = name, Source = views[0].SourceName, Transform = views[0].Transform, Unwrap = views[0].Unwrap, IdCase = views[0].IdCase,
-        Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [OcppPresets.ChargerField],
+        Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [IDeviceProtocol.Instance.DeviceField],
         TimeZone = views.Select(view => view.TimeZone).FirstOrDefault(zone => zone is not null), LatenessMs = views.Max(view => view.LatenessMs),
-        OcppViews = views, IsDeviceWindow = true, IsDerived = true, Triggers = false, AllowsZeroId = views.Exists(view => view.AllowsZeroId),
+        Views = views, IsDeviceWindow = true, IsDerived = true, Triggers = false, AllowsZeroId = views.Exists(view => view.AllowsZeroId),
     };
 }

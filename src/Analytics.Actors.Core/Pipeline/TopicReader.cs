@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Transforms;
@@ -38,16 +37,18 @@ internal static class TopicReader
     public static TopicConfiguration Read(
         string name, ConfigurationObject section, string? outputOf, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock pipelineTimeZone)
     {
-        var ocpp = OcppPresets.Read(section);
+        var view = IDeviceProtocol.Instance.ReadView(section);
         var defaults = outputOf is null
             ? new TopicConfiguration { Name = name, Envelope = [new(EnvelopeKind.Object)], StationPaths = ["stationId", "station_id"] }
             : Output(name, outputOf);
         var scope = section.Find("scope")?.Choice(("station", TopicScope.Station), ("global", TopicScope.Global)) ?? defaults.Scope;
         var isKeyed = ReadKeyed(section, scope, outputOf);
         var station = section.Find("station");
-        var (lookup, by) = station?.Kind == JsonValueKind.Object ? LookupReader.ReadReference(station.Section()!, lookups, ocpp is not null) : default;
+        var (lookup, by) = station?.Kind == JsonValueKind.Object
+            ? LookupReader.ReadReference(station.Section()!, lookups, view is not null)
+            : default;
         var stationPaths = by is not null ? [by] : station is { Kind: not JsonValueKind.Object } ? ReadPaths(station) : defaults.StationPaths;
-        section.Forbid("station", ocpp is not null && station?.Kind != JsonValueKind.Object,
+        section.Forbid("station", view is not null && station?.Kind != JsonValueKind.Object,
             "must be { \"lookup\": NAME, \"by\": \"charger\" } for an OCPP view. Without a lookup, each charger is a station");
         section.Forbid("station", scope == TopicScope.Global, "a global topic has no station id. Remove \"station\" or set \"scope\" to \"station\"");
 
@@ -92,7 +93,7 @@ internal static class TopicReader
         var topic = ReadSource(section, defaults, timeZone) with
         {
             Envelope = section.Find("envelope") is { } envelope ? ReadEnvelope(envelope) : defaults.Envelope,
-            Ocpp = ocpp,
+            View = view,
             Lookup = lookup,
             StationPaths = stationPaths,
             Scope = scope,
@@ -120,8 +121,8 @@ internal static class TopicReader
             External = section.Find("external")?.Flag() ?? false,
         };
         topic = ReadSampling(section, topic);
-        if (ocpp is not null) topic = OcppPresets.Complete(topic, section);
-        if (lookup is not null && by is not null && ocpp is null) topic = LookupReader.SeparateDevices(topic, by, station!);
+        if (view is not null) topic = view.Complete(topic, section);
+        if (lookup is not null && by is not null && view is null) topic = LookupReader.SeparateDevices(topic, by, station!);
         // A transform returns an item or a list of items.
         if (topic.Transform is not null && !section.Has("envelope")) topic = topic with { Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)] };
         if (topic.Tariff is { Count: 0 } && topic.Fields.Count == 0)

@@ -19,7 +19,7 @@ internal enum RejectedForm
     /// <summary>One element of a list inside an item. The rest of the item was applied.</summary>
     Element = 3,
 
-    /// <summary>A record that a transform or an OCPP view does not need. It is counted, and does not become a dead letter.</summary>
+    /// <summary>A record that a transform or the device protocol does not need. It is counted, and does not become a dead letter.</summary>
     Filtered = 4,
 }
 

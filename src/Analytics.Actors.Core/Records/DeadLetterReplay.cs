@@ -28,7 +28,7 @@ internal static class DeadLetterReplay
                 + $"({deadLetter.Source} offset {deadLetter.Offset}).");
         if ((pipeline.FindWindow(deadLetter.Source.Topic) ?? pipeline.FindKafkaTopic(deadLetter.Source.Topic)) is not { } topic)
             return $"Topic {deadLetter.Source.Topic} is not declared in the pipeline. Declare the topic first.";
-        if (deadLetter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid, Ocpp: null })
+        if (deadLetter.Form == RejectedForm.Item && topic is { Mode: UpdateMode.Replace, Shape: not ShapeKind.Grid, View: null })
             return $"Each record of {topic.Name} replaces the station's window, so this single item would replace the whole window. "
                 + "Resend the record from the producer.";
         return null;

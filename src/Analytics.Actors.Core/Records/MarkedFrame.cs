@@ -1,8 +1,12 @@
+using System.Text;
+using Analytics.Actors.Core.Transforms;
+using Newtonsoft.Json.Linq;
+
 namespace Analytics.Actors.Core.Records;
 
 /// <summary>
-/// The record value <c>{"aa-frame":FRAME}</c>, which OCPP views read without their <c>unwrap</c> and <c>transform</c>. With this value, a log file can
-/// feed views that are declared for the envelope of a backend. The record key is the charger id.
+/// The record value <c>{"aa-frame":FRAME}</c>, which the device protocol reads without its <c>unwrap</c> and <c>transform</c>. With this
+/// value, a log file can feed views that are declared for the envelope of a backend. The record key is the device id.
 /// </summary>
 internal static class MarkedFrame
 {
@@ -17,4 +21,10 @@ internal static class MarkedFrame
         frame = isMarked ? value[Prefix.Length..^1] : default;
         return isMarked;
     }
+
+    /// <summary>Returns the content of a JSON string, or else the value itself. Gateways often store a WebSocket message as a string.</summary>
+    public static ReadOnlyMemory<byte> Unquote(ReadOnlyMemory<byte> json) =>
+        json.Span.TrimStart(" \t\r\n"u8) is [(byte)'"', ..] && JsonTokens.Parse(json.Span) is JValue { Value: string { Length: > 0 } text }
+            ? Encoding.UTF8.GetBytes(text)
+            : json;
 }

@@ -114,12 +114,22 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
         if (DescribeFormat(before) != DescribeFormat(after) || before.Registry != after.Registry)
             changes.Add(new(what, written.Of("envelope", "station", "unwrap", "schemaRegistry"),
                 "the new record format takes effect at a specific offset in each partition"));
-        if ((before.SourceName, before.Transform, before.Ocpp, before.Lookup?.Name) != (after.SourceName, after.Transform, after.Ocpp, after.Lookup?.Name))
-            changes.Add(new(what, written.Of("source", "transform", "ocpp", "station"), "takes effect at a specific offset in each partition"));
-        if ((before.IdField, before.LatenessMs, before.IncludesOpenPeriod, before.TriggersOnPeriod, before.IncludesIdTag, before.OfflineAfterMs)
-            != (after.IdField, after.LatenessMs, after.IncludesOpenPeriod, after.TriggersOnPeriod, after.IncludesIdTag, after.OfflineAfterMs)
-            || before.ClosesByClock != after.ClosesByClock)
-            changes.Add(new(what, written.Of("id", "lateness", "openPeriod", "triggers", "idTag", "offlineAfter"), "applies to new records"));
+        if ((before.SourceName, before.Transform, before.View?.Name, before.Lookup?.Name)
+            != (after.SourceName, after.Transform, after.View?.Name, after.Lookup?.Name))
+        {
+            changes.Add(new(what, written.Of("source", "transform", IDeviceProtocol.Instance.Key, "station"),
+                "takes effect at a specific offset in each partition"));
+        }
+
+        var (viewBefore, viewAfter) = (before.View?.Settings ?? [], after.View?.Settings ?? []);
+        if ((before.IdField, before.LatenessMs, before.IncludesOpenPeriod, before.TriggersOnPeriod, before.ClosesByClock)
+            != (after.IdField, after.LatenessMs, after.IncludesOpenPeriod, after.TriggersOnPeriod, after.ClosesByClock)
+            || !viewBefore.SequenceEqual(viewAfter))
+        {
+            var viewKeys = viewBefore.Concat(viewAfter).Select(setting => setting.Key).Distinct();
+            changes.Add(new(what, written.Of(["id", "lateness", "openPeriod", "triggers", .. viewKeys]), "applies to new records"));
+        }
+
         if (before.TimeField != after.TimeField || before.AheadMaxMs != after.AheadMaxMs)
             changes.Add(new(what, written.Of("time", "maxAhead"), "applies to new records"));
         var isOtherShape = before.Mode != after.Mode || before.Shape != after.Shape || before.DeviceField != after.DeviceField

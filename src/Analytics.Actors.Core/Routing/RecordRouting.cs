@@ -211,7 +211,7 @@ internal sealed class RecordRouting
         var topic = pipeline.FindWindow(from.Topic) is { IsDerived: true } derived ? derived : null;
         if (!splitters.TryGetValue(topic?.SourceName ?? from.Topic, out splitter)) return false;
         var reader = pipeline.Sources[topic?.SourceName ?? from.Topic].Readers.FirstOrDefault(
-            reader => reader.Name == from.Topic || reader.OcppViews.Contains(topic));
+            reader => reader.Name == from.Topic || reader.Views.Contains(topic));
         if (from.Item && topic is not null) splitter.SplitItem(topic, source.Record.Value, station, split);
         else splitter.Split(RecordDocument.FromDeadLetter(source.Record), split, reader);
         RouteDerived(source, into);

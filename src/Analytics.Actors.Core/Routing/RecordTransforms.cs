@@ -31,7 +31,7 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     private long resultBytes;
 
     /// <summary>The outcome of a transform. <paramref name="Json"/> is empty if the transform has selected nothing.</summary>
-    /// <param name="IsFrame">True if the result is an OCPP-J frame, and not a list of items.</param>
+    /// <param name="IsFrame">True if the result is a frame of the device protocol, and not a list of items.</param>
     public readonly record struct Result(ReadOnlyMemory<byte> Json, bool IsFrame = false, Rejection? Reason = null);
 
     public void EndRecord()
@@ -67,7 +67,7 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
 
         var (_, _, document, documentBytes) = parsed!.Value;
         var result = transforms[index]!.Evaluate(document, record.Value.Length + value.Length, resultBytes + documentBytes);
-        var isFrame = reader.OcppViews.Count > 0 && result is JArray { First: JValue first } && IsSomething(first);
+        var isFrame = reader.Views.Count > 0 && result is JArray { First: JValue first } && IsSomething(first);
         if (!(result is JArray list ? list.Any(IsSomething) : IsSomething(result))) return default;
 
         var json = JsonTokens.Serialize(result, memory, isFrame ? null : IsSomething);

@@ -24,7 +24,8 @@ internal static class RoutingRules
             // The order of a source's readers determines the indexes of their items.
             var derived = !pipeline.Sources.TryGetValue(topic.SourceName, out var source) ? ""
                 : $"; source {topic.SourceName} of {string.Join(", ", source.Readers.Select(reader => reader.Name))}; transform {topic.Transform}; "
-                    + $"ocpp {topic.Ocpp}; lookup {topic.Lookup?.Name}; keyed {source.Topic.Keyed}; registry {source.Topic.Registry}";
+                    + $"{IDeviceProtocol.Instance.Key} {topic.View?.Name}; lookup {topic.Lookup?.Name}; "
+                    + $"keyed {source.Topic.Keyed}; registry {source.Topic.Registry}";
             rules.Add(new($"topic {topic.Name}",
                 $"envelope {envelope}; station {string.Join(" or ", topic.StationPaths)}; scope {topic.Scope}; keyed {topic.Keyed}{unwrap}{idCase}{registry}"
                 + zeroId + derived));

@@ -103,8 +103,8 @@ internal sealed record ShardSettings
     /// <summary>True to raise an event for every applied station event instead of only counting it. Traces, tests and checkers use this.</summary>
     public bool DetailedEvents { get; init; }
 
-    /// <summary>True to raise the items of OCPP views as events instead of applying them to stations. Only an offline run without modules sets it.</summary>
-    public bool DivertsOcppItems { get; init; }
+    /// <summary>True to raise the items of views as events instead of applying them to stations. Only an offline run without modules sets it.</summary>
+    public bool DivertsViewItems { get; init; }
 
     /// <summary>
     /// Returns how often a station event is applied. Self-tests use it to drop (0) or duplicate (2) a record after deduplication, to verify that the checks

@@ -1,13 +1,11 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Transforms;
 using Analytics.Actors.Core.Windows.Devices;
-using Newtonsoft.Json.Linq;
 
 namespace Analytics.Actors.Core.Routing;
 
@@ -21,7 +19,6 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     private const int RejectedItemsMax = 10_000;
 
     private static readonly FieldLocator StationOfEntry = new([LookupReader.StationField]);
-    private static readonly FieldLocator Wrapped = new(["frame", "action", "payload"]);
 
     private readonly RecordTransforms transforms = new(source.Readers, recordBytesMax, new MemoryBudget(sharedMemory));
 
@@ -65,29 +62,21 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         result.Finish(null);
     }
 
-    /// <summary>Splits the item of a replayed dead letter. The item is the result of a transform, an item of an OCPP view, or an OCPP frame.</summary>
+    /// <summary>Splits the item of a replayed dead letter. The item is the result of a transform, an item of a view, or a frame.</summary>
     public void SplitItem(TopicConfiguration topic, ReadOnlyMemory<byte> item, string station, SplitRecord result)
     {
         Begin(result);
-        var index = source.Readers.ToList().FindIndex(reader => reader.Name == topic.Name || reader.OcppViews.Contains(topic));
+        var index = source.Readers.ToList().FindIndex(reader => reader.Name == topic.Name || reader.Views.Contains(topic));
         ReadersWithItems = BitOf(index);
         RecordSplitter.SplitItem(topic, item, own);
-        var isFrame = topic.Ocpp is not null && station.Length > 0 && ItemKind(item) == JsonTokenType.StartArray;
-        var reader = topic.Ocpp is { } view && !IsItemOf(view, item.Span) ? source.Readers[index] : topic;
+        var isFrame = topic.View is not null && station.Length > 0 && ItemKind(item) == JsonTokenType.StartArray;
+        // The dead letter of a frame names the first view. A frame can contain personal data, and must never go to that view directly.
+        var reader = topic.View is { } view && !view.IsItem(item.Span) ? source.Readers[index] : topic;
         if (isFrame || (station.Length > 0 && own.Rejected is [{ Reason.Code: "no-id" }] && !topic.IsDeviceWindow))
             Add(reader, Encoding.UTF8.GetBytes(station), item);
         else
             AddAll(reader, default);
         result.Finish(null);
-    }
-
-    // The dead letters of an OCPP protocol name its first view. Their items can contain an idTag, and must never go to that view directly.
-    private static bool IsItemOf(OcppView view, ReadOnlySpan<byte> item)
-    {
-        Span<JsonSlice> found = stackalloc JsonSlice[3];
-        if (!Wrapped.TryLocate(item, found) || found[0].IsPresent || found[1].IsPresent) return false;
-        var name = view == OcppView.Sessions ? "\"transactionSerialNo\""u8 : view == OcppView.Errors ? "\"hostError\""u8 : "\"gunNo\""u8;
-        return ItemFields.Has(item, name);
     }
 
     private static ulong BitOf(int index) => 1UL << Math.Min(index, 63);
@@ -104,7 +93,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     private void Read(int index, in LogRecord record)
     {
         var reader = source.Readers[index];
-        if (reader.OcppViews.Count > 0 && MarkedFrame.TryUnwrap(record.Value, out var frame))
+        if (reader.Views.Count > 0 && MarkedFrame.TryUnwrap(record.Value, out var frame))
         {
             ReadFrame(reader, record, frame);
             return;
@@ -115,7 +104,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         if (content.Reason is { } wrapped) RejectRecord(reader, record, wrapped);
         else if (content is { Removes: true, Value.IsEmpty: true }) Remove(reader, record);
         else if (reader.Transform is not null) ReadTransformed(index, record, content);
-        else if (reader.OcppViews.Count > 0 && ItemKind(content.Value) is JsonTokenType.StartArray or JsonTokenType.String)
+        else if (reader.Views.Count > 0 && ItemKind(content.Value) is JsonTokenType.StartArray or JsonTokenType.String)
             ReadFrame(reader, record, content.Value);
         else SplitValue(ofResults[index], record, content);
     }
@@ -180,7 +169,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
             foreach (var item in own.ItemsOf(part))
             {
                 if (isLookup) AddEntry(reader, part.Station, item, owner);
-                else if (reader.OcppViews.Count > 0) AddWrapped(reader, part.Station, item);
+                else if (reader.Views.Count > 0) AddWrapped(reader, part.Station, item);
                 else Add(reader, part.Station, item);
             }
         }
@@ -203,26 +192,22 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
 
     private void ReadFrame(TopicConfiguration protocol, in LogRecord record, ReadOnlyMemory<byte> frame)
     {
-        if (RecordKey.Station(protocol, record.Key ?? default) is { } charger) Add(protocol, charger, Unquoted(frame));
-        else RejectRecord(protocol, record, new Rejection("no-id",
-            "The record key does not name the charger. Key the topic by charger, or add a \"transform\" that returns {charger: ..., frame: ...}."));
+        if (RecordKey.Station(protocol, record.Key ?? default) is { } id)
+        {
+            Add(protocol, id, MarkedFrame.Unquote(frame));
+            return;
+        }
+
+        var device = IDeviceProtocol.Instance.DeviceField;
+        RejectRecord(protocol, record, new Rejection("no-id", $"The record key does not name the {device}. "
+            + $"Key the topic by {device}, or add a \"transform\" that returns {{{device}: ..., frame: ...}}."));
     }
 
-    private void AddWrapped(TopicConfiguration protocol, ReadOnlyMemory<byte> charger, ReadOnlyMemory<byte> item)
+    private void AddWrapped(TopicConfiguration protocol, ReadOnlyMemory<byte> device, ReadOnlyMemory<byte> item)
     {
-        Span<JsonSlice> found = stackalloc JsonSlice[3];
-        Wrapped.TryLocate(item.Span, found);
-        if (found[0].HasValue) Add(protocol, charger, Unquoted(found[0].Of(item)));
-        else if (found[1].HasValue && found[2].HasValue)
-            Add(protocol, charger, (byte[])[.. "[2,\"\","u8, .. found[1].Of(item.Span), (byte)',', .. Unquoted(found[2].Of(item)).Span, (byte)']']);
-        else Reject(protocol, new RejectedItem(0, new Rejection(OcppReader.InvalidCode,
-            "The item is not an OCPP-J frame, and has neither the field \"frame\" nor the fields \"action\" and \"payload\"."), item) { Station = charger });
+        if (IDeviceProtocol.Instance.ReadWrapped(item, out var frame) is not { } reason) Add(protocol, device, frame);
+        else Reject(protocol, new RejectedItem(0, reason, item) { Station = device });
     }
-
-    // Gateways often store the text of a WebSocket message as a JSON string.
-    private static ReadOnlyMemory<byte> Unquoted(ReadOnlyMemory<byte> json) =>
-        ItemKind(json) == JsonTokenType.String && JsonTokens.Parse(json.Span) is JValue { Value: string { Length: > 0 } text }
-            ? Encoding.UTF8.GetBytes(text) : json;
 
     private void Remove(TopicConfiguration reader, in LogRecord record)
     {
@@ -234,7 +219,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
     // The tombstone of one device must not clear the window that it shares with the other devices of its station.
     private void AddRemoval(TopicConfiguration reader, ReadOnlyMemory<byte> id)
     {
-        if (reader.OcppViews.Count > 0 || reader is { Lookup: not null, IsDeviceWindow: false })
+        if (reader.Views.Count > 0 || reader is { Lookup: not null, IsDeviceWindow: false })
             Reject(reader, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
         else
             Add(reader, id, default);
@@ -255,6 +240,6 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         topics.Add(NameOf(reader));
     }
 
-    // Users know an OCPP protocol by its first view.
-    private static string NameOf(TopicConfiguration reader) => reader.OcppViews is [var view, ..] ? view.Name : reader.Name;
+    // Users know a device window of the protocol by its first view.
+    private static string NameOf(TopicConfiguration reader) => reader.Views is [var view, ..] ? view.Name : reader.Name;
 }

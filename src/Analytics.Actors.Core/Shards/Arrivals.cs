@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
@@ -16,7 +15,7 @@ namespace Analytics.Actors.Core.Shards;
 /// </summary>
 internal sealed class Arrivals(
     ShardSettings settings, ShardOutputs outputs, ShardStations stations, ShardBacklog backlog, EventDispatcher dispatcher,
-    BatchInbox batches, PartitionCursors cursors, SourceActivities activities,
+    BatchInbox batches, PartitionCursors cursors, ISourceObserver[] observers,
     MessageReceiver messages, Deduplicator deduplicator, RecordCursor cursor, TurnBudget turn)
 {
     private readonly ResidentStations residents = stations.Residents;
@@ -34,7 +33,7 @@ internal sealed class Arrivals(
     {
         if (cursors.Begin(run) is not { } partition) return true;
         var from = partition.Received;
-        activities.Observe(run, from, nowMs);
+        foreach (var observer in observers) observer.Observe(run, from, nowMs);
         backlog.AttributeCalls(run.Partition.Topic);
         var isComplete = MayContinue(fullnessMax)
             && (run.Opening.Reader is null ? TakeEvents(run, partition, fullnessMax, nowMs) : TakeRecords(run, partition, fullnessMax, nowMs));

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Batches;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Handlers;
@@ -33,7 +32,7 @@ internal sealed class Shard
     private readonly GlobalWindows globals;
     private readonly ShardBacklog backlog;
     private readonly SourceProgress progress;
-    private readonly SourceActivities activities;
+    private readonly ISourceObserver[] observers;
     private readonly ShardStations stations;
     private readonly PartitionCursors cursors;
     private readonly EventDispatcher dispatcher;
@@ -64,8 +63,9 @@ internal sealed class Shard
         cursors = new PartitionCursors(settings, Outputs, recovered.MinVersion);
         Handlers = new BatchHandlers(settings, Outputs, Calls);
         backlog = new ShardBacklog(settings, Outputs, Calls, Handlers);
-        activities = new SourceActivities(settings, Outputs);
-        progress = new SourceProgress(settings, Id, cursors, backlog, activities, nowMs);
+        observers = [.. settings.Pipeline.DeviceWindows.Values
+            .Select(window => IDeviceProtocol.Instance.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
+        progress = new SourceProgress(settings, Id, cursors, backlog, observers, nowMs);
 
         // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call handlers.
         Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, otherShards, cursors.IsAhead);
@@ -83,11 +83,11 @@ internal sealed class Shard
             settings, Outputs, outcomes, stations, globals, windowContexts, stationContext.Derived, deduplicator, cursors, cursor, turn);
         receiver = new MessageReceiver(Id, DedupOffsets, deduplicator.BatchLog);
         var batches = new BatchInbox(settings, Outputs, Batches, deduplicator);
-        arrivals = new Arrivals(settings, Outputs, stations, backlog, dispatcher, batches, cursors, activities, receiver, deduplicator, cursor, turn);
+        arrivals = new Arrivals(settings, Outputs, stations, backlog, dispatcher, batches, cursors, observers, receiver, deduplicator, cursor, turn);
         messages = new ShardMessages(settings, Outputs, Calls, cursors, backlog, arrivals, batches, receiver);
 
         Scores = stationContext.Scores;
-        recovery = new ShardRecovery(pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, activities);
+        recovery = new ShardRecovery(pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers);
         recovery.Load(recovered);
         Handlers.Restore(recovered.Entities, nowMs);
         // The previous owner's clock may have been ahead of this one.
@@ -126,9 +126,9 @@ internal sealed class Shard
 
     public IReadOnlyDictionary<string, TopicWindow> Globals => globals.All;
 
-    /// <summary>The OCPP sources whose chargers are all silent, each with the timestamp of its newest record.</summary>
+    /// <summary>The sources whose devices are all silent, each with the timestamp of its newest record.</summary>
     public IEnumerable<(string Topic, long SinceMs)> SilentSources =>
-        from source in activities.All where source.SilentSinceMs is not null select (source.Protocol.SourceName, source.SilentSinceMs!.Value);
+        from source in observers where source.SilentSinceMs is not null select (source.Topic.SourceName, source.SilentSinceMs!.Value);
 
     /// <summary>The configuration version that the shard runs.</summary>
     public long ConfigurationVersion => settings.ConfigurationVersion;
@@ -386,7 +386,11 @@ internal sealed class Shard
         List<EntityState> entities = [];
         stations.TakeChanged(CheckpointNumber, entities);
         globals.TakeChanged(entities);
-        activities.TakeChanged(entities);
+        foreach (var observer in observers)
+        {
+            if (observer.TakeChanged() is { } state) entities.Add(new EntityState(EntityKind.Global, observer.Topic.Name, state));
+        }
+
         Batches.TakeChanged(entities);
         Handlers.TakeChanged(entities);
         var added = Outputs.Outbox.TakeAdded();

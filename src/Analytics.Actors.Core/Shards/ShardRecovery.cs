@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Batches;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Outputs;
@@ -16,7 +15,8 @@ namespace Analytics.Actors.Core.Shards;
 /// </summary>
 internal sealed class ShardRecovery(
     PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations, PartitionCursors cursors,
-    BatchRegister batches, DedupOffsets offsets, MessageReceiver receiver, Deduplicator deduplicator, ShardScores scores, SourceActivities activities)
+    BatchRegister batches, DedupOffsets offsets, MessageReceiver receiver, Deduplicator deduplicator, ShardScores scores,
+    ISourceObserver[] observers)
 {
     private readonly StateWriter writer = new();
 
@@ -46,7 +46,7 @@ internal sealed class ShardRecovery(
         {
             if (entity.Kind != EntityKind.Global) continue;
             if (pipeline.Topics.TryGetValue(entity.Key, out var topic)) globals.Restore(topic, entity.State!);
-            else activities.Restore(entity);
+            else Array.Find(observers, observer => observer.Topic.Name == entity.Key)?.Restore(entity.State!);
         }
 
         foreach (var batch in BatchStateMessage.Load(recovered.Entities.Where(entity => entity.Kind == EntityKind.Batch))) batches.Restore(batch);

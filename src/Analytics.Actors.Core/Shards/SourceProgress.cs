@@ -1,8 +1,8 @@
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Shards;
 
@@ -10,7 +10,8 @@ namespace Analytics.Actors.Core.Shards;
 /// <remarks>Invariant: an outage or a takeover postpones an idle timer only to the end of its grace time. It never restarts the timer.</remarks>
 /// <param name="takenOverMs">The time of the shard's takeover.</param>
 internal sealed class SourceProgress(
-    ShardSettings settings, ShardId shard, PartitionCursors cursors, ShardBacklog backlog, SourceActivities activities, long takenOverMs) : ISourceProgress
+    ShardSettings settings, ShardId shard, PartitionCursors cursors, ShardBacklog backlog, ISourceObserver[] observers, long takenOverMs)
+    : ISourceProgress
 {
     // A replay of old records counts as running until its records are applied, and for this long after its last record has arrived.
     private const long ReplayPauseMs = 30_000;
@@ -24,7 +25,7 @@ internal sealed class SourceProgress(
     public static IEnumerable<string> WatchedTopics(PipelineConfiguration pipeline)
     {
         var windowed = pipeline.Spans.Keys.Select(name => PipelineRules.ParseSpanName(name).Topic);
-        var timed = pipeline.Topics.Values.Where(topic => topic is { Grid.IsSampled: true } or { Ocpp: OcppView.Availability or OcppView.Attempts });
+        var timed = pipeline.Topics.Values.Where(topic => topic is { Grid.IsSampled: true } or { View.HasTimers: true });
         return pipeline.UpstreamSources(windowed.Concat(timed.Select(topic => topic.Name)));
     }
 
@@ -36,8 +37,8 @@ internal sealed class SourceProgress(
         foreach (var (topic, progress) in sources)
         {
             if (byTopic[topic].Any(end => end.Value == long.MaxValue)) continue;
-            var ofTopic = activities.All.Where(tracked => tracked.Protocol.SourceName == topic).ToList();
-            var recordMs = ofTopic.Select(tracked => ReplayedUntilMs(tracked, nowMs)).Append(requestedMs - WindowTimer.IdleDelayMs).Min();
+            var ofTopic = observers.Where(observer => observer.Topic.SourceName == topic).ToList();
+            var recordMs = ofTopic.Select(observer => ReplayedUntilMs(observer, nowMs)).Append(requestedMs - WindowTimer.IdleDelayMs).Min();
             // A replay's timestamp also covers the runs that arrived after the brokers had responded.
             var runEnds = ofTopic.SelectMany(UnappliedRunEnds);
             progress.Add(requestedMs, recordMs, nowMs, byTopic[topic].Select(end => (cursors.Of(end.Key), end.Value)).Concat(runEnds));
@@ -46,39 +47,39 @@ internal sealed class SourceProgress(
         SettleActivities(nowMs);
     }
 
-    /// <summary>Judges the gaps in the OCPP sources that the shard has read past.</summary>
+    /// <summary>Judges the gaps in the observed sources that the shard has read past.</summary>
     public void SettleActivities(long nowMs)
     {
-        foreach (var tracked in activities.All) activities.Settle(tracked, SourceClockMs(tracked.Protocol, nowMs));
+        foreach (var observer in observers) observer.Settle(SourceClockMs(observer.Topic, nowMs));
     }
 
-    public SourceActivity ActivityOf(TopicConfiguration protocol) => activities.Of(protocol).Activity;
+    public ISourceObserver ObserverOf(TopicConfiguration protocol) => Array.Find(observers, observer => observer.Topic.Name == protocol.Name)!;
 
     public long SourceClockMs(TopicConfiguration protocol, long nowMs)
     {
         if (backlog.HasForwardedEvents || backlog.HasRefusedMessages) return long.MinValue;
-        var (tracked, topic) = (activities.Of(protocol), protocol.SourceName);
+        var (observer, topic) = (ObserverOf(protocol), protocol.SourceName);
         var clockMs = !settings.ReportsLogEnds ? ReadUntilMs(topic, nowMs) ?? long.MinValue : sources[topic].RecordClockMs(cursor =>
-            tracked.Activity.Find(cursor.Partition.Partition) is { } read && cursor.Next >= read.NextOffset ? read.NewestMs - WindowTimer.IdleDelayMs : 0);
-        var replayedMs = ReplayedUntilMs(tracked, nowMs);
+            observer.Find(cursor.Partition.Partition) is { } read && cursor.Next >= read.NextOffset ? read.NewestMs - WindowTimer.IdleDelayMs : 0);
+        var replayedMs = ReplayedUntilMs(observer, nowMs);
         if (clockMs <= replayedMs) return clockMs;
         // The end offsets predate the replay. Its newest timestamp cannot replace them while it includes records that the shard has not applied.
         return HasUnappliedRecords(topic) ? long.MinValue : replayedMs;
     }
 
     // While records with old timestamps arrive, the end offsets do not show how far the timestamps have come.
-    private long ReplayedUntilMs(TrackedSource tracked, long nowMs)
+    private long ReplayedUntilMs(ISourceObserver observer, long nowMs)
     {
-        var newestMs = tracked.Activity.State.NewestMs;
-        if (tracked.ArrivedMs - newestMs <= 2 * WindowTimer.IdleDelayMs) return long.MaxValue;
-        return nowMs - tracked.ArrivedMs is >= 0 and < ReplayPauseMs || UnappliedRunEnds(tracked).Any() ? newestMs : long.MaxValue;
+        var newestMs = observer.State.NewestMs;
+        if (observer.ArrivedMs - newestMs <= 2 * WindowTimer.IdleDelayMs) return long.MaxValue;
+        return nowMs - observer.ArrivedMs is >= 0 and < ReplayPauseMs || UnappliedRunEnds(observer).Any() ? newestMs : long.MaxValue;
     }
 
-    private IEnumerable<(PartitionCursor Cursor, long End)> UnappliedRunEnds(TrackedSource tracked)
+    private IEnumerable<(PartitionCursor Cursor, long End)> UnappliedRunEnds(ISourceObserver observer)
     {
-        foreach (var read in tracked.Activity.State.Partitions)
+        foreach (var read in observer.State.Partitions)
         {
-            var cursor = cursors.Of(new TopicPartition(tracked.Protocol.SourceName, read.Partition));
+            var cursor = cursors.Of(new TopicPartition(observer.Topic.SourceName, read.Partition));
             if (cursor.Incarnation == read.Incarnation && cursor.Next < read.NextOffset) yield return (cursor, read.NextOffset);
         }
     }

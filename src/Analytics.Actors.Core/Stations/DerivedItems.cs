@@ -113,7 +113,7 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
     private void AddLocal(TopicConfiguration topic, ReadOnlyMemory<byte> item, in ItemOrigin origin)
     {
         // Only the station knows its id, which the items of the default topics contain.
-        if (topic.Ocpp is OcppView.Sessions or OcppView.Errors && !ItemFields.Has(item.Span, "\"stationId\""u8))
+        if (topic.View is { NamesStation: true } && !ItemFields.Has(item.Span, "\"stationId\""u8))
             item = DeviceWindow.WithField([.. "\"stationId\":"u8, .. JsonBuilder.Quote(Actor.Id)], item.Span);
         local.Add((topic, item, origin));
     }

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Core.Stations;
@@ -15,8 +14,8 @@ internal interface ISourceProgress
     /// </summary>
     long IdleClockMs(string topic, long nowMs);
 
-    /// <summary>Returns when the source of an OCPP protocol had messages.</summary>
-    SourceActivity ActivityOf(TopicConfiguration protocol);
+    /// <summary>Returns the observer of the source that a device window reads.</summary>
+    ISourceObserver ObserverOf(TopicConfiguration protocol);
 
     /// <summary>Returns the record timestamp up to which the shard has applied all records of that source, or <see cref="long.MinValue"/>.</summary>
     long SourceClockMs(TopicConfiguration protocol, long nowMs);

@@ -35,7 +35,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
 
     public StationContext Context => context;
 
-    /// <summary>The state that this id has as a device, or null. An id can be both, such as a charger without a lookup.</summary>
+    /// <summary>The state that this id has as a device, or null. An id can be both, as it is without a lookup.</summary>
     public DeviceWindows? Device { get; set; }
 
     /// <summary>The private states of the station's modules; null if there are none and no deletion waits for a checkpoint.</summary>

@@ -54,7 +54,7 @@ internal sealed class StationContext
     public DerivedItems Derived { get; }
     public StationBuffers Buffers { get; } = new();
 
-    /// <summary>True if the pipeline has a lookup or an OCPP view, so that an actor can be a device.</summary>
+    /// <summary>True if the pipeline has a lookup or a view of the device protocol, so that an actor can be a device.</summary>
     public bool HasDevices { get; }
 
     /// <summary>The enabled modules by name.</summary>

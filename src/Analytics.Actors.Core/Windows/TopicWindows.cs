@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
@@ -18,8 +17,7 @@ internal static class TopicWindows
     internal static TopicWindow Create(WindowContext context) => context.Topic switch
     {
         { Span: not null } => new SpanWindow(context),
-        { Ocpp: OcppView.Availability, IsSpanContent: false } => new AvailabilityWindow(context),
-        { Ocpp: OcppView.Attempts, IsSpanContent: false } => new AttemptsWindow(context),
+        { View: not null, IsSpanContent: false } when IDeviceProtocol.Instance.CreateViewWindow(context) is { } window => window,
         { Grid.IsSampled: true } => new SampleWindow(context),
         { Shape: ShapeKind.Grid } => new GridWindow(context),
         { Mode: UpdateMode.Second } => new SecondsWindow(context),
@@ -65,11 +63,8 @@ internal static class TopicWindows
             case (SpanWindow spans, WindowState.KindOneofCase.Spans):
                 spans.Restore(saved.Spans);
                 break;
-            case (AvailabilityWindow availability, WindowState.KindOneofCase.Availability):
-                availability.Restore(saved.Availability);
-                break;
-            case (AttemptsWindow attempts, WindowState.KindOneofCase.Attempts):
-                attempts.Restore(saved.Attempts);
+            case (IViewWindow view, _):
+                view.Restore(saved);
                 break;
         }
 
@@ -80,4 +75,11 @@ internal static class TopicWindows
     public static int RowCountOf(TopicConfiguration topic) => topic.Grid is { IsSampled: true } ? 1 + SampleWindow.ExtraRowCount : 1;
 
     private static WindowContext StandaloneContext(TopicConfiguration topic, LocalClock timeZone) => new WindowContexts(timeZone, long.MaxValue).Of(topic);
+}
+
+/// <summary>A window that the device protocol provides.</summary>
+internal interface IViewWindow
+{
+    /// <summary>Takes the stored state, unless it belongs to another window type.</summary>
+    public void Restore(WindowState saved);
 }

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
@@ -23,7 +22,6 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     private double[]? largest;
     private OverwriteWarning? overwrites;
     private SampleReader? samples;
-    private OcppItems? ocpp;
 
     public TopicConfiguration Topic => topic;
     public WindowPlan Plan { get; } = WindowPlan.For(topic);
@@ -74,8 +72,8 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     /// <summary>Detects records that erase data which mode <c>merge</c> would keep.</summary>
     public OverwriteWarning Overwrites => overwrites ??= new OverwriteWarning(this);
 
-    /// <summary>Reads the messages of chargers and writes the items of their views.</summary>
-    public OcppItems Ocpp => ocpp ??= new OcppItems(topic.OcppViews);
+    /// <summary>What the device protocol shares between the windows of its devices.</summary>
+    public object? ProtocolBuffers { get; set; }
 
     /// <summary>Reads the items of a sampled grid.</summary>
     public SampleReader Samples => samples ??= new SampleReader(topic, Times);

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
@@ -45,9 +46,9 @@ internal sealed class OfflineRunner
     /// True for a long history. The runner then omits the checkpoints and sweeps that nothing waits for. Module inputs stay the same, but an event that
     /// reports expired data may come later.
     /// </param>
-    /// <param name="divertsOcppItems">True to pass the items of OCPP views to the observer as <see cref="OcppItemDiverted"/>. Windows stay empty.</param>
+    /// <param name="divertsViewItems">True to pass the items of OCPP views to the observer as <see cref="ViewItemDiverted"/>. Windows stay empty.</param>
     public OfflineRunner(
-        PipelineConfiguration pipeline, IOfflineObserver observer, long startMs, int shards = 1, bool skipsIdleWork = false, bool divertsOcppItems = false)
+        PipelineConfiguration pipeline, IOfflineObserver observer, long startMs, int shards = 1, bool skipsIdleWork = false, bool divertsViewItems = false)
     {
         this.skipsIdleWork = skipsIdleWork;
         // A local result is already in its station's window. Reading it back would only take the offset of another producer's record.
@@ -59,7 +60,7 @@ internal sealed class OfflineRunner
         Groups = new OfflineGroups(effects);
         settings = new ShardSettings
         {
-            Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true, DivertsOcppItems = divertsOcppItems,
+            Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true, DivertsViewItems = divertsViewItems,
         }.WithoutStore();
         // Outputs are committed at once, so that effects appear together with their cause.
         core = new NodeCore(new NodeSettings { Shards = settings, CheckpointIntervalMs = skipsIdleWork ? Shard.SweepIntervalMs : 0, UrgentIntervalMs = 0 });

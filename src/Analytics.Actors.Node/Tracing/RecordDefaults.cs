@@ -89,7 +89,7 @@ internal static partial class RecordDefaults
     {
         if (line.Value is null) return [];
         if (pipeline.Sources.ContainsKey(name))
-            return derived.Of(name, line).Select(item => item.Reader.OcppViews.Count > 0 ? FrameTime(item.Json) : ItemTime(pipeline, item.Reader, item.Json));
+            return derived.Of(name, line).Select(item => item.Reader.Views.Count > 0 ? FrameTime(item.Json) : ItemTime(pipeline, item.Reader, item.Json));
         if (pipeline.FindKafkaTopic(name) is not { TimeField: not null } topic) return [];
         RecordSplitter.Split(topic, line.Value, split);
         return split.Items.Select(item => ItemTime(pipeline, topic, item));
@@ -131,7 +131,7 @@ internal static partial class RecordDefaults
     /// <summary>Returns the field names that the pipeline reads from the records of a Kafka topic.</summary>
     public static IEnumerable<string> Declared(PipelineConfiguration pipeline, TopicConfiguration topic) =>
         !pipeline.Sources.TryGetValue(topic.Name, out var source) ? Declared(topic) : source.Readers.SelectMany(reader =>
-            (reader.OcppViews.Count > 0 ? OcppFields : []).Concat(
+            (reader.Views.Count > 0 ? OcppFields : []).Concat(
                 reader.Transform is { } text ? InputNames().Matches(text).Select(NameOf)
                 : reader.IsDeviceWindow ? reader.StationPaths : Declared(reader)));
 

@@ -1,7 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Offline;
 

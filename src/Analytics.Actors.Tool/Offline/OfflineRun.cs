@@ -1,6 +1,6 @@
 using System.Globalization;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Tool.Terminal;
@@ -29,7 +29,7 @@ internal static class OfflineRun
             {
                 cancellation.ThrowIfCancellationRequested();
                 var timeMs = line.VirtualTimeMs;
-                runner ??= new OfflineRunner(past.Pipeline, watched, Math.Max(0, timeMs), skipsIdleWork: true, divertsOcppItems: past.DivertsOcppItems);
+                runner ??= new OfflineRunner(past.Pipeline, watched, Math.Max(0, timeMs), skipsIdleWork: true, divertsViewItems: past.DivertsViewItems);
                 runner.AdvanceTo(timeMs);
                 summary.Line = line.Line;
                 line.ApplyTo(runner);

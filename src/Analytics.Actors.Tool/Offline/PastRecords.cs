@@ -20,7 +20,7 @@ internal sealed record PastRecords(PipelineConfiguration Pipeline, CodeOptions C
     public long FromMs { get; init; } = long.MinValue;
 
     /// <summary>True if the observer takes the items of the OCPP views instead of the stations.</summary>
-    public bool DivertsOcppItems { get; init; }
+    public bool DivertsViewItems { get; init; }
 
     /// <summary>Returns the fraction of the records that has been read, or null if it is unknown.</summary>
     public Func<double?> Progress { get; init; } = () => null;

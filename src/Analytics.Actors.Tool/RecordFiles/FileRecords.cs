@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
@@ -26,7 +27,7 @@ internal static class FileRecords
     public static IFileRecords? Read(PipelineConfiguration pipeline, InputFile file, FileFormat format, FileSettings settings)
     {
         var named = settings.Topic is { } given ? pipeline.Topics.GetValueOrDefault(given)?.SourceName ?? given : null;
-        var ocppTopics = TopicsWith(reader => reader.OcppViews.Count > 0);
+        var ocppTopics = TopicsWith(reader => reader.Views.Count > 0);
         var textTopics = TopicsWith(reader => reader.ReadsText);
         // A log that is not for OCPP views is ordinary text. A topic that is not in the pipeline gets the frames.
         var isForText = textTopics.Count > 0 && (format == FileFormat.OcppLog ? ocppTopics.Count == 0 : file.IsPlainText());

@@ -1,4 +1,6 @@
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Tracing;
@@ -24,7 +26,7 @@ internal sealed partial class TopicFields
         Name = pipeline.Topics.GetValueOrDefault(name)?.SourceName ?? name;
         IsSource = pipeline.Sources.TryGetValue(Name, out var source);
         IReadOnlyList<TopicConfiguration> readers = source?.Readers ?? (pipeline.FindKafkaTopic(Name) is { } topic ? [topic] : []);
-        var direct = readers.Where(reader => reader.Transform is null && reader.OcppViews.Count == 0).ToList();
+        var direct = readers.Where(reader => reader.Transform is null && reader.Views.Count == 0).ToList();
         IsOfSpans = readers.Any(HasSpans);
         HasGrid = readers.Any(reader => reader.Grid is not null);
         Declaration = direct.FirstOrDefault();

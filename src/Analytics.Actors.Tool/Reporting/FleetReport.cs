@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 

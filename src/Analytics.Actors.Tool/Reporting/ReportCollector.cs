@@ -1,4 +1,6 @@
 using System.Runtime.InteropServices;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Modules;
@@ -59,7 +61,7 @@ internal sealed class ReportCollector : IOfflineObserver
     public static FleetReport Run(ReportInput input, Action<ReportedSession>? takeSession, TextWriter error, CancellationToken cancellation)
     {
         var collector = new ReportCollector(input, takeSession);
-        var records = input.Records with { Lines = collector.UntilFlushed(input.Records.Lines), DivertsOcppItems = true };
+        var records = input.Records with { Lines = collector.UntilFlushed(input.Records.Lines), DivertsViewItems = true };
         return collector.Finish(OfflineRun.Run(records, collector, error, cancellation, TextWriter.Null));
     }
 
@@ -69,20 +71,20 @@ internal sealed class ReportCollector : IOfflineObserver
     {
         switch (happened)
         {
-            case OcppItemDiverted { View: OcppView.Power } item:
+            case ViewItemDiverted { Topic.Ocpp: OcppView.Power } item:
                 TakeSample(item, runner.NowMs);
                 break;
-            case OcppItemDiverted { View: OcppView.Sessions } item:
-                TakeSession(ReportedSession.Read(item.Charger, item.Item));
+            case ViewItemDiverted { Topic.Ocpp: OcppView.Sessions } item:
+                TakeSession(ReportedSession.Read(item.Device, item.Item));
                 break;
-            case OcppItemDiverted { View: OcppView.Availability } item when !isFrozen:
+            case ViewItemDiverted { Topic.Ocpp: OcppView.Availability } item when !isFrozen:
                 TakeIntervals(ReliabilityJson.ReadAvailability(item.Item), item.FinalUntilMs);
                 break;
-            case OcppItemDiverted { View: OcppView.Attempts } item:
+            case ViewItemDiverted { Topic.Ocpp: OcppView.Attempts } item:
                 TakeAttempt(ReliabilityJson.ReadAttempt(item.Item));
                 break;
-            case OcppItemDiverted { View: OcppView.Errors } item:
-                errors.Take(item.Charger, item.Item, isCounted: item.RecordMs >= sinceMs);
+            case ViewItemDiverted { Topic.Ocpp: OcppView.Errors } item:
+                errors.Take(item.Device, item.Item, isCounted: item.RecordMs >= sinceMs);
                 break;
             case ChargerWarned { Warning: var warning, Charger: var charger } when runner.NowMs >= sinceMs:
                 Warnings.Add(warning.Name, () => warning.Describe(charger), charger, warning.Kwh);
@@ -162,18 +164,18 @@ internal sealed class ReportCollector : IOfflineObserver
 
     private Gun GunOf(string charger, string name) => CollectionsMarshal.GetValueRefOrAddDefault(guns, (charger, name), out _) ??= new Gun();
 
-    private void TakeSample(OcppItemDiverted item, long nowMs)
+    private void TakeSample(ViewItemDiverted item, long nowMs)
     {
         times.Begin(item.RecordMs, nowMs);
         if (samples.Read(item.Item.Span, item.RecordMs) is { } rejected)
         {
-            Warnings.Add(rejected.Code, () => $"Charger {item.Charger}: {rejected.Detail}", item.Charger);
+            Warnings.Add(rejected.Code, () => $"Charger {item.Device}: {rejected.Detail}", item.Device);
             return;
         }
 
-        var gun = GunOf(item.Charger, samples.Keys[0]);
+        var gun = GunOf(item.Device, samples.Keys[0]);
         gun.Energy ??= NewEnergy(gun.Totals);
-        if (!gun.Energy.Add(samples.Samples[0], samples.Samples.ValuesOf(0))) WarnOfLateSample(item.Charger, samples.Samples[0].TimeMs);
+        if (!gun.Energy.Add(samples.Samples[0], samples.Samples.ValuesOf(0))) WarnOfLateSample(item.Device, samples.Samples[0].TimeMs);
     }
 
     private GunEnergy NewEnergy(Totals totals) => new(samples.Buffers, hours.Periods, power.LatenessMs, (hourMs, kwh) =>

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
@@ -33,19 +34,19 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
     public static ReportViews? Of(PipelineConfiguration pipeline, string? topic)
     {
         var source = topic is null ? null : pipeline.Topics.GetValueOrDefault(topic)?.SourceName ?? topic;
-        var protocols = pipeline.DeviceWindows.Values.Where(window => window.OcppViews.Count > 0)
+        var protocols = pipeline.DeviceWindows.Values.Where(window => window.Views.Count > 0)
             .Where(window => source is null || window.SourceName == source).ToList();
-        var named = protocols.FindAll(protocol => protocol.OcppViews.Any(view => view.Name == topic));
+        var named = protocols.FindAll(protocol => protocol.Views.Any(view => view.Name == topic));
         if (protocols.Count == 0) return null;
         if ((named.Count > 0 ? named : protocols) is not [var chosen])
         {
             throw new BadArgumentsException("The pipeline reads OCPP from several topics, or with several transforms. Pass --topic with one of these views: "
-                + $"{string.Join(", ", protocols.Select(protocol => protocol.OcppViews[0].Name))}.");
+                + $"{string.Join(", ", protocols.Select(protocol => protocol.Views[0].Name))}.");
         }
 
         var declared = Parse(pipeline.Text)["topics"]!;
-        var evidence = $"The messages of {chosen.SourceName} are read as the pipeline's view {chosen.OcppViews[0].Name} declares.";
-        return new ReportViews(chosen.SourceName, [.. chosen.OcppViews.Select(view => declared[view.Name]!.AsObject())], [evidence])
+        var evidence = $"The messages of {chosen.SourceName} are read as the pipeline's view {chosen.Views[0].Name} declares.";
+        return new ReportViews(chosen.SourceName, [.. chosen.Views.Select(view => declared[view.Name]!.AsObject())], [evidence])
         {
             Zone = new PipelineZone(chosen.TimeZone ?? pipeline.TimeZone, "the zone of the pipeline"), IdCase = pipeline.IdCase,
         };

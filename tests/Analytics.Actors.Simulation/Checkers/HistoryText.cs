@@ -1,3 +1,4 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Outputs;
 
 namespace Analytics.Actors.Simulation;

@@ -1,4 +1,5 @@
 using System.Text;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;

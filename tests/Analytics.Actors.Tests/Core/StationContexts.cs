@@ -1,6 +1,5 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Batches;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Outputs;
@@ -27,7 +26,7 @@ internal static class StationContexts
             settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new ShardProgress(), cursors.IsAhead);
         var windowContexts = new WindowContexts(pipeline.TimeZone, long.MaxValue, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
         var backlog = new ShardBacklog(settings, outputs, calls, handlers);
-        var progress = new SourceProgress(settings, outputs.Shard, cursors, backlog, new SourceActivities(settings, outputs), 0);
+        var progress = new SourceProgress(settings, outputs.Shard, cursors, backlog, [], 0);
         return new StationContext(
             settings, outputs, new OutcomeRouter(settings, outputs, batches), calls, windowContexts, new GlobalWindows(windowContexts), progress);
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Times;

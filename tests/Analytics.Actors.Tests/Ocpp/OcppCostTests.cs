@@ -1,7 +1,7 @@
 using System.Text;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Chargers;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
@@ -48,6 +48,7 @@ public sealed class OcppCostTests
     {
         public int Count { get; private set; }
         public string Device => "CP1";
+        public ShardId Shard => default;
 
         public TopicConfiguration? FindTopic(string name) => null;
 
@@ -57,9 +58,9 @@ public sealed class OcppCostTests
 
         public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) => Assert.Fail(reason.Detail);
 
-        public void Warn(string topic, ChargerWarning warning) => Assert.Fail(warning.Text);
+        public void Raise(ShardEvent raised) => Assert.Fail(raised.ToString());
 
-        public SourceActivity ActivityOf(TopicConfiguration protocol) => throw new NotSupportedException();
+        public ISourceObserver ObserverOf(TopicConfiguration protocol) => throw new NotSupportedException();
 
         public long SourceClockMs(TopicConfiguration protocol) => long.MinValue;
     }

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Ocpp;

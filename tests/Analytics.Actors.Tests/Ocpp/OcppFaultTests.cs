@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;

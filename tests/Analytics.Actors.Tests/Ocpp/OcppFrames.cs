@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Core.Charging;
 using static System.FormattableString;
 
 namespace Analytics.Actors.Tests.Ocpp;

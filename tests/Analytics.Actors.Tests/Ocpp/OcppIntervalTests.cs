@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging;
 using static System.FormattableString;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Charging;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Ocpp;

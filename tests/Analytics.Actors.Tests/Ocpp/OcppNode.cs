@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Tests.CoreRules;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Charging;
 using Xunit.Abstractions;
 using static System.FormattableString;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Tests.Pipeline;

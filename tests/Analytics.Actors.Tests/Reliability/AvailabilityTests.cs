@@ -1,4 +1,5 @@
-using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Tests.CoreRules;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 using static Analytics.Actors.Tests.Reliability.FleetNode;

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Samples;
+using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
@@ -45,7 +46,7 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     public long NowMs { get; set; }
 
     public WindowContext Context => context;
-    public OcppItems Items => context.Ocpp;
+    public OcppItems Items { get; } = (OcppItems)(context.ProtocolBuffers ??= new OcppItems(context.Topic.Views));
     public OcppMessage Message => Items.Reader.Message;
     public ChargerTransactions Transactions => new(State);
     public GunTimelines Timelines => field ??= new GunTimelines(State.Segments, this);
@@ -120,7 +121,8 @@ internal sealed class Charger(WindowContext context) : IGunOwner
         Observations?.Sample(gun, sample);
     }
 
-    public void Warn(ChargerWarning warning) => Output.Warn(context.Topic.OcppViews[0].Name, warning);
+    public void Warn(ChargerWarning warning) =>
+        Output.Raise(new ChargerWarned(Output.Shard, Output.Device, context.Topic.Views[0].Name, warning));
 
     /// <summary>Raises a warning about the current message.</summary>
     public void Warn(ChargerWarningKind kind, string gun, string text, double kwh = double.NaN) => Warn(new ChargerWarning(kind, gun, TimeMs, text, kwh));

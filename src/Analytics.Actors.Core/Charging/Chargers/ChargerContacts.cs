@@ -64,7 +64,7 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         {
             var silence = State.Silences[index];
             if (silence.DueMs == 0 || silence.DueMs > clockMs) continue;
-            var judged = Silences.Judge(silence, charger.Output.ActivityOf(charger.Context.Topic), clockMs);
+            var judged = Silences.Judge(silence, ChargerSource.ActivityOf(charger.Context.Topic, charger.Output), clockMs);
             if (judged.IsOffline != silence.IsOffline || !judged.Unknown.Equals(silence.Unknown)) views.BeginChange();
             State.Silences[index] = judged;
         }
@@ -105,6 +105,6 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         if (untilMs - fromMs <= limitMs || !charger.Items.HasAvailability) return;
         var (output, protocol) = (charger.Output, charger.Context.Topic);
         var silence = new ChargerSilence { FromMs = fromMs, UntilMs = untilMs, LimitMs = limitMs, IsOffline = wasOffline };
-        State.Silences.Insert(index, Silences.Judge(silence, output.ActivityOf(protocol), output.SourceClockMs(protocol)));
+        State.Silences.Insert(index, Silences.Judge(silence, ChargerSource.ActivityOf(protocol, output), output.SourceClockMs(protocol)));
     }
 }

@@ -50,7 +50,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         charger.Origin = origin;
         if (Items.Reader.Read(item.Span) is { } invalid)
         {
-            output.Reject(Topic.OcppViews[0].Name, invalid, item, origin);
+            output.Reject(Topic.Views[0].Name, invalid, item, origin);
             charger.Reliability?.Contacts.Receive();
             Finish();
             return true;
@@ -108,7 +108,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     }
 
     private void RejectValue(string problem, ReadOnlyMemory<byte> item, in ItemOrigin origin) => charger.Output.Reject(
-        Topic.OcppViews[0].Name, new Rejection(OcppReader.InvalidCode, $"{problem} The other values of the message were used."), item, origin);
+        Topic.Views[0].Name, new Rejection(OcppReader.InvalidCode, $"{problem} The other values of the message were used."), item, origin);
 
     private void CountCallsAndResults()
     {
@@ -125,7 +125,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         var changeMs = State.ClockOffsetMs == 0 ? 0 : State.ClockOffsetMs - previousOffsetMs;
         if (waiting.Count == 0 && (changeMs == 0 || !Message.IsMetering || new ChargerClock(charger).IsSendingBacklog)) return false;
 
-        var added = charger.Origin.Hold(Topic.OcppViews[0].Name, frame.Span, charger.NowMs);
+        var added = charger.Origin.Hold(Topic.Views[0].Name, frame.Span, charger.NowMs);
         added.ClockOffsetMs = Message.OffsetMs;
         added.GuessMs = changeMs == 0 ? waiting[^1].GuessMs : charger.NowMs + Charger.ReorderWaitMs;
         added.TimeMs = changeMs == 0 ? waiting[^1].TimeMs : charger.RecordMs + Charger.ReorderWaitMs;
@@ -225,7 +225,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     private void Hold(ReadOnlyMemory<byte> frame, long offsetMs)
     {
         if (State.Held.Any(held => held.Item.Span.SequenceEqual(frame.Span))) return;
-        var added = charger.Origin.Hold(Topic.OcppViews[0].Name, frame.Span, charger.NowMs);
+        var added = charger.Origin.Hold(Topic.Views[0].Name, frame.Span, charger.NowMs);
         (added.Transaction, added.IsStop) = (Message.TransactionId.ToString(), Message.Action == OcppAction.StopTransaction);
         (added.ClockOffsetMs, added.TimeMs, charger.IsChanged) = (offsetMs, charger.TimeMs, true);
         added.GuessMs = added.IsStop ? GuessMsOf(added) : charger.NowMs + Charger.ResultWaitMs;

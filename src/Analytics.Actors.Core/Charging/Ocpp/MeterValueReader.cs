@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Records.Json;
 
 namespace Analytics.Actors.Core.Charging.Ocpp;
 

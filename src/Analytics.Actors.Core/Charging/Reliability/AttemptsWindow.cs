@@ -5,12 +5,13 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
+using Analytics.Actors.Core.Windows.Values;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
 /// <summary>The newest attempts of one station, and the number of attempts per gun and day.</summary>
-internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(context)
+internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(context), IViewWindow
 {
     private const int DaysMax = 400;
 
@@ -39,7 +40,7 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
 
     public override bool Expire(long nowMs) => false;
 
-    internal void Restore(AttemptsState saved) => state = saved;
+    public void Restore(WindowState saved) => state = saved.Attempts ?? state;
 
     private protected override void Save(StateWriter writer) => writer.Message(WindowState.AttemptsFieldNumber, state);
 

@@ -13,7 +13,7 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// The timelines of the guns of one station. It triggers modules when a timeline changes and when a day ends. Older days keep only their outages, so the
 /// size does not grow with the sessions.
 /// </summary>
-internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(context)
+internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(context), IViewWindow
 {
     private const long DetailMs = 8 * DayMs, RetainedMs = 400 * DayMs;
     private const int IntervalsMax = 5_000;
@@ -41,7 +41,7 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
 
     public override bool Expire(long nowMs) => false;
 
-    internal void Restore(AvailabilityState saved) => state = saved;
+    public void Restore(WindowState saved) => state = saved.Availability ?? state;
 
     private protected override void Save(StateWriter writer) => writer.Message(WindowState.AvailabilityFieldNumber, state);
 

@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
@@ -9,7 +7,7 @@ using Analytics.Actors.Core.Windows.Devices;
 namespace Analytics.Actors.Core.Stations.Devices;
 
 /// <summary>
-/// Passes a device's items through its OCPP protocol and its lookup. The resulting items stay in the actor if the device is its own station, and
+/// Passes a device's items through its protocol and its lookup. The resulting items stay in the actor if the device is its own station, and
 /// otherwise go to their station by message. One instance serves a whole shard.
 /// </summary>
 /// <param name="delivery">Supplies the actor and the time, and collects the items that stay in the actor.</param>
@@ -20,17 +18,19 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
 
     string IDeviceOutput.Device => Actor.Id;
 
-    bool IDeviceOutput.IsDiverted => settings.DivertsOcppItems;
+    ShardId IDeviceOutput.Shard => outputs.Shard;
+
+    bool IDeviceOutput.IsDiverted => settings.DivertsViewItems;
 
     private Station Actor => delivery.Actor;
 
     private DeviceWindows Windows => Actor.Device ??= new DeviceWindows(Actor.Context.WindowContexts);
 
-    /// <summary>Takes an OCPP frame or a lookup entry.</summary>
+    /// <summary>Takes a frame or a lookup entry.</summary>
     public void Receive(TopicConfiguration topic, ReadOnlyMemory<byte> item, in ItemOrigin origin)
     {
         var window = Windows.Of(topic);
-        var name = topic.OcppViews is [var view, ..] ? view.Name : topic.Name;
+        var name = topic.Views is [var view, ..] ? view.Name : topic.Name;
         Actor.Windows.UseClock(Actor, window.Context);
         emitting = window;
         try
@@ -77,9 +77,9 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
 
     public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) => delivery.Reject(topic, reason, item, origin);
 
-    void IDeviceOutput.Warn(string topic, ChargerWarning warning) => outputs.Raise(new ChargerWarned(outputs.Shard, Actor.Id, topic, warning));
+    void IDeviceOutput.Raise(ShardEvent raised) => outputs.Raise(raised);
 
-    SourceActivity IDeviceOutput.ActivityOf(TopicConfiguration protocol) => Actor.Context.Progress.ActivityOf(protocol);
+    ISourceObserver IDeviceOutput.ObserverOf(TopicConfiguration protocol) => Actor.Context.Progress.ObserverOf(protocol);
 
     long IDeviceOutput.SourceClockMs(TopicConfiguration protocol) => Actor.Context.Progress.SourceClockMs(protocol, delivery.NowMs);
 
@@ -87,8 +87,8 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
 
     void IDeviceOutput.Emit(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin)
     {
-        if (settings.DivertsOcppItems && topic.Ocpp is { } view)
-            outputs.Raise(new OcppItemDiverted(outputs.Shard, Actor.Id, view, item.ToArray(), origin.TimestampMs, emitting?.FinalUntilMs ?? 0));
+        if (settings.DivertsViewItems && topic.View is not null)
+            outputs.Raise(new ViewItemDiverted(outputs.Shard, Actor.Id, topic, item.ToArray(), origin.TimestampMs, emitting?.FinalUntilMs ?? 0));
         else if (topic.Lookup is null) delivery.AddCopy(topic, item, origin);
         else Route(topic, item, origin);
     }

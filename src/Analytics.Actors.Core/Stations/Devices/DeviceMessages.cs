@@ -13,7 +13,7 @@ namespace Analytics.Actors.Core.Stations.Devices;
 /// </summary>
 internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs outputs)
 {
-    // An OCPP frame can expand to many items, and an event must fit into a message.
+    // A frame can expand to many items, and an event must fit into a message.
     private const int EventBytesMax = 256 * 1024;
 
     private readonly List<RecordEvents> pending = [];

@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
@@ -27,7 +25,9 @@ internal interface IDeviceOutput
     /// <summary>The id of the device.</summary>
     string Device { get; }
 
-    /// <summary>True if the items go to an offline observer. Sessions then also have their exact times, because local times can be ambiguous.</summary>
+    ShardId Shard { get; }
+
+    /// <summary>True if the items go to an offline observer. Items then also have their exact times, because local times can be ambiguous.</summary>
     bool IsDiverted => false;
 
     /// <summary>Returns the declaration with this name, or null if the pipeline no longer has it.</summary>
@@ -42,10 +42,10 @@ internal interface IDeviceOutput
     /// <summary>Writes a dead letter.</summary>
     void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin);
 
-    void Warn(string topic, ChargerWarning warning);
+    void Raise(ShardEvent raised);
 
-    /// <summary>Returns when the source of an OCPP protocol had messages.</summary>
-    SourceActivity ActivityOf(TopicConfiguration protocol);
+    /// <summary>Returns the observer that the protocol has created for the source of a device window.</summary>
+    ISourceObserver ObserverOf(TopicConfiguration protocol);
 
     /// <summary>Returns the record timestamp up to which the shard has applied all records of that source, or <see cref="long.MinValue"/>.</summary>
     long SourceClockMs(TopicConfiguration protocol);

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
@@ -10,7 +9,7 @@ namespace Analytics.Actors.Core.Windows.Devices;
 /// <param name="HeldItems">The number of items that wait for an entry.</param>
 internal sealed record DeviceEntry(string Lookup, string? Station, int HeldItems);
 
-/// <summary>The state that an id has as a device: its OCPP protocol state and its lookup entries. Modules never see this state.</summary>
+/// <summary>The state that an id has as a device: its protocol state and its lookup entries. Modules never see this state.</summary>
 internal sealed class DeviceWindows(WindowContexts contexts)
 {
     private NamedItems<DeviceWindow> windows;
@@ -91,7 +90,7 @@ internal sealed class DeviceWindows(WindowContexts contexts)
     private DeviceWindow Create(TopicConfiguration topic)
     {
         var context = contexts.Of(topic);
-        DeviceWindow window = topic.Lookup is null ? new ChargerWindow(context) : new LookupWindow(context);
+        var window = topic.Lookup is null ? IDeviceProtocol.Instance.CreateDeviceWindow(context) : new LookupWindow(context);
         windows.Set(window);
         return window;
     }

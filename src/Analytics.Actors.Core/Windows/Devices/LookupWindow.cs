@@ -81,7 +81,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         else if (item.IsEmpty) RemoveAll(origin, output);
         else if (entry.IsConditional) Assign("", entry.Owner, origin.TimestampMs);
         else Assign(entry.Station, entry.Station.Length > 0 ? entry.Owner : "", StartOf(entry.Owner, origin, output.Device));
-        StatusRoutes.Follow(state.Routes, StationAt(output.Device, long.MaxValue) ?? "", origin, output);
+        StateRoutes.Follow(state.Routes, StationAt(output.Device, long.MaxValue) ?? "", origin, output);
         Release(output);
         SuspendLeft(origin, output);
         return true;
@@ -99,8 +99,8 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
     {
         foreach (var route in state.Routes)
         {
-            if (output.FindTopic(route.Topic) is not { Ocpp: OcppView.Availability or OcppView.Attempts } topic) continue;
-            StatusRoutes.Follow([route], "", new ItemOrigin(new SourcePartition(topic.SourceName, 0, 0), -1, 0, nowMs), output);
+            if (output.FindTopic(route.Topic) is not { View.HasTimers: true } topic) continue;
+            StateRoutes.Follow([route], "", new ItemOrigin(new SourcePartition(topic.SourceName, 0, 0), -1, 0, nowMs), output);
         }
     }
 
@@ -182,18 +182,18 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
 
     private void Forward(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, IDeviceOutput output)
     {
-        if (topic is { Ocpp: null, Grid: not null }) item = WithDevice(topic, item, output.Device);
+        if (topic is { View: null, Grid: not null }) item = WithDevice(topic, item, output.Device);
         if (topic.Grid is { IsSampled: true })
         {
             new SeriesRoutes(state.Routes, topic, origin, output).Forward(station, topic.TimeZone ?? Context.Clock, item);
             if (state.Assignments is [.., var last] && last.Station != station) SuspendLeft(origin, output);
             IsDirty = true;
         }
-        else if (StatusRoutes.Handles(topic))
+        else if (topic.View is { IsState: true })
         {
             var present = StationAt(output.Device, long.MaxValue);
-            StatusRoutes.Forward(state.Routes, present ?? station, topic, item, origin, output);
-            if (present is null) StatusRoutes.Follow(state.Routes, "", origin, output);
+            StateRoutes.Forward(state.Routes, present ?? station, topic, item, origin, output);
+            if (present is null) StateRoutes.Follow(state.Routes, "", origin, output);
             IsDirty = true;
         }
         else

@@ -18,7 +18,7 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     // How long the last reading of a silent counter is kept, so that the growth during an outage is not lost.
     private const long CounterSilenceMaxMs = 31 * 24 * 3_600_000L;
 
-    // OCPP 1.6 rounds meterStart and meterStop to whole Wh, while meter values may have decimals.
+    // A device may round the first and last readings of a transaction to whole Wh, while its other readings have decimals.
     private const double RoundingKwh = 0.001_001;
 
     private PeriodCells cells = new(0, []);
@@ -90,7 +90,7 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
             else AddLevel(timeMs, value, periods);
         }
 
-        // Any message shows that the charger is alive, so the period is 0 kW unless a measurement says otherwise.
+        // Any message shows that the device is alive, so the period is 0 kW unless a measurement says otherwise.
         if (layout.TracksTransactions && Aggregate == SeriesAggregate.Mean) AddTo(periods.IndexOf(timeMs), 0, periods);
     }
 

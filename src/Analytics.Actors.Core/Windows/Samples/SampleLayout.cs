@@ -37,7 +37,7 @@ internal sealed class SampleLayout
     /// <summary>The item fields with which devices pass a <see cref="SamplePhase"/> and a handover between stations.</summary>
     public const string PhaseField = "_phase", HandoverField = "_handover";
 
-    /// <summary>In the OCPP view <c>power</c>, this register removes the sample with the same time and phase.</summary>
+    /// <summary>In a grid that tracks transactions, this register removes the sample with the same time and phase.</summary>
     public const double Withdrawn = -1;
 
     private static readonly ConditionalWeakTable<TopicConfiguration, SampleLayout> Known = new();
@@ -53,7 +53,7 @@ internal sealed class SampleLayout
         HasState = columns.Exists(column => column.Kind == SeriesKind.State);
         SessionColumns = [.. aggregations.Where(aggregation => SessionSeries.Is(aggregation.Sampling)).Select(aggregation => aggregation.Column)];
         HasRowSeries = grid.RowSeries.Count > 0;
-        TracksTransactions = topic.Ocpp == OcppView.Power;
+        TracksTransactions = topic.View is { TracksTransactions: true };
         HoldMs = TracksTransactions ? 1 : aggregations.Max(aggregation => aggregation.Sampling switch
         {
             { Kind: SeriesKind.Counter } or { Kind: SeriesKind.Delta, Until: not null } => 0,
@@ -86,7 +86,7 @@ internal sealed class SampleLayout
     /// <summary>How far beyond its end a sample describes time. It is 0 for totals, whose sample on a boundary says nothing about the next period.</summary>
     public long HoldMs { get; }
 
-    /// <summary>True for the OCPP view <c>power</c>, whose samples have a <see cref="SamplePhase"/>.</summary>
+    /// <summary>True if the samples have a <see cref="SamplePhase"/>.</summary>
     public bool TracksTransactions { get; }
 
     /// <summary>True if a mean is taken over the whole period. Otherwise it is taken over the time that samples cover.</summary>

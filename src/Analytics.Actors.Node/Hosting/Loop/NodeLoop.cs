@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Hosting.Calls;

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
@@ -32,7 +33,7 @@ internal static class ReliabilityViews
 {
     /// <summary>Returns one pair of views per OCPP source. A second view of a source has the same guns, and would count them twice.</summary>
     public static IReadOnlyList<SourceViews> Of(PipelineConfiguration pipeline) =>
-        [.. pipeline.DeviceWindows.Values.Where(protocol => protocol.HasReliability).Select(protocol => Of(pipeline, protocol.OcppViews))];
+        [.. pipeline.DeviceWindows.Values.Where(protocol => protocol.HasReliability).Select(protocol => Of(pipeline, protocol.Views))];
 
     private static SourceViews Of(PipelineConfiguration pipeline, IReadOnlyList<TopicConfiguration> views)
     {

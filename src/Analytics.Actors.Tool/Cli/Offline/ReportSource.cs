@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;

@@ -3,10 +3,12 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
@@ -131,7 +133,7 @@ internal sealed class RecordsCommand
 
         private bool Matches(SourceItem item) => item.Id == id || item.Reader.Scope == TopicScope.Global
             || (item.Reader is { IsDeviceWindow: true, Lookup: not null } && LookupItems.Read(item.Json).Station == id)
-            || item.Reader.OcppViews.Append(item.Reader).Any(reader => reader.Lookup?.Entries?.GetValueOrDefault(item.Id) == id);
+            || item.Reader.Views.Append(item.Reader).Any(reader => reader.Lookup?.Entries?.GetValueOrDefault(item.Id) == id);
     }
 
     /// <summary>

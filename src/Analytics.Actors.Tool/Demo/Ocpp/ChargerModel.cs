@@ -1,3 +1,5 @@
+using Analytics.Actors.Core.Charging;
+
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
 /// <summary>The protocol version that a simulated charger speaks.</summary>

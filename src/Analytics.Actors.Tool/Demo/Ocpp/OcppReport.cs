@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;

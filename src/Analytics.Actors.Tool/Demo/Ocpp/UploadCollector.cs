@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tool.Demo.Verification;
 

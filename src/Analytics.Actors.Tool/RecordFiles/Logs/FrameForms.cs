@@ -35,7 +35,7 @@ internal sealed partial class FrameForms(PipelineConfiguration pipeline, string 
     private readonly Dictionary<(string Charger, string Action), BufferedFrame> probes = [];
 
     private readonly List<TopicConfiguration> protocols =
-        pipeline.Sources.GetValueOrDefault(topic)?.Readers.Where(reader => reader.OcppViews.Count > 0).ToList() ?? [];
+        pipeline.Sources.GetValueOrDefault(topic)?.Readers.Where(reader => reader.Views.Count > 0).ToList() ?? [];
 
     /// <summary>If false, the form is always <see cref="FrameForm.Frame"/>, and frames need not be observed.</summary>
     public bool HasTransform => protocols.Exists(protocol => protocol.Transform is not null);

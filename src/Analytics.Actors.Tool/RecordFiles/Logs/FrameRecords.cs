@@ -1,4 +1,6 @@
 using System.Text;
+using Analytics.Actors.Core.Charging.Ocpp;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
@@ -112,7 +114,7 @@ internal sealed class FrameRecords : IFileRecords
 
     private ChosenZone? FindZone(PipelineConfiguration pipeline)
     {
-        var ofViews = pipeline.Sources.GetValueOrDefault(Topic)?.Readers.FirstOrDefault(reader => reader.OcppViews.Count > 0)?.TimeZone;
+        var ofViews = pipeline.Sources.GetValueOrDefault(Topic)?.Readers.FirstOrDefault(reader => reader.Views.Count > 0)?.TimeZone;
         return evidence?.Choose(settings.TimeZone, ofViews ?? pipeline.TimeZone);
     }
 

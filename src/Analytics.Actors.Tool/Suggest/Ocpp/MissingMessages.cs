@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Tracing;
@@ -24,7 +25,7 @@ internal static class MissingMessages
         {
             var items = new SourceItems(pipeline);
             var reader = new OcppReader();
-            var frames = records.SelectMany(record => items.Of(view.SourceName, record)).Where(item => item.Reader.OcppViews.Count > 0);
+            var frames = records.SelectMany(record => items.Of(view.SourceName, record)).Where(item => item.Reader.Views.Count > 0);
             return frames.Any(frame => reader.Read(frame.Json.Span) is null && actions.Contains(reader.Message.Action));
         }
     }

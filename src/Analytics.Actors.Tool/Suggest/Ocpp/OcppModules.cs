@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Ocpp;
 using static Analytics.Actors.Tool.Suggest.Ocpp.OcppSuggestion;
 

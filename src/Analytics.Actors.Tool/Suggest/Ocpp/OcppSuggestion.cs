@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Charging;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;
 
