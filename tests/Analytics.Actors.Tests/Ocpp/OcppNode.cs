@@ -7,10 +7,15 @@ using Analytics.Actors.Tests.CoreRules;
 
 namespace Analytics.Actors.Tests.Ocpp;
 
-/// <summary>A node whose pipeline has the four OCPP views of one topic. Each view has a module of the same name.</summary>
-internal sealed class OcppNode(string sessionOptions = "", int window = 48, double startMinute = 0, string powerOptions = "")
+/// <summary>A node whose pipeline has the OCPP views of one topic. Each view has a module of the same name.</summary>
+internal sealed class OcppNode(string sessionOptions = "", int window = 48, double startMinute = 0, string powerOptions = "", bool hasReliability = false)
 {
     public const string Topic = "frames";
+
+    private const string ReliabilityViews =
+        """, "A": { "source": "frames", "ocpp": "availability" }, "T": { "source": "frames", "ocpp": "attempts" }""";
+
+    private const string ReliabilityModules = """ "availability": { "topics": ["A"] }, "attempts": { "topics": ["T"] }, """;
 
     public CoreNode Node { get; } = new(
         $$"""
@@ -18,8 +23,10 @@ internal sealed class OcppNode(string sessionOptions = "", int window = 48, doub
           "topics": {
             "P": { "source": "frames", "ocpp": "power", "window": {{window}} {{powerOptions}} },
             "S": { "source": "frames", "ocpp": "sessions" {{sessionOptions}} },
-            "G": { "source": "frames", "ocpp": "status" }, "E": { "source": "frames", "ocpp": "errors" } },
-          "modules": { "power": { "topics": ["P"] }, "sessions": { "topics": ["S"] }, "status": { "topics": ["G"] }, "errors": { "topics": ["E"] } } }
+            "G": { "source": "frames", "ocpp": "status" }, "E": { "source": "frames", "ocpp": "errors" }
+            {{(hasReliability ? ReliabilityViews : "")}} },
+          "modules": { {{(hasReliability ? ReliabilityModules : "")}}
+            "power": { "topics": ["P"] }, "sessions": { "topics": ["S"] }, "status": { "topics": ["G"] }, "errors": { "topics": ["E"] } } }
         """,
         new CoreNodeOptions { StartMs = OcppFrames.Ms(startMinute) });
 

@@ -1,5 +1,7 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Windows.Shaping;
 using Xunit.Abstractions;
 using static System.FormattableString;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
@@ -74,17 +76,44 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
         failures.Count.ShouldBeLessThanOrEqualTo(quirk == Quirks.Reset ? 15 : 10, string.Join('\n', failures));
     }
 
-    [Fact, Trait("Tier", "Full")]
-    public void Restarts_change_neither_the_views_nor_the_warnings()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_restart_after_every_message_changes_no_view_and_no_warning(bool hasReliability) => CheckRestarts(4, hasReliability);
+
+    [Theory, Trait("Tier", "Full")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_restart_after_every_message_changes_nothing_for_many_chargers(bool hasReliability) =>
+        CheckRestarts(TestSeed.Scaled(30), hasReliability);
+
+    // A node saves only a state that has marked itself as changed, so a write without that mark is lost at the next restart.
+    private static void CheckRestarts(int count, bool hasReliability)
     {
-        for (var run = 0; run < 30; run++)
+        for (var run = 0; run < count; run++)
         {
             var charger = ChargerOf(run);
-            Snapshot(Feed(charger, restarts: true)).ShouldBe(Snapshot(Feed(charger)), $"run {run}: {charger}");
+            Snapshot(charger, restarts: true).ShouldBe(Snapshot(charger, restarts: false), $"run {run}: {charger}");
         }
 
-        static string[] Snapshot(OcppNode node) =>
-            [.. node.Sessions.Select(session => session.ToJsonString()), .. HoursOf(node).Select(cell => $"{cell}"), .. node.Warnings.Order()];
+        string[] Snapshot(QuirkyCharger charger, bool restarts)
+        {
+            var node = new OcppNode(window: 24, hasReliability: hasReliability) { Restarts = restarts };
+            foreach (var frames in charger.Frames)
+            {
+                foreach (var frame in frames) node.At(frames.Key, frame);
+            }
+
+            node.Node.Advance(3 * 3_600_000);
+            var states = node.Node.Shard.Stations.Values.SelectMany(station => station.Windows.All.Values)
+                .Where(window => window.Topic.View is { IsState: true })
+                .Select(window => $"{window.Topic.Name} {Encoding.UTF8.GetString(window.Shape()?.ToJsonObject() ?? [])}").Order().ToList();
+            return
+            [
+                .. node.Sessions.Select(session => session.ToJsonString()), .. HoursOf(node).Select(cell => $"{cell}"), .. states,
+                .. node.Warnings.Order(), .. node.Node.DeadLetterReasons,
+            ];
+        }
     }
 
     private static QuirkyCharger ChargerOf(int run)
@@ -115,9 +144,9 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
         return (verdict, $"run {run}: {disagreement ?? difference}; {charger}; {string.Join(' ', warnings)}");
     }
 
-    private static OcppNode Feed(QuirkyCharger charger, bool restarts = false)
+    private static OcppNode Feed(QuirkyCharger charger)
     {
-        var node = new OcppNode(window: 24) { Restarts = restarts };
+        var node = new OcppNode(window: 24);
         foreach (var frames in charger.Frames) node.At(frames.Key, frames);
         node.Node.Advance(3 * 3_600_000);
         return node;

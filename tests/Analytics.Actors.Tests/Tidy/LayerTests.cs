@@ -35,6 +35,30 @@ public partial class LayerTests
             .ShouldBeEmpty("move what both need into the lower folder, or to a new one below them");
     }
 
+    [Fact, Trait("Tier", "Full")]
+    public void The_subfolders_of_Windows_have_no_cyclic_dependencies()
+    {
+        var architecture = new ArchLoader().LoadAssemblies(typeof(TopicWindow).Assembly).Build();
+        var slices = SliceRuleDefinition.Slices().Matching($"{typeof(TopicWindow).Namespace}.(*)");
+        slices.GetObjects(architecture).Count().ShouldBeGreaterThan(5);
+        slices.Should().BeFreeOfCycles().Evaluate(architecture).Where(result => !result.Passed).Select(cycle => cycle.Description)
+            .ShouldBeEmpty("move what both need into the lower folder, or to Windows/Values");
+    }
+
+    // No code can use a type of another namespace without naming that namespace, or without receiving the type from a member that does.
+    [Fact]
+    public void The_engine_reaches_the_charging_logic_only_through_its_interface()
+    {
+        var references = from file in Repository.Files("src/Analytics.Actors.Core", "*.cs")
+                         where !Repository.Relative(file).Contains("/Charging/", StringComparison.Ordinal)
+                         from line in File.ReadLines(file)
+                         where Regex.IsMatch(line, @"\bCharging[.;]")
+                         select $"{Path.GetFileName(file)}: {line.Trim()}";
+        references.ShouldBe(
+            ["IDeviceProtocol.cs: public static IDeviceProtocol Instance { get; } = new Charging.OcppProtocol();"],
+            "add a member to IDeviceProtocol or ProtocolView instead");
+    }
+
     [Fact]
     public void The_architecture_page_lists_every_source_folder()
     {
@@ -57,12 +81,12 @@ public partial class LayerTests
             .Select(Path.GetFileName).ShouldBe(["NodeServer.cs", "ServedNode.cs"], ignoreOrder: true);
 
     [Fact]
-    public void Only_the_windows_folder_names_a_concrete_window_class()
+    public void Only_the_folders_of_windows_name_a_concrete_window_class()
     {
         var classes = typeof(TopicWindow).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(TopicWindow)) || type.IsSubclassOf(typeof(DeviceWindow)));
         var names = new Regex($@"\b({string.Join('|', classes.Select(type => type.Name))})\b");
         Repository.Files("src", "*.cs").Where(file => names.IsMatch(File.ReadAllText(file))).Select(Repository.Relative)
-            .Where(file => !file.StartsWith("src/Analytics.Actors.Core/Windows/", StringComparison.Ordinal))
+            .Where(file => !Regex.IsMatch(file, @"^src/Analytics\.Actors\.Core/(Windows|Charging)/"))
             .ShouldBeEmpty("add a virtual member to TopicWindow or DeviceWindow instead");
     }
 

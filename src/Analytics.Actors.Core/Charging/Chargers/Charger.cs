@@ -36,10 +36,7 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     /// <summary>A topic that carries results rarely loses one, so waiting for it is more reliable than a guess.</summary>
     public const long ResultWaitMs = 15 * 60_000;
 
-    public ChargerState State { get; set; } = new();
-
-    /// <summary>True if the state must be checkpointed.</summary>
-    public bool IsChanged { get; set; }
+    public TrackedState State { get => field ??= new TrackedState(new ChargerState(), this); set; }
 
     public ItemOrigin Origin { get; set; }
     public IDeviceOutput Output { get; set; } = null!;
@@ -49,7 +46,7 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     public OcppItems Items { get; } = (OcppItems)(context.ProtocolBuffers ??= new OcppItems(context.Topic.Views));
     public OcppMessage Message => Items.Reader.Message;
     public ChargerTransactions Transactions => new(State);
-    public GunTimelines Timelines => field ??= new GunTimelines(State.Segments, this);
+    public GunTimelines Timelines => State.Timelines;
     public Reconciler Reconciler => Items.Reconciler;
     public long RecordMs => Origin.TimestampMs;
 
@@ -71,21 +68,18 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     /// <summary>How long a stop waits for the result that links it to its start.</summary>
     public long GuessWaitMs => HasResults && !Transactions.HasRefusedStart ? ResultWaitMs : ReorderWaitMs;
 
-    public bool Has(ChargerTraits trait) => ((ChargerTraits)State.Traits & trait) != 0;
+    public bool Has(ChargerTraits trait) => (State.Traits & trait) != 0;
 
     public void Learn(ChargerTraits trait)
     {
-        IsChanged |= !Has(trait);
-        State.Traits |= (int)trait;
+        if (!Has(trait)) State.Traits |= trait;
     }
 
     /// <summary>Returns the name of a connector or EVSE, and remembers that the charger has it.</summary>
     public string UseGun(int number)
     {
         var gun = NameOf(number);
-        if (State.Guns.Contains(gun)) return gun;
-        State.Guns.Add(gun);
-        IsChanged = true;
+        if (!State.Guns.Contains(gun)) State.Guns.Add(gun);
         return gun;
     }
 
@@ -95,8 +89,7 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     public void Add(string gun, GunPoint point)
     {
         point.DelayMs = RecordMs - point.TimeMs;
-        Timelines.Add(gun, point);
-        IsChanged = true;
+        State.Edit(Timelines).Add(gun, point);
     }
 
     /// <summary>Passes a status or a <c>chargingState</c> to the reconciliation of a gun.</summary>

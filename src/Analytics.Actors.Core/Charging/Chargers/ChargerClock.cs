@@ -26,8 +26,7 @@ internal readonly struct ChargerClock(Charger charger)
     public bool IsSendingBacklog =>
         RecordMs - State.NewestHourMs is > 2 * HourMs and var ageMs && RecordMs - State.BacklogMinuteMs < (ageMs > DayMs ? HourMs : PauseMs);
 
-    private ChargerState State => charger.State;
-    private ClockState Clock => State.Clock ??= new ClockState();
+    private TrackedState State => charger.State;
     private OcppMessage Message => charger.Message;
     private long RecordMs => charger.RecordMs;
 
@@ -35,7 +34,7 @@ internal readonly struct ChargerClock(Charger charger)
     public long Correct()
     {
         // A reboot restarts a clock that was never set.
-        if (Message.Action == OcppAction.BootNotification && State.ClockOffsetMs >= 365 * DayMs) (State.ClockOffsetMs, charger.IsChanged) = (0, true);
+        if (Message.Action == OcppAction.BootNotification && State.ClockOffsetMs >= 365 * DayMs) State.ClockOffsetMs = 0;
         var (mayBeReplay, presentMs) = (MayBeReplay, charger.PresentMs);
         // Chargers report their status before they have set their clock. That time must not make the record timestamp the charger's present.
         if (mayBeReplay && Message is { Action: OcppAction.StatusNotification, TimeMs: { } ownMs } && IsUnset(ownMs))
@@ -45,19 +44,18 @@ internal readonly struct ChargerClock(Charger charger)
         }
 
         var newestMs = Message.NewestMs;
-        var wasMeteringRight = State.ClockOffsetMs == 0 && Clock.MeteredMs != 0;
+        var wasMeteringRight = State.ClockOffsetMs == 0 && State.MeteredMs != 0;
         var offsetMs = newestMs == long.MinValue ? 0 : OffsetOf(newestMs, presentMs);
         if (Message is { Action: OcppAction.Result, CurrentTimeMs: { } serverMs })
         {
             var isLive = Math.Abs(RecordMs - serverMs) <= MinuteMs;
-            charger.IsChanged |= isLive != Clock.IsLive;
-            Clock.IsLive = isLive;
+            if (isLive != State.IsLive) State.IsLive = isLive;
             // An old time of the central system shows that a log is replayed.
             if (IsOld(serverMs) && !IsUnset(serverMs)) newestMs = serverMs;
         }
 
         if (newestMs > long.MinValue) Note(newestMs + offsetMs);
-        else if (mayBeReplay && State.FirstUntimedMs == 0) (State.FirstUntimedMs, charger.IsChanged) = (RecordMs, true);
+        else if (mayBeReplay && State.FirstUntimedMs == 0) State.FirstUntimedMs = RecordMs;
         if (mayBeReplay && newestMs > long.MinValue && IsOld(newestMs + offsetMs)) new ChargerStatuses(charger).ForgetTimes();
         Message.ShiftTimes(offsetMs, presentMs);
         if (offsetMs != 0 && State.ClockOffsetMs != 0)
@@ -81,11 +79,11 @@ internal readonly struct ChargerClock(Charger charger)
         if (delayMs < (State.Unsynchronized.Count > 0 ? -JitterMs : -ToleranceMs))
             State.ClockOffsetMs = lagMs < -ToleranceMs || IsUnset(timeMs) ? Rounded(lagMs) : 0;
         else if (timeMs + State.ClockOffsetMs < presentMs - QueueMaxMs) State.ClockOffsetMs = HasRestarted(timeMs) ? Rounded(presentMs - timeMs) : 0;
-        else if (delayMs > ToleranceMs && (State.ClockOffsetMs != 0 || !Clock.WasPrompt) && !MayBeQueued(timeMs)) TryKnownOffsets(lagMs);
+        else if (delayMs > ToleranceMs && (State.ClockOffsetMs != 0 || !State.WasPrompt) && !MayBeQueued(timeMs)) TryKnownOffsets(lagMs);
         if (lagMs - State.ClockOffsetMs > ToleranceMs && WasSetBack(timeMs)) State.ClockOffsetMs = Rounded(lagMs);
 
         TrackLag(lagMs - State.ClockOffsetMs);
-        if (Message.IsMetering) (Clock.MeteredMs, Clock.MeteredRecordMs) = (timeMs, RecordMs);
+        if (Message.IsMetering) (State.MeteredMs, State.MeteredRecordMs) = (timeMs, RecordMs);
         return zoneMs + State.ClockOffsetMs;
     }
 
@@ -95,13 +93,13 @@ internal readonly struct ChargerClock(Charger charger)
         if (!Message.HasLocalTime) return 0;
         var (firstMs, secondMs) = charger.Context.Times.Clock.ToUtcCandidates(writtenMs);
         var zonedMs = secondMs <= RecordMs + ToleranceMs ? secondMs : firstMs;
-        var (usedMs, otherMs) = Clock.IsLocal ? (zonedMs, writtenMs) : (writtenMs, zonedMs);
-        var isOpen = !Clock.HasIsLocal || usedMs > RecordMs;
-        if (Math.Abs(RecordMs - usedMs) <= ToleranceMs) Clock.IsLocal = usedMs != writtenMs || Clock.IsLocal;
-        else if (isOpen && Math.Abs(RecordMs - otherMs) <= ToleranceMs) (Clock.IsLocal, State.ClockOffsetMs) = (!Clock.IsLocal, 0);
-        else if (Clock is { HasIsLocal: false, MeteredMs: 0 } && Message.IsMetering && zonedMs != writtenMs)
+        var (usedMs, otherMs) = State.IsLocal ? (zonedMs, writtenMs) : (writtenMs, zonedMs);
+        var isOpen = !State.HasIsLocal || usedMs > RecordMs;
+        if (Math.Abs(RecordMs - usedMs) <= ToleranceMs) State.IsLocal = usedMs != writtenMs || State.IsLocal;
+        else if (isOpen && Math.Abs(RecordMs - otherMs) <= ToleranceMs) (State.IsLocal, State.ClockOffsetMs) = (!State.IsLocal, 0);
+        else if (State is { HasIsLocal: false, MeteredMs: 0 } && Message.IsMetering && zonedMs != writtenMs)
             charger.Warn(ChargerWarningKind.WrongClock, "", "A time has no offset, and the Kafka timestamp does not show its zone. It was read as UTC.");
-        return Clock.IsLocal ? zonedMs - writtenMs : 0;
+        return State.IsLocal ? zonedMs - writtenMs : 0;
     }
 
     // A clock that was right at the previous message cannot have a queue that is this old.
@@ -109,14 +107,14 @@ internal readonly struct ChargerClock(Charger charger)
         IsUnset(timeMs) || (State.NewestHourMs - timeMs > QueueMaxMs && RecordMs - State.NewestHourMs < DayMs && RecordMs - State.BacklogMinuteMs > DayMs);
 
     // A queue continues the times of the earlier readings, either in a burst or after a silence.
-    private bool MayBeQueued(long timeMs) => timeMs - Clock.MeteredMs is >= 0 and var stepMs
-        && (RecordMs - Clock.MeteredRecordMs < MinuteMs || (Message.IsMetering && stepMs <= 2 * ZoneStepMs));
+    private bool MayBeQueued(long timeMs) => timeMs - State.MeteredMs is >= 0 and var stepMs
+        && (RecordMs - State.MeteredRecordMs < MinuteMs || (Message.IsMetering && stepMs <= 2 * ZoneStepMs));
 
     // A queued or repeated message cannot have both an earlier time and a higher register than a prompt message of its transaction.
     private bool WasSetBack(long timeMs)
     {
-        var (previousMs, stepMs) = (Clock.MeteredMs + State.ClockOffsetMs, RecordMs - Clock.MeteredRecordMs);
-        if (!Message.IsMetering || timeMs > Clock.MeteredMs || Clock.MeteredRecordMs - previousMs > ToleranceMs || stepMs < 0) return false;
+        var (previousMs, stepMs) = (State.MeteredMs + State.ClockOffsetMs, RecordMs - State.MeteredRecordMs);
+        if (!Message.IsMetering || timeMs > State.MeteredMs || State.MeteredRecordMs - previousMs > ToleranceMs || stepMs < 0) return false;
         if (charger.Transactions.Find(Message.TransactionId, previousMs) is not { HasStopMs: false } running) return false;
         if (charger.NewestOf(running.Gun)?.Session is not { Warnings: 0, ImportMeter: { HasOffsetKwh: true, PeakRateKw: > 0 } meter }) return false;
         var growthKwh = (Message.MeterKwh > 0 || Message.Readings.Count == 0 ? Message.MeterKwh : Message.Readings[^1].EnergyKwh) - meter.RegisterKwh;
@@ -134,19 +132,19 @@ internal readonly struct ChargerClock(Charger charger)
     // The delay in a queue shrinks from message to message. A delay that stays the same is a slow clock, or a slow path into Kafka.
     private void TrackLag(long delayMs)
     {
-        Clock.WasPrompt |= delayMs <= ToleranceMs;
+        State.WasPrompt |= delayMs <= ToleranceMs;
         // A clock-aligned interval may have the timestamp of its start.
         if (Message.Readings is [.., { AlignedKwh: >= 0 }]) return;
-        if (delayMs <= ToleranceMs || Math.Abs(delayMs - Clock.LagMs) > JitterMs)
+        if (delayMs <= ToleranceMs || Math.Abs(delayMs - State.LagMs) > JitterMs)
         {
-            (Clock.LagMs, Clock.LagSinceMs) = delayMs <= ToleranceMs ? (0, 0) : (delayMs, RecordMs);
-            Clock.IsLive &= delayMs <= ToleranceMs;
+            (State.LagMs, State.LagSinceMs) = delayMs <= ToleranceMs ? (0, 0) : (delayMs, RecordMs);
+            State.IsLive &= delayMs <= ToleranceMs;
             return;
         }
 
-        if (RecordMs - Clock.LagSinceMs < PauseMs) return;
+        if (RecordMs - State.LagSinceMs < PauseMs) return;
         // The offset changes between sessions, so that the distances between readings stay.
-        var isCorrected = (Clock.IsLive || State.ClockOffsetMs != 0) && State.Guns.All(charger.IsIdle);
+        var isCorrected = (State.IsLive || State.ClockOffsetMs != 0) && State.Guns.All(charger.IsIdle);
         if (isCorrected) State.ClockOffsetMs = Math.Abs(State.ClockOffsetMs + delayMs) <= ToleranceMs ? 0 : Rounded(State.ClockOffsetMs + delayMs);
         charger.Warn(new ChargerWarning(ChargerWarningKind.ClockLag, "", RecordMs,
             $"The charger's times are constantly {Format(delayMs)} behind the Kafka timestamps. "
@@ -158,7 +156,6 @@ internal readonly struct ChargerClock(Charger charger)
         State.NewestMs = Math.Max(State.NewestMs, timeMs);
         State.NewestHourMs = Math.Max(State.NewestHourMs, LocalClock.Floor(timeMs, HourMs));
         if (IsOld(timeMs)) State.BacklogMinuteMs = LocalClock.Floor(RecordMs, MinuteMs);
-        charger.IsChanged = true;
     }
 
     private bool IsOld(long timeMs) => RecordMs - timeMs > HourMs;

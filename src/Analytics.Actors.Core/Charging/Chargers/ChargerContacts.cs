@@ -31,13 +31,13 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     {
         var (message, recordMs) = (charger.Message, charger.RecordMs);
         // A backend also logs its calls to a charger that is offline.
-        if (message.Sender == OcppSender.Backend) (State.BackendCall, charger.IsChanged) = (message.IdHash, true);
+        if (message.Sender == OcppSender.Backend) views.Edit().BackendCall = message.IdHash;
         if (message.HeartbeatMs > 0 && recordMs >= State.LastMs)
         {
             // A charger may refuse a new configuration, so a shorter interval must show in its heartbeats.
             var leastMs = message.Sender == OcppSender.Backend ? State.Heartbeat.IntervalMs : 0;
-            State.Heartbeat = new Cadence { IntervalMs = Math.Max(leastMs, message.HeartbeatMs) };
-            return charger.IsChanged = true;
+            views.Edit().Heartbeat = new Cadence { IntervalMs = Math.Max(leastMs, message.HeartbeatMs) };
+            return true;
         }
 
         var isResponse = message is { Action: OcppAction.Result, CurrentTimeMs: null } && message.IdHash == State.BackendCall && State.BackendCall != 0;
@@ -49,8 +49,7 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         if (message.Action == OcppAction.Heartbeat) State.Heartbeat.Observe(recordMs);
         if (recordMs < State.LastMs) return true;
         if (message.Action == OcppAction.BootNotification) views.Observations.Boot();
-        State.LastMs = recordMs;
-        charger.IsChanged = true;
+        views.Edit().LastMs = recordMs;
         views.NoteWarm(charger.Origin.IsWarm);
         views.Advance(recordMs, charger.PresentMs);
         return true;
@@ -72,8 +71,7 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
 
     private void Begin(long recordMs)
     {
-        views.BeginChange();
-        State.FirstMs = recordMs;
+        views.BeginChange().FirstMs = recordMs;
         State.Source = charger.Origin.Source.Topic;
         State.Partition = charger.Origin.Source.Partition;
     }
@@ -92,8 +90,7 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         {
             var silence = State.Silences[index];
             if (recordMs <= silence.FromMs || recordMs >= silence.UntilMs) continue;
-            views.BeginChange();
-            State.Silences.RemoveAt(index);
+            views.BeginChange().Silences.RemoveAt(index);
             Insert(index, recordMs, silence.UntilMs, silence.LimitMs);
             Insert(index, silence.FromMs, recordMs, silence.LimitMs);
             return;

@@ -26,7 +26,7 @@ internal readonly struct ChargerIntervals(Charger charger)
     // A last interval is taken to have at most this multiple of the transaction's mean power.
     private const double PowerRiseMax = 1.25;
 
-    private ChargerState State => charger.State;
+    private TrackedState State => charger.State;
     private OcppMessage Message => charger.Message;
     private bool HasStartTimestamps => State.StartTimestampVotes > 0;
 
@@ -141,7 +141,6 @@ internal readonly struct ChargerIntervals(Charger charger)
         var isNewest = reading.TimeMs == Message.Readings[^1].TimeMs;
         State.AlignedIntervalMs = reading.TimeMs;
         State.AlignedLengthMs = lengthMs <= AlignedMaxMs ? lengthMs : Math.Clamp(ageMs, 0, AlignedMaxMs);
-        charger.IsChanged = true;
         if (ageMs < Math.Min(DelayMaxMs, lengthMs / 2)) Vote(-1);
         else if ((isNewest && lengthMs <= AlignedMaxMs && Math.Abs(ageMs - lengthMs) < DelayMaxMs) || PrecedesCharging(gun, reading)) Vote(1);
     }
@@ -167,9 +166,8 @@ internal readonly struct ChargerIntervals(Charger charger)
         foreach (var sample in SamplesOf(transaction).Where(sample => sample.IsClockAligned))
         {
             charger.Emit(transaction.Gun, new GridSample(sample.TimeMs - 1, SamplePhase.Active, IntervalKwh: 0));
-            sample.ClearIntervalKwh();
+            State.Edit(sample).ClearIntervalKwh();
             sample.IsClockAligned = false;
-            charger.IsChanged = true;
         }
     }
 
@@ -236,8 +234,7 @@ internal readonly struct ChargerIntervals(Charger charger)
         if (kwh > 0) charger.Emit(gun, new GridSample(endMs - 1, SamplePhase.Active, IntervalKwh: kwh));
         if (transaction is not { IsReported: false } || IntervalSamples.At(transaction, endMs) is not { } sample) return;
         if (sample.HasIntervalKwh && kwh <= sample.IntervalKwh) return;
-        sample.IntervalKwh = kwh;
+        State.Edit(sample).IntervalKwh = kwh;
         sample.IsClockAligned = isClockAligned;
-        charger.IsChanged = true;
     }
 }

@@ -36,7 +36,6 @@ internal readonly struct ChargerMetering(Charger charger)
     public void Result()
     {
         var id = Message.TransactionId.ToString();
-        charger.IsChanged = true;
         if (Transactions.MatchResult(Message.MessageId, id) is { } started) Transactions.Identify(started, id);
     }
 
@@ -89,8 +88,7 @@ internal readonly struct ChargerMetering(Charger charger)
         if ((transaction is null || isReused) && !Message.TransactionId.IsEmpty) transaction = Transactions.Add(Message.TransactionId.ToString(), gun, timeMs);
         if (Message.UnusedValue is { } why && !isStart && !IsStop && !Message.Readings.Exists(static reading => reading.HasRegister))
             charger.Warn(ChargerWarningKind.UnusedReading, gun, $"The only register of a message {why}, and was ignored.");
-        charger.IsChanged = true;
-        if (isEvent) TransactionEvent(transaction!);
+        if (isEvent) TransactionEvent(charger.State.Edit(transaction!));
         else foreach (var reading in Message.Readings) Add(gun, transaction, PointKind.Reading, reading);
         return true;
     }

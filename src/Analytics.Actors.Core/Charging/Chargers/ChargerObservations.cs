@@ -70,8 +70,7 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
             Kind = ChargerEventKind.Transaction, Gun = gun, TimeMs = session.State.BeginMs, UntilMs = session.EndMs, Code = stopReason,
         };
         if (!double.IsNaN(kwh)) ended.Kwh = kwh + (session.ExportKwh > 0 ? session.ExportKwh : 0);
-        views.BeginChange();
-        Events.End(ended);
+        new ChargerEvents(views.BeginChange()).End(ended);
     }
 
     /// <summary>Takes a sample of the corrected register, and notes the energy that the gun delivered while the charger was silent.</summary>
@@ -101,9 +100,10 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     private long AfterBoot(string gun, long timeMs)
     {
         if (State.Unreported.Count == 0) return timeMs;
-        charger.IsChanged = true;
-        if (State.Unreported.Remove(gun) && NewestStatusOf(gun)?.TimeMs is { } newestMs && newestMs > timeMs) timeMs = Math.Max(newestMs, charger.PresentMs);
-        if (State.Unreported.Remove("") && NewestStatusOf("") is { Status: GunStatus.Faulted or GunStatus.Unavailable } stale)
+        var unreported = views.Edit().Unreported;
+        if (unreported.Remove(gun) && NewestStatusOf(gun)?.TimeMs is { } newestMs && newestMs > timeMs)
+            timeMs = Math.Max(newestMs, charger.PresentMs);
+        if (unreported.Remove("") && NewestStatusOf("") is { Status: GunStatus.Faulted or GunStatus.Unavailable } stale)
             Add(new ChargerEvent { Status = GunStatus.Unknown, TimeMs = Math.Max(timeMs, stale.TimeMs) });
         return timeMs;
     }
@@ -136,8 +136,7 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         // An older event may be a repeat of a dropped one. A charger also reports a lasting status again with the time at which it began.
         added.IsBaseline = Math.Max(added.TimeMs, added.UntilMs) < State.FloorMs;
         if ((added.IsBaseline && added.Kind != ChargerEventKind.Status) || Events.Contains(added) || !IsFollowed(added.Gun)) return;
-        views.BeginChange();
-        Events.Insert(added);
+        new ChargerEvents(views.BeginChange()).Insert(added);
     }
 
     private bool IsFollowed(string gun)

@@ -25,7 +25,7 @@ internal sealed class ChargerReliability(Charger charger)
     private Derived? latest;
     private bool isStable;
 
-    public ReliabilityState State => charger.State.Reliability ??= new ReliabilityState { Heartbeat = new Cadence() };
+    public ReliabilityState State => charger.State.Reliability;
 
     public ChargerContacts Contacts => new(charger, this);
 
@@ -35,11 +35,14 @@ internal sealed class ChargerReliability(Charger charger)
     public long DueMs => State.FirstMs == 0 ? DueTimes.Never
         : Math.Min(Math.Min(Contacts.DueMs, OrNever(State.DayEndMs)), Math.Min(OrNever(State.StableDueMs), OrNever(State.IdsDueMs)));
 
-    /// <summary>Must precede each change of the events or silences.</summary>
-    public void BeginChange()
+    /// <summary>Returns the state for a change that affects neither the events nor the silences.</summary>
+    public ReliabilityState Edit() => charger.State.Edit(State);
+
+    /// <summary>Returns the state for a change of the events or silences.</summary>
+    public ReliabilityState BeginChange()
     {
         before ??= latest ?? Derive();
-        charger.IsChanged = true;
+        return Edit();
     }
 
     public void TimePassed(long nowMs)
@@ -67,8 +70,7 @@ internal sealed class ChargerReliability(Charger charger)
         State.AsOfMs = recordMs;
         if (OrNever(State.StableDueMs) <= recordMs) (State.StableDueMs, isStable) = (0, true);
         if (OrNever(State.IdsDueMs) > presentMs) return;
-        BeginChange();
-        State.IdsClockMs = presentMs;
+        BeginChange().IdsClockMs = presentMs;
     }
 
     /// <summary>Sends the changes to the station. It must be called before the charger's state is saved.</summary>
@@ -77,8 +79,7 @@ internal sealed class ChargerReliability(Charger charger)
         var isNewDay = State.AsOfMs >= State.DayEndMs || State.AsOfMs < State.DayEndMs - DayMs - 2 * HourMs;
         var gunCount = Math.Min(charger.State.Guns.Count, GunsMax);
         if (State.FirstMs == 0 || (before is null && !isNewDay && !isStable && gunCount == State.GunCount)) return;
-        BeginChange();
-        State.GunCount = gunCount;
+        BeginChange().GunCount = gunCount;
         State.Sequence = Math.Max(State.Sequence + 1, State.LastMs);
         var (old, after) = (before!, Derive());
         var origin = cause with { Source = new SourcePartition(State.Source, cause.Source.Incarnation, State.Partition) };

@@ -86,7 +86,7 @@ internal readonly struct ChargerStatuses(Charger charger)
 
     private (string Status, long TimeMs) StatusOfEvse(string gun, string connector, string status, long timeMs)
     {
-        Set(charger.State.Connectors, new FaultState { Gun = gun, Component = connector, Code = status, TimeMs = timeMs });
+        FaultTable.Set(charger.State.Connectors.Edit(), new FaultState { Gun = gun, Component = connector, Code = status, TimeMs = timeMs });
         var all = charger.State.Connectors.Where(known => known.Gun == gun).ToList();
         return all.Count < 2 ? (status, timeMs) : (all.MaxBy(known => Array.IndexOf(Precedence, known.Code))!.Code, all.Max(known => known.TimeMs));
     }
@@ -103,12 +103,6 @@ internal readonly struct ChargerStatuses(Charger charger)
                 charger.Add(gun, new GunPoint { Kind = PointKind.Error, TimeMs = fault.TimeMs, ErrorCode = fault.Code });
         }
 
-        return Set(charger.State.Faults, fault) || isFirst;
-    }
-
-    private bool Set(IList<FaultState> entries, FaultState update)
-    {
-        charger.IsChanged = true;
-        return FaultTable.Set(entries, update);
+        return FaultTable.Set(charger.State.Faults.Edit(), fault) || isFirst;
     }
 }

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Core.Charging.Chargers;
 /// The recent transactions of one charger. It links a transaction's id to its gun and to its start, whichever of the messages arrives first.
 /// In OCPP 1.6, only the result of <c>StartTransaction</c> has the id, and <c>StopTransaction</c> has no connector.
 /// </summary>
-internal readonly struct ChargerTransactions(ChargerState state)
+internal readonly struct ChargerTransactions(TrackedState state)
 {
     private const int TransactionsMax = 1_000, EarlyResultsMax = 200, MessageIdsMax = 8;
     private const long OpenMaxMs = 30 * 24 * 3_600_000L;
@@ -54,12 +54,11 @@ internal readonly struct ChargerTransactions(ChargerState state)
         (named.HasStopMs ? timeMs > named.StopMs : !named.HasStartMs) && StartBefore(named.Gun, timeMs) is { } later && later.StartMs > BeginOf(named)
         && !(later.HasStopMs && later.StopMs < timeMs);
 
-    /// <summary>Notes a CALLERROR. Returns true if it answers a start that has no id.</summary>
-    public bool Refuse(string messageId)
+    /// <summary>Notes a CALLERROR, which may answer a start that has no id.</summary>
+    public void Refuse(string messageId)
     {
-        if (state.Transactions.LastOrDefault(known => known.Id.Length == 0 && known.MessageIds.Contains(messageId)) is not { } started) return false;
-        started.IsRefused = true;
-        return true;
+        if (state.Transactions.LastOrDefault(known => known.Id.Length == 0 && known.MessageIds.Contains(messageId)) is { } started)
+            state.Edit(started).IsRefused = true;
     }
 
     /// <summary>Adds a transaction that is known only by its id and gun so far.</summary>
@@ -74,7 +73,7 @@ internal readonly struct ChargerTransactions(ChargerState state)
     public TransactionState Start(string gun, long timeMs, string messageId)
     {
         var started = state.Transactions.LastOrDefault(known => known.Gun == gun && known.HasStartMs && known.StartMs == timeMs) ?? Add("", gun, timeMs);
-        started.StartMs = timeMs;
+        state.Edit(started).StartMs = timeMs;
         if (messageId.Length > 0 && !started.MessageIds.Contains(messageId) && started.MessageIds.Count < MessageIdsMax) started.MessageIds.Add(messageId);
         return started;
     }
@@ -115,7 +114,7 @@ internal readonly struct ChargerTransactions(ChargerState state)
             started.MergeFrom(partial);
         }
 
-        started.Id = id;
+        state.Edit(started).Id = id;
     }
 
     /// <summary>Returns the last start on a gun before the given time.</summary>

@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
-using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
@@ -31,9 +30,9 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         }
     }
 
-    public override long FinalUntilMs => State.Reliability?.FloorMs ?? 0;
+    public override long FinalUntilMs => State.FinalUntilMs;
 
-    private ChargerState State => charger.State;
+    private TrackedState State => charger.State;
     private OcppItems Items => charger.Items;
     private OcppMessage Message => charger.Message;
 
@@ -73,7 +72,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         if (State.Unsynchronized is [.., var last] && last.GuessMs <= nowMs) Synchronize();
         foreach (var held in State.Held.Where(held => DueOf(held) <= nowMs).OrderBy(held => held.TimeMs).ToList())
             Resolve(held, isFinal: held.HeldMs + HoldMs <= nowMs);
-        charger.IsChanged |= charger.Timelines.Expire(nowMs, long.MinValue, long.MinValue);
+        State.ExpireWaits(nowMs, long.MinValue, long.MinValue);
         charger.Reliability?.TimePassed(nowMs);
         Finish();
     }
@@ -84,27 +83,21 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         if (!stored.Transactions.All(ChargerUpgrade.IsReconciled)) ChargerUpgrade.Adopt(stored);
         // Events that ended when the views were removed would look like a silence if the views were added again.
         if (charger.Reliability is null) stored.Reliability = null;
-        charger.State = stored;
+        charger.State = new TrackedState(stored, charger);
     }
 
-    public override void LimitTimers(long nowMs)
-    {
-        foreach (var held in State.Held.Concat(State.Unsynchronized))
-            (held.HeldMs, held.GuessMs) = (Math.Min(held.HeldMs, nowMs), Math.Min(held.GuessMs, nowMs + Charger.ResultWaitMs));
-        foreach (var wait in State.Segments.SelectMany(segment => new[] { segment.SessionWait, segment.WarningWait }))
-            wait?.SinceMs = Math.Min(wait.SinceMs, nowMs);
-    }
+    public override void LimitTimers(long nowMs) => State.LimitTimers(nowMs);
 
-    public override byte[] Save() => new WindowState { Charger = State }.ToByteArray();
+    public override byte[] Save() => State.Save();
 
     private long DueOf(HeldItem held) => Math.Min(held.HeldMs + HoldMs, held.GuessMs == 0 ? long.MaxValue : held.GuessMs);
 
     private void Finish()
     {
-        if (!charger.IsChanged) return;
+        if (!State.IsChanged) return;
         charger.Reliability?.Commit(charger.Origin);
-        State.LastRecord = charger.Timelines.DueMs == DueTimes.Never ? null : charger.Origin.Hold("", [], 0);
-        (IsDirty, charger.IsChanged) = (true, false);
+        State.EndChange(charger.Origin);
+        IsDirty = true;
     }
 
     private void RejectValue(string problem, ReadOnlyMemory<byte> item, in ItemOrigin origin) => charger.Output.Reject(
@@ -114,8 +107,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     {
         var calls = Message.Action == OcppAction.Result || charger.HasResults ? Charger.ResultSeen
             : Math.Min(State.CallsWithoutResult + 1, CallsToAssumeNoResults);
-        charger.IsChanged |= calls != State.CallsWithoutResult;
-        State.CallsWithoutResult = calls;
+        if (calls != State.CallsWithoutResult) State.CallsWithoutResult = calls;
     }
 
     // The message that reveals a wrong clock may be the oldest of a queue. The newest message of that queue gives the offset for all of them.
@@ -132,7 +124,6 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         for (var index = 0; index < waiting.Count && changeMs is < 0 and > -ChargerClock.QueueMaxMs; index++)
             if (waiting[index].ClockOffsetMs + changeMs == added.ClockOffsetMs) waiting[index].ClockOffsetMs += changeMs;
         waiting.Add(added);
-        charger.IsChanged = true;
         if (waiting.Count == HeldMax) Synchronize();
         return true;
     }
@@ -140,8 +131,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     private void Synchronize()
     {
         var waiting = State.Unsynchronized.ToList();
-        State.Unsynchronized.Clear();
-        charger.IsChanged = true;
+        State.Unsynchronized.Edit().Clear();
         foreach (var held in waiting)
         {
             Reload(held);
@@ -162,7 +152,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
             || (Message.IsMetering && Message.Gun != 0) || (Items.HasAttempts && (Message.PresentsId || Message.RejectsId));
         if (problem is not null) RejectValue(problem, frame, origin);
         if (!isProcessed) Hold(frame, offsetMs);
-        else if (State.Held.Count > 0 && charger.IsChanged) RetryHeld();
+        else if (State.Held.Count > 0 && State.IsChanged) RetryHeld();
         charger.Origin = origin;
         return isUsed;
     }
@@ -171,7 +161,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     private bool TryProcess(bool mayGuess)
     {
         var isProcessed = TryDispatch(mayGuess);
-        if (charger.IsChanged) charger.Timelines.Commit();
+        if (State.IsChanged) charger.Timelines.Commit();
         return isProcessed;
     }
 
@@ -191,7 +181,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
                 metering.Result();
                 break;
             case OcppAction.Error:
-                charger.IsChanged |= charger.Transactions.Refuse(Message.MessageId);
+                charger.Transactions.Refuse(Message.MessageId);
                 break;
             case OcppAction.StatusNotification:
                 new ChargerStatuses(charger).StatusNotification();
@@ -206,7 +196,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         return true;
     }
 
-    // A charger that sends anything is alive, so its guns without a transaction draw 0 kW. Reporting a slot again after a restart is harmless.
+    // A charger that sends anything is alive, so its guns without a transaction draw 0 kW.
     private void ReportIdleGuns()
     {
         var recordMs = charger.Origin.TimestampMs;
@@ -227,7 +217,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         if (State.Held.Any(held => held.Item.Span.SequenceEqual(frame.Span))) return;
         var added = charger.Origin.Hold(Topic.Views[0].Name, frame.Span, charger.NowMs);
         (added.Transaction, added.IsStop) = (Message.TransactionId.ToString(), Message.Action == OcppAction.StopTransaction);
-        (added.ClockOffsetMs, added.TimeMs, charger.IsChanged) = (offsetMs, charger.TimeMs, true);
+        added.ClockOffsetMs = offsetMs;
+        added.TimeMs = charger.TimeMs;
         added.GuessMs = added.IsStop ? GuessMsOf(added) : charger.NowMs + Charger.ResultWaitMs;
         State.Held.Add(added);
         if (State.Held.Count > HeldMax) Resolve(State.Held[0], isFinal: true);
@@ -242,7 +233,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         var (id, isStart) = (Message.TransactionId.ToString(), Message.Action == OcppAction.StartTransaction);
         foreach (var held in State.Held.Where(held => isStart || held.Transaction == id).OrderBy(held => held.TimeMs).ToList())
         {
-            if (isStart && held is { IsStop: true, GuessMs: 0 }) held.GuessMs = GuessMsOf(held);
+            if (isStart && held is { IsStop: true, GuessMs: 0 }) State.Edit(held).GuessMs = GuessMsOf(held);
             if (charger.Transactions.Find(held.Transaction, 0) is null) continue;
             Reload(held);
             if (TryProcess(mayGuess: false)) State.Held.Remove(held);
@@ -260,8 +251,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
             Message.ShiftTimes(offsetMs, origin.TimestampMs);
         }
 
-        charger.IsChanged |= charger.Timelines.Expire(long.MinValue, origin.TimestampMs, beforeMs);
-        if (!charger.IsChanged) return;
+        State.ExpireWaits(long.MinValue, origin.TimestampMs, beforeMs);
+        if (!State.IsChanged) return;
         charger.Timelines.Trim(State.NewestHourMs - Topic.LatenessMs);
         charger.Transactions.Trim(Topic.LatenessMs);
     }
@@ -278,7 +269,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
 
     private void Resolve(HeldItem held, bool isFinal)
     {
-        (held.GuessMs, charger.IsChanged) = (0, true);
+        State.Edit(held).GuessMs = 0;
         Reload(held);
         if (IsOfConnectorZero) charger.Learn(ChargerTraits.MetersOnConnectorZero);
         var isProcessed = TryProcess(mayGuess: true);
