@@ -30,7 +30,6 @@ internal static class FragmentJson
     internal static InputFragment NestUnder(this InputFragment fragment, string? name)
     {
         if (name is null) return fragment;
-        if (fragment is GridFragment grid) return new NestedGridFragment(name, grid);
         var nested = new JsonFragment([name], [fragment.ToJsonObject()]);
         return fragment.FilledPeriods is { } filled ? new FilledFragment(nested, filled, fragment.FindMeasured) : nested;
     }

@@ -4,7 +4,7 @@ using System.Text.Json;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 
-namespace Analytics.Actors.Core.Windows.Values;
+namespace Analytics.Actors.Core.Windows.Validation;
 
 /// <summary>
 /// The numbered positions of a tariff item (<c>feeNo1</c>, <c>feeNo2</c>, ...). They divide the day into equal parts, so the number of positions
