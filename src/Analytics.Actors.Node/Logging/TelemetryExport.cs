@@ -25,9 +25,6 @@ internal sealed class TelemetryExport : IDisposable
     private const string Grpc = "grpc", Http = "http/protobuf";
     private const string TraceSignal = "TRACES", MetricSignal = "METRICS", LogSignal = "LOGS";
 
-    // An unresponsive collector must not delay the shutdown.
-    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(3);
-
     private readonly OpenTelemetrySdk sdk;
     private readonly FailureListener failures;
 
@@ -74,10 +71,13 @@ internal sealed class TelemetryExport : IDisposable
         return endpoints.Count == 0 ? null : new TelemetryExport(options, endpoints, variables, logging);
     }
 
+    /// <summary>How long <see cref="Dispose"/> waits. An unresponsive collector must not delay the shutdown.</summary>
+    public TimeSpan FlushLimit { get; set; } = TimeSpan.FromSeconds(3);
+
     /// <summary>Flushes the remaining data and stops the export.</summary>
     public void Dispose()
     {
-        Task.Run(sdk.Dispose).Wait(EndLimit);
+        Task.Run(sdk.Dispose).Wait(FlushLimit);
         failures.Dispose();
     }
 

@@ -32,7 +32,7 @@ public sealed class TelemetryExportTests : IDisposable
         };
         using var logging = LoggerFactory.Create(builder => builder.AddProvider(log));
         // The export starts before the node, as in the program. It stops while the node still has metrics to report.
-        using var telemetry = TelemetryExport.Begin(options, logging);
+        using var telemetry = Begin(options, logging);
         await using var node = new LiveNode(options, pipeline, new TestModule("m", (_, _) => ModuleResult.Write(writer => writer.WriteNumber("done", 1))));
         await node.StartAsync();
         await node.WaitReadyAsync();
@@ -41,7 +41,7 @@ public sealed class TelemetryExportTests : IDisposable
         await platform.ReadAsync("MODULE-OUTPUT-M", 1);
         logging.CreateLogger("Test").LogInformation("a line for {Somebody}", "the collector");
         var families = (await node.ScrapeAsync()).Families.Where(family => family.Value.Samples.Count > 0).Select(family => family.Key).ToList();
-        telemetry!.Dispose();
+        telemetry.Dispose();
 
         foreach (var name in new[] { "process METERS", "call m", "send MODULE-OUTPUT-M", "service.instance.id", "node-1" })
             collector.Has("/v1/traces", name).ShouldBeTrue(name);
@@ -57,7 +57,7 @@ public sealed class TelemetryExportTests : IDisposable
         using var logging = LoggerFactory.Create(builder => builder.AddProvider(log));
         var options = LiveNode.Options("127.0.0.1:9", folder);
         var variables = new Dictionary<string, string> { ["OTEL_EXPORTER_OTLP_LOGS_ENDPOINT"] = new Uri(collector.Endpoint, "/v1/logs").AbsoluteUri };
-        using (TelemetryExport.Begin(options, logging, variables)) logging.CreateLogger("Test").LogInformation("a line for the collector");
+        using (Begin(options, logging, variables)) logging.CreateLogger("Test").LogInformation("a line for the collector");
         collector.Has("/v1/logs", "a line for the collector").ShouldBeTrue();
 
         variables["OTEL_LOGS_EXPORTER"] = "none";
@@ -70,9 +70,17 @@ public sealed class TelemetryExportTests : IDisposable
         Uri gone;
         await using (var collector = await Collector.StartAsync()) gone = collector.Endpoint;
         using var logging = LoggerFactory.Create(builder => builder.AddProvider(log));
-        using (TelemetryExport.Begin(LiveNode.Options("127.0.0.1:9", folder) with { Telemetry = new TelemetryOptions { Endpoint = gone } }, logging))
+        using (Begin(LiveNode.Options("127.0.0.1:9", folder) with { Telemetry = new TelemetryOptions { Endpoint = gone } }, logging))
             logging.CreateLogger("Test").LogInformation("nobody hears this");
         log.All.Where(line => line.StartsWith("TelemetryNotSent", StringComparison.Ordinal)).ShouldHaveSingleItem().ShouldContain(gone.ToString());
+    }
+
+    // These tests read what the last flush has sent, and a busy machine needs longer for it than a node would wait.
+    private static TelemetryExport Begin(NodeOptions options, ILoggerFactory logging, Dictionary<string, string>? variables = null)
+    {
+        var export = TelemetryExport.Begin(options, logging, variables).ShouldNotBeNull();
+        export.FlushLimit = TimeSpan.FromMinutes(3);
+        return export;
     }
 
     /// <summary>Receives OTLP over HTTP. Protobuf stores strings verbatim, so tests can search the raw bytes.</summary>
