@@ -2,7 +2,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Texts;
 
-namespace Analytics.Actors.Node.Hosting.Diagnostics;
+namespace Analytics.Actors.Node.Http.Fleet;
 
 /// <summary>Words the health warning about an OCPP source whose chargers are all silent.</summary>
 internal static class SourceSilences

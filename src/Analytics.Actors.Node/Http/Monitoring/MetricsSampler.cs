@@ -17,7 +17,7 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
     private readonly NodeMetrics metrics = node.Observer.Metrics;
     private readonly SemaphoreSlim sampling = new(1);
     private readonly Dictionary<string, long> applied = new(StringComparer.Ordinal);
-    private readonly FleetReader fleet = new(node.Stored, TimeProvider.System, pauseFactor: 200, maxAge: TimeSpan.FromMinutes(1));
+    private readonly GunSampler guns = new(node);
     private HashSet<ShardId> owned = [];
     private HashSet<TopicPartition> lagging = [];
 
@@ -28,7 +28,7 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
         {
             using var ending = new CancellationTokenSource(limit);
             await SampleShardsAsync(shards, ending.Token).ConfigureAwait(false);
-            await Task.WhenAll(SampleLagsAsync(ending.Token), SampleGunsAsync(ending.Token)).ConfigureAwait(false);
+            await Task.WhenAll(SampleLagsAsync(ending.Token), guns.SampleAsync(owned, ending.Token)).ConfigureAwait(false);
         }
         catch (StoreUnavailableException)
         {
@@ -76,28 +76,6 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
             metrics.Stations(id, stations);
             foreach (var topic in node.Pipeline.Topics.Keys) metrics.WindowCache(id, topic, bytes.GetValueOrDefault(topic));
         }
-    }
-
-    private async Task SampleGunsAsync(CancellationToken ending)
-    {
-        List<SourceViews> views = [.. ReliabilityViews.Of(node.Pipeline).Where(source => source.Availability is not null)
-            .Select(source => source with { Attempts = null })];
-        List<ShardId> shards = [.. owned.OrderBy(shard => shard.Value)];
-        if (views.Count == 0)
-        {
-            shards.ForEach(metrics.Guns.Remove);
-            return;
-        }
-
-        // A read can outlast the scrape that started it. Its result then stands until the next read completes.
-        if (fleet.LastCompleted is { } earlier && earlier.Views.SequenceEqual(views)) PublishGuns(earlier);
-        PublishGuns(await fleet.ReadAsync(views, shards).WaitAsync(ending).ConfigureAwait(false));
-    }
-
-    private void PublishGuns(FleetSnapshot snapshot)
-    {
-        var stations = snapshot.Stations.ToLookup(station => station.Shard);
-        foreach (var shard in snapshot.Shards.Where(owned.Contains)) metrics.Guns.Set(shard, FleetJson.CountByState(stations[shard.Value]));
     }
 
     private async Task SampleLagsAsync(CancellationToken ending)

@@ -9,6 +9,7 @@ using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Texts;

@@ -240,18 +240,7 @@ internal sealed class StationDiagnosis
     }
 
     private IEnumerable<Finding> OfGuns() =>
-        from timeline in ReliabilityViews.Of(pipeline).SelectMany(views => station.GunsOf(views.Availability).Timelines)
-        group timeline by (timeline.Charger, timeline.Gun) into same
-        let gun = same.MaxBy(timeline => FleetGun.RecencyOf(timeline.Intervals))!
-        let current = gun.Intervals[^1]
-        where current.State.IsDown()
-        let downMs = FleetGun.DownSince(gun.Intervals)!.Value
-        group gun.Gun by (current.State, current.StartMs, DownMs: downMs, Codes: string.Join(", ", current.ErrorCodes)) into alike
-        let guns = alike.Count() == 1 ? $"Gun {alike.First()} has" : $"Guns {ProblemGroups.Listed([.. alike])} have"
-        let outage = alike.Key.DownMs < alike.Key.StartMs ? $", in an outage that began at {RecordTimestamp.Format(alike.Key.DownMs)}" : ""
-        select new Finding(
-            $"{guns} been {ReliabilityJson.NameOf(alike.Key.State)} since {RecordTimestamp.Format(alike.Key.StartMs)}{outage}.",
-            alike.Key.Codes.Length > 0 ? $"Error codes: {alike.Key.Codes}" : "", "");
+        GunOutages.Describe(pipeline, station.GunsOf).Select(outage => new Finding(outage.What, outage.Detail, ""));
 
     // An old warning stays visible as a note, because the energy that it concerns is still in the views.
     private IEnumerable<Finding> OfCharger() =>
