@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Charging.Chargers;
-
 namespace Analytics.Actors.Samples;
 
 /// <summary>The settings of the module <see cref="Reliability"/>.</summary>

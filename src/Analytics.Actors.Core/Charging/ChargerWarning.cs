@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging.Chargers;
 
 namespace Analytics.Actors.Core.Charging;
 

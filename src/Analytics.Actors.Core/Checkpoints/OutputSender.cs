@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Windows.Values;
-
 namespace Analytics.Actors.Core.Checkpoints;
 
 /// <summary>How an outbox entry is produced: pipelined behind other in-flight entries, or alone after all earlier entries were acknowledged.</summary>

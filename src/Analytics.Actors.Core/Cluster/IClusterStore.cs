@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Windows.Values;
-
 namespace Analytics.Actors.Core.Cluster;
 
 /// <summary>

@@ -1,7 +1,5 @@
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Pipeline;
 

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Windows.Devices;
 
 namespace Analytics.Actors.Core.Pipeline;
 

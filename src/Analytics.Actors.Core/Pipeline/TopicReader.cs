@@ -2,7 +2,6 @@ using System.Text.Json;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Transforms;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Pipeline;
 

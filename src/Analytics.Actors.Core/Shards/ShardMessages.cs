@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Shards;
 

@@ -2,7 +2,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Shards;
 

@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Stations;
 

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Node.Membership;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Workers;
 

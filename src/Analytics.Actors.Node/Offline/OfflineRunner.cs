@@ -1,5 +1,4 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;

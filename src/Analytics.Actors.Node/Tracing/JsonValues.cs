@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Tracing;

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Node.Upgrade;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Analytics.Actors.Core.Charging.Chargers;
 
 namespace Analytics.Actors.Samples.Outages;
 

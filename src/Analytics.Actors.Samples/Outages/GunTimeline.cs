@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Charging.Chargers;
-
 namespace Analytics.Actors.Samples.Outages;
 
 /// <summary>The states of the view <c>availability</c>. <see cref="Up"/> replaces the two other working states on older days.</summary>

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Suggest;
 using Analytics.Actors.Tool.Suggest.Ocpp;

@@ -3,7 +3,6 @@ using System.CommandLine.Help;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Configuration;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Terminal;
 

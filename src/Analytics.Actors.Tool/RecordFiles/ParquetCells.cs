@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Node.Texts;
 using ParquetSharp;
 

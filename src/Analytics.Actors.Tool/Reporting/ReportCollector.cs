@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;

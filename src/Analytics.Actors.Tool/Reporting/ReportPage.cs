@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;

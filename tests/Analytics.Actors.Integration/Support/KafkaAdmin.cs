@@ -1,5 +1,4 @@
 using System.Globalization;
-using Analytics.Actors.Core.Windows.Values;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 

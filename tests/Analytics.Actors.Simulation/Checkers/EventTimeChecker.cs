@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Simulation;
 

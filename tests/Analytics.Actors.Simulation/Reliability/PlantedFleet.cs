@@ -1,5 +1,4 @@
 using System.Globalization;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
 using static System.FormattableString;
 

@@ -3,7 +3,6 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;

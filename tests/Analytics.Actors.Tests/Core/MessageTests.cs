@@ -1,7 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Windows.Values;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
 namespace Analytics.Actors.Tests.CoreRules;

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Windows.Values;
 using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
 namespace Analytics.Actors.Tests.CoreRules;

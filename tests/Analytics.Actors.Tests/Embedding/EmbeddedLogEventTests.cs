@@ -1,6 +1,5 @@
 using Akka.Event;
 using Akka.Hosting;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Tests.Kafka;
 using Microsoft.Extensions.DependencyInjection;

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Reflection;
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Http.Fleet;

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Tests.CommandLines;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Kafka;
 
 namespace Analytics.Actors.Tests.Kafka;

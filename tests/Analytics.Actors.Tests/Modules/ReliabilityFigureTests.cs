@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Samples;
 using static Analytics.Actors.Tests.Modules.ReliabilityCalls;
 

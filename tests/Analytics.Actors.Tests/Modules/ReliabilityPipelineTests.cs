@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Node.Testing;
 using Analytics.Actors.Tests.Configuration;
 using Analytics.Actors.Tests.Pipeline;

@@ -1,6 +1,5 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Analytics.Actors.Core.Charging;
 using static System.FormattableString;
 
 namespace Analytics.Actors.Tests.Ocpp;

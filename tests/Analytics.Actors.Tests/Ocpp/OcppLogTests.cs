@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Ocpp;

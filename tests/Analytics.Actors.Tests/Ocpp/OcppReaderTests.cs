@@ -1,5 +1,4 @@
 using System.Text;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Ocpp;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 

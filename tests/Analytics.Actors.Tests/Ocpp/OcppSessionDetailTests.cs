@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;
 
 namespace Analytics.Actors.Tests.Ocpp;

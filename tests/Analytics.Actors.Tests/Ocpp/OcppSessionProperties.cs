@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Workshop.Replay;
 using static System.FormattableString;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Tests.CommandLines;
 
 namespace Analytics.Actors.Tests.Ocpp;

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Samples;
 using Analytics.Actors.Tests.CoreRules;
 using Analytics.Actors.Tests.Modules;

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Tests.CoreRules;
 using static Analytics.Actors.Tests.Ocpp.OcppFrames;

@@ -1,6 +1,5 @@
 using System.Text;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Samples;

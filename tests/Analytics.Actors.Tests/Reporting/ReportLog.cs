@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Tests.CommandLines;
 
 namespace Analytics.Actors.Tests.Reporting;

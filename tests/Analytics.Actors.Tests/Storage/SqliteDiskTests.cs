@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Storage.Sqlite;
 
 namespace Analytics.Actors.Tests.Storage;

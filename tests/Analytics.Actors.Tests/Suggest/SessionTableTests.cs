@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.Suggest;

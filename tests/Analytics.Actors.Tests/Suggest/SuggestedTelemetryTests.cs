@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Suggest;

@@ -3,7 +3,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;
 using Analytics.Actors.Core.Windows.Shaping;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Tests.Windows;
 

@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Core.Windows.Validation;
-using Analytics.Actors.Core.Windows.Values;
 using FsCheck;
 using FsCheck.Fluent;
 

@@ -5,7 +5,6 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Samples;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 

@@ -1,6 +1,5 @@
 using Analytics.Actors.Core.Charging.Metering;
 using Analytics.Actors.Core.Charging.Ocpp;
-using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
 

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using Analytics.Actors.Core.Charging.Chargers;
 
 namespace Analytics.Actors.Core.Charging.Ocpp;
 

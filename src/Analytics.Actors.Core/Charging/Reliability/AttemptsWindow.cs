@@ -1,11 +1,9 @@
 using System.Globalization;
 using System.Text.Json;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
-using Analytics.Actors.Core.Windows.Values;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;

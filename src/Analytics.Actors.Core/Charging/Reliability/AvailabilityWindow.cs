@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging.Chargers;
-using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows;

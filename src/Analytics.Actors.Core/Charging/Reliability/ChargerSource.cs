@@ -6,7 +6,6 @@ using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Windows.Devices;
-using Analytics.Actors.Core.Windows.Values;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Charging.Reliability;

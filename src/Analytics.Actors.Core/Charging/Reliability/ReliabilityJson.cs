@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Core.Charging.Reliability;

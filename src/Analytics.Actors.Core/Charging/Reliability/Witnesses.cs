@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
 using static Analytics.Actors.Core.Times.Milliseconds;
 

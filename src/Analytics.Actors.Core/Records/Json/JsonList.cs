@@ -1,7 +1,6 @@
 using System.Numerics;
 using System.Runtime.Intrinsics;
 using System.Text.Json;
-using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Core.Records.Json;
 

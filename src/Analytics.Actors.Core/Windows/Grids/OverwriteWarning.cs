@@ -4,7 +4,6 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Validation;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Grids;
 

@@ -1,7 +1,6 @@
 using System.Text.Encodings.Web;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Json;
-using Analytics.Actors.Core.Windows.Grids;
 
 namespace Analytics.Actors.Core.Windows.Shaping;
 

@@ -3,7 +3,6 @@ using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Windows.Grids;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Core.Windows.Validation;
 

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Windows.Values;
 
 namespace Analytics.Actors.Node.Hosting.Loop;
 

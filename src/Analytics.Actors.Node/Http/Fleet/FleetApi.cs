@@ -4,7 +4,6 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Hosting.Diagnostics;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Access;
 using Analytics.Actors.Node.Http.Peers;

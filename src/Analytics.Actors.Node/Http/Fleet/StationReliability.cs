@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Reliability;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records.Timestamps;

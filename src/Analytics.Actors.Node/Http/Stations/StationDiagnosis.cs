@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging.Chargers;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Modules;

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Analytics.Actors.Core.Charging;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 

@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Charging;
-
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
 /// <summary>The protocol version that a simulated charger speaks.</summary>

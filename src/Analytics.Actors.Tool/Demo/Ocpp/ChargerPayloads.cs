@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 

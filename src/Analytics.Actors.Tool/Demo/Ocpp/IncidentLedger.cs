@@ -1,6 +1,4 @@
 using System.Globalization;
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Chargers;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 

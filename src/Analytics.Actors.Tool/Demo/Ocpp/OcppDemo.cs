@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;

@@ -1,4 +1,3 @@
-using Analytics.Actors.Core.Charging;
 using static System.FormattableString;
 using static Analytics.Actors.Core.Times.Milliseconds;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Tool.Demo.Fleet;
 using static Analytics.Actors.Core.Times.Milliseconds;
 

@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Charging;
-
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
 /// <summary>The event queue of the charger simulation. Actions with the same time run in the order in which they were scheduled.</summary>

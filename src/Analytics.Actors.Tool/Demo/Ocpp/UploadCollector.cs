@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Tool.Demo.Verification;
 

@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;

@@ -2,11 +2,9 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;

@@ -1,6 +1,4 @@
 using System.Text;
-using Analytics.Actors.Core.Charging.Ocpp;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;

@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Charging.Chargers;
-
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
 /// <summary>One OCPP-J frame of a log.</summary>

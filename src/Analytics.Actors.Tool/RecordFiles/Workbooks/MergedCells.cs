@@ -1,5 +1,3 @@
-using Analytics.Actors.Core.Windows.Values;
-
 namespace Analytics.Actors.Tool.RecordFiles.Workbooks;
 
 /// <summary>Repeats the value of a merged cell in the later rows of its range.</summary>

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
 using static Analytics.Actors.Tool.Suggest.Ocpp.OcppSuggestion;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;

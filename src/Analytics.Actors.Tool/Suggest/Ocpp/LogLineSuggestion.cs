@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Tool.RecordFiles.Logs;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;

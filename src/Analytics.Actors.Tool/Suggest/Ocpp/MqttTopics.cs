@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;
 

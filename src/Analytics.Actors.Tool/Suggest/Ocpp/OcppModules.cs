@@ -1,6 +1,3 @@
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Windows.Values;
-
 namespace Analytics.Actors.Tool.Suggest.Ocpp;
 
 /// <summary>The shipped modules that OCPP alone can feed. Their entries name no topic but the views.</summary>

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using Analytics.Actors.Core.Charging;
-using Analytics.Actors.Core.Charging.Ocpp;
 using static Analytics.Actors.Tool.Suggest.Ocpp.OcppSuggestion;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;

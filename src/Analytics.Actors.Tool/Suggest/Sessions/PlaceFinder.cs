@@ -1,5 +1,4 @@
 using Analytics.Actors.Core.Literals;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.RecordFiles;
 using static Analytics.Actors.Core.Times.Milliseconds;

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Core.Charging.Chargers;
 
 namespace Analytics.Actors.Tool.Suggest.Sessions;
 

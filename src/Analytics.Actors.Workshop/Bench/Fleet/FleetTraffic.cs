@@ -1,5 +1,4 @@
 using System.Text;
-using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Workshop.Bench.Workloads;
 using static System.FormattableString;

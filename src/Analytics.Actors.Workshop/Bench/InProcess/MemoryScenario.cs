@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
-using Analytics.Actors.Core.Windows.Values;
 using Analytics.Actors.Workshop.Bench.Workloads;
 
 namespace Analytics.Actors.Workshop.Bench.InProcess;
