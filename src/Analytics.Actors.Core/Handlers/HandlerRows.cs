@@ -43,7 +43,10 @@ internal sealed class HandlerRows(bool hasStore)
             calls.Add(call);
             if (!states.TryGetValue(key + AttemptsSuffix, out var bytes)) continue;
             var attempts = HandlerAttemptsState.Parser.ParseFrom(bytes);
-            (call.Trigger.Attempts, call.Trigger.Failures, call.HasAttemptsRow) = (attempts.Attempts, attempts.Failures, true);
+            call.Trigger.Attempts = attempts.Attempts;
+            call.Trigger.Failures = attempts.Failures;
+            call.Trigger.Crashes = attempts.Attempts - attempts.Failures;
+            call.HasAttemptsRow = true;
         }
 
         return calls;

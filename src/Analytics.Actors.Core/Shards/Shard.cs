@@ -212,9 +212,8 @@ internal sealed class Shard
     public bool IsDrained =>
         IsOutdated ? Outputs.Outbox.UnacknowledgedCount == 0 : Calls.RunningCount == 0 && Outputs.Outbox.OutputCount == 0 && !Outputs.IsWaiting;
 
-    // After a graceful release, the next owner forgets the crashes of pending calls and does not persist attempts. Do not record such a release
-    // while a pending call has crashed, or before crash recovery has scanned all pending calls.
-    private bool MayRelease => !Calls.IsWriteAhead || (stations.IsScanned && !Calls.HasCrashedCall);
+    // Until crash recovery has scanned all pending calls, do not record a graceful release: the next owner must keep persisting attempts.
+    private bool MayRelease => stations.IsScanned || !Calls.IsWriteAhead;
 
     /// <summary>See <see cref="ShardBacklog.FullnessOf"/>.</summary>
     public double FullnessOf(string topic, bool hasBacklog) => backlog.FullnessOf(topic, hasBacklog);

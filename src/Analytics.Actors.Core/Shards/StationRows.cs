@@ -169,9 +169,12 @@ internal static class StationRows
         station.Entry.SavedWakeMs = state.WakeMs > 0 ? state.WakeMs : null;
         foreach (var saved in state.Triggers.OrderBy(trigger => trigger.Id))
         {
+            // After a graceful release, an unfinished attempt was interrupted and does not count.
+            var crashes = station.Context.Calls.IsWriteAhead ? saved.Attempts - saved.Failures : saved.Crashes;
             var trigger = new Trigger(saved.Id, saved.Module)
             {
-                Attempts = station.Context.Calls.IsWriteAhead ? saved.Attempts : saved.Failures,
+                Attempts = saved.Failures + crashes,
+                Crashes = crashes,
                 Failures = saved.Failures,
                 Span = SpanOf(saved),
                 IsRequested = !saved.Unrequested,

@@ -12,7 +12,8 @@ namespace Analytics.Actors.Core.Stations;
 /// then starts only after the checkpoint that records its attempt has committed. Otherwise a module that kills the process would do so forever
 /// without being counted. This applies to new triggers until all timers are known and this many further checkpoints have committed. By then the shard
 /// has passed the crash point, or the next owner starts closer to it. For event-time windows it applies permanently, because each owner restarts
-/// their idle timeout. With 0, a call that had started counts as interrupted and not as an attempt.</param>
+/// their idle timeout. With 0, a call that had started counts as interrupted and not as an attempt, and only a call that has
+/// crashed before needs a write-ahead attempt.</param>
 internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoints = 0)
 {
     private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger, TopicLoad? Cause)> pending = [];
@@ -51,9 +52,6 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     public long? OldestPendingMs => pending.Values.Min(call => call.Owner.InputMsOf(call.Trigger));
 
     public int RunningCount => running.Count;
-
-    /// <summary>True if a process has crashed during an earlier attempt of a pending call.</summary>
-    public bool HasCrashedCall => pending.Values.Any(call => call.Trigger.Crashes > (running.Contains(IdOf(call.Trigger)) ? 1 : 0));
 
     /// <summary>True if a withheld call or the outcome of the isolated call waits for a checkpoint.</summary>
     public bool IsWaiting => withheld.Count > 0 || isolatedOutcome == IsolatedOutcome.Unsaved;
@@ -134,7 +132,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         var id = IdOf(trigger);
         running.Add(id);
         var call = new ModuleCall(id, module, input) { TraceParents = trigger.Traces.All };
-        if (trigger.Id < firstTrusted || (IsWriteAhead && trigger.Span is not null)) withheld.Add(call);
+        if (trigger.Id < firstTrusted || trigger.Crashes > 0 || (IsWriteAhead && trigger.Span is not null)) withheld.Add(call);
         else outputs.Calls.Add(call);
     }
 

@@ -59,8 +59,8 @@ internal sealed class Trigger(long id, string module)
     /// <summary>The number of attempts that returned an error.</summary>
     public int Failures { get; set; }
 
-    /// <summary>After recovery, the number of attempts during which the process crashed.</summary>
-    public int Crashes => Attempts - Failures;
+    /// <summary>The number of attempts during which the process of an earlier owner crashed.</summary>
+    public int Crashes { get; set; }
 
     /// <summary>True if the last attempt waits until no other call runs on the node.</summary>
     public bool AwaitsIsolation { get; set; }

@@ -280,6 +280,7 @@ public class TriggerTests
             node.Send(new StopRequested());
             node.Advance(6_000);
             node.Core.Phases.ShouldBeEmpty();
+            node.Checkpoints[^1].Release.ShouldBeTrue();
             node.Restart();
         }
 
