@@ -41,6 +41,9 @@ python3 -c 'import numpy' 2>/dev/null || /usr/bin/python3 -c 'import numpy' 2>/d
 [ "$tier" != full ] || require_venv
 [ "$tier" != full ] || [ -x /usr/sbin/pgbouncer ] || require_command pgbouncer pgbouncer
 
+# Background steps install further packages, and cannot ask for a password.
+[ "$tier" != full ] || [ "$(id -u)" -eq 0 ] || ! command -v sudo >/dev/null || sudo -n true 2>/dev/null || [ ! -t 0 ] || sudo -v
+
 # Each step leaves its output, its exit code and its test results in this folder. tests/summarize.py reads them.
 results=$(mktemp -d)
 trap 'for job in $(jobs -p); do kill -- "-$job" 2>/dev/null; done; rm -rf "$results"' EXIT
@@ -64,8 +67,9 @@ finish() {
 
 side_by_side() { # side_by_side BACKGROUND FOREGROUND: runs two functions, and prints the output of the first one afterwards
   # Job control gives the background function its own process group, so that an interrupted run can stop all its processes.
+  # That group cannot read the terminal, so sudo must not ask for a password in it.
   set -m
-  "$1" </dev/null >"$results/$1.output" 2>&1 &
+  SUDO_NO_PROMPT=1 "$1" </dev/null >"$results/$1.output" 2>&1 &
   local background=$!
   set +m
   "$2"

@@ -55,7 +55,7 @@ apt_install() {
   local log apt=(env DEBIAN_FRONTEND=noninteractive apt-get)
   if [ "$(id -u)" -ne 0 ]; then
     command -v sudo >/dev/null 2>&1 || fail_missing "$*. Run as root: apt-get install -y $*"
-    apt=(sudo "${apt[@]}")
+    apt=(sudo ${SUDO_NO_PROMPT:+--non-interactive} "${apt[@]}")
   fi
   if ! log=$("${apt[@]}" install -y --no-install-recommends "$@" 2>&1 </dev/null) \
     && ! log=$("${apt[@]}" update 2>&1 && "${apt[@]}" install -y --no-install-recommends "$@" 2>&1 </dev/null); then
