@@ -90,7 +90,7 @@ internal readonly struct ChargerTransactions(TrackedState state)
     public TransactionState? MatchResult(string messageId, string id)
     {
         // Chargers reuse message ids after a reboot.
-        var calls = state.Transactions.Where(known => known.MessageIds.Contains(messageId)).ToList();
+        var calls = state.Transactions.Edit().Where(known => known.MessageIds.Contains(messageId)).ToList();
         if (calls.Exists(call => call.Id == id || call.FormerId == id)) return null;
         if (state.EarlyResults.Any(early => early.Id == id && early.MessageIds[0] == messageId)) return null;
         var started = calls.FindLast(call => call.Id.Length == 0) ?? calls.FindLast(call => (call.MessageIds.Count > 1 || call.HasEarlyId) && !call.HasStopMs);
