@@ -64,10 +64,9 @@ public partial class LayerTests
     {
         var lines = File.ReadAllLines(Path.Combine(Repository.Root, "docs", "architecture.md"));
         var folders = Repository.Files("src", "*.cs").Select(file => Repository.Relative(file).Split('/')).Where(path => path.Length > 3)
-            .Select(path => (Project: path[1], Folder: path[2])).Distinct();
-        folders.Where(entry => !lines.Any(line => line.StartsWith("| [", StringComparison.Ordinal) && line.Contains($"](../src/{entry.Project})", StringComparison.Ordinal)
-                && Regex.IsMatch(line, $@"\b{entry.Folder}\b")))
-            .ShouldBeEmpty("name it in the row of its project in docs/architecture.md, after the folders that it uses");
+            .Select(path => $"{path[1].Split('.')[^1]}/{path[2]}").Distinct();
+        lines.Select(line => Regex.Match(line, @"^\| (\w+/\w+) \|").Groups[1].Value).Where(folder => folder.Length > 0)
+            .ShouldBe(folders, ignoreOrder: true, "give each folder one row in docs/architecture.md, after the folders that it uses");
     }
 
     [Fact]
