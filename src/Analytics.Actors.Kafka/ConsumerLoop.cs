@@ -165,7 +165,8 @@ internal sealed class ConsumerLoop
 
         while (true)
         {
-            var (from, epoch) = (reading.Next, reading.LeaderEpoch);
+            var from = reading.Next;
+            var epoch = reading.LeaderEpoch;
             if (messages.Read(ref index, end, reading) is not { } run) return;
             owner.OnRecords(reading, new Prefetched(PrefetchedKind.Records, from, epoch, reading.Next, run));
         }

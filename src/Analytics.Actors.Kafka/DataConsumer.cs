@@ -109,7 +109,9 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         KafkaClientOptions options, string group, IRecordSink sink, ClientLog? log = null, string role = "data", AclErrors? aclErrors = null,
         FetchMode mode = FetchMode.Eager, Action<long>? received = null)
     {
-        (this.sink, this.aclErrors, this.received) = (sink, aclErrors, received);
+        this.sink = sink;
+        this.aclErrors = aclErrors;
+        this.received = received;
         bytesMax = options.ConsumerQueueKilobytesMax * 1024L;
         logger = new ClientLogger(role, log);
         var configuration = mode == FetchMode.Paced ? options.ForPacedReader(role, group) : options.ForReader(role, group);
@@ -368,7 +370,8 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         if (end > reading.Next)
         {
             buffer.Add(reading, new Prefetched(PrefetchedKind.Skipped, reading.Next, reading.LeaderEpoch, end));
-            (reading.Next, reading.LeaderEpoch) = (end, null);
+            reading.Next = end;
+            reading.LeaderEpoch = null;
         }
 
         if (gate is not null) gate.Fetched(reading, NowMs);

@@ -42,7 +42,9 @@ internal sealed unsafe class FetchGate : IDisposable
     /// <param name="bytesMax">No partition gets a turn while the buffer holds this many bytes.</param>
     public FetchGate(IntPtr client, PrefetchBuffer buffer, long bytesMax)
     {
-        (this.client, this.buffer, this.bytesMax) = (client, buffer, bytesMax);
+        this.client = client;
+        this.buffer = buffer;
+        this.bytesMax = bytesMax;
         open = rd_kafka_queue_get_consumer(client);
         held = rd_kafka_queue_new(client);
         retired = rd_kafka_queue_new(client);
@@ -97,7 +99,8 @@ internal sealed unsafe class FetchGate : IDisposable
                 }
 
                 Forward(next, open);
-                (next.IsHeld, StarvedSinceMs) = (false, null);
+                next.IsHeld = false;
+                StarvedSinceMs = null;
                 if (next.Lag is not 0) turns[next] = nowMs;
             }
 

@@ -63,7 +63,8 @@ internal sealed unsafe class MessageBatch : IDisposable
         // A batch call waits until it has all requested messages, so wait for one message and then take the rest without waiting.
         var taken = rd_kafka_consume_batch_queue(source, (int)wait.TotalMilliseconds, messages, 1);
         if (taken == 1) taken += Math.Max(0, rd_kafka_consume_batch_queue(source, 0, messages + 1, MessagesMax - 1));
-        (count, Bytes) = ((int)Math.Max(0, taken), 0);
+        count = (int)Math.Max(0, taken);
+        Bytes = 0;
         for (var index = 0; index < count; index++)
         {
             if (messages[index]->Error == 0) Bytes += (long)messages[index]->ValueLength + (long)messages[index]->KeyLength;
@@ -106,7 +107,8 @@ internal sealed unsafe class MessageBatch : IDisposable
     /// <summary>Returns the index after the consecutive records that share a partition with the first one.</summary>
     public int RunEnd(int from)
     {
-        var (topic, partition) = (messages[from]->Topic, messages[from]->Partition);
+        var topic = messages[from]->Topic;
+        var partition = messages[from]->Partition;
         var to = from + 1;
         while (to < count && messages[to]->Error == 0 && messages[to]->Partition == partition && messages[to]->Topic == topic) to++;
         return to;
@@ -133,7 +135,8 @@ internal sealed unsafe class MessageBatch : IDisposable
         var next = reading.Next;
         // Skip records that were already delivered, or that were fetched before a seek.
         while (from < to && messages[from]->Offset < next) from++;
-        var (end, bytes) = (from, 0L);
+        var end = from;
+        var bytes = 0L;
         for (; end < to; end++)
         {
             var size = (long)messages[end]->ValueLength + (long)messages[end]->KeyLength;

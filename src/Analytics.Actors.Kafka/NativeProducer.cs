@@ -37,7 +37,8 @@ internal sealed unsafe class NativeProducer : IDisposable
     public NativeProducer(IReadOnlyDictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger, Action<ErrorCode, long, object> report)
     {
         KafkaNative.Initialize();
-        (this.logger, this.report) = (logger, report);
+        this.logger = logger;
+        this.report = report;
         client = new Client(configuration, logger, topics);
         tokens?.Attach(client, logger);
         queue = rd_kafka_queue_get_main(client.Pointer);
@@ -82,7 +83,8 @@ internal sealed unsafe class NativeProducer : IDisposable
                 var written = 0;
                 for (var index = 0; index < headers.Length; index++)
                 {
-                    var (name, content) = (headers[index].Name, headers[index].Value);
+                    var name = headers[index].Name;
+                    var content = headers[index].Value;
                     var begin = headerBytes + written;
                     written += Encoding.UTF8.GetBytes(name, text[written..]);
                     text[written++] = 0;

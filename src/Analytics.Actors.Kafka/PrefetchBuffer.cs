@@ -88,7 +88,12 @@ internal sealed class PrefetchBuffer
     /// <summary>Discards the items of a partition, and moves its fetch position back to the first undelivered record.</summary>
     public void Discard(AssignedPartition partition)
     {
-        if (partition.Buffered.TryPeek(out var first)) (partition.Next, partition.LeaderEpoch) = (first.From, first.FromEpoch);
+        if (partition.Buffered.TryPeek(out var first))
+        {
+            partition.Next = first.From;
+            partition.LeaderEpoch = first.FromEpoch;
+        }
+
         while (partition.Buffered.TryDequeue(out var item)) item.Run?.Release();
         Bytes -= partition.BufferedBytes;
         partition.BufferedBytes = 0;

@@ -41,7 +41,9 @@ internal sealed class AnalogDays
 
     private AnalogDays(double[] kw, Func<int, bool> isFree)
     {
-        (this.kw, this.isFree, known) = (kw, isFree, Array.FindAll(kw, value => !double.IsNaN(value)));
+        this.kw = kw;
+        this.isFree = isFree;
+        known = Array.FindAll(kw, value => !double.IsNaN(value));
         latest = kw.AsSpan().LastIndexOfAnyExcept(double.NaN) - kw.Length;
         scale = Average(known.Length, index => Math.Abs(known[index])) is > 0 and var level ? level : 1;
         idleShare = (double)known.AsSpan().Count(0.0) / known.Length;
@@ -63,7 +65,8 @@ internal sealed class AnalogDays
     {
         var startDistances = Distances(age => Math.Abs(At(latest - age * Day) - At(latest)));
         var eveDistances = Distances(age => Average(Day, hour => Math.Abs(At(hour - Day - age * Day) - At(hour - Day))));
-        var (neighbour, recent) = (Math.Exp(Neighbour + NeighbourIdle * idleShare), Math.Exp(Recent + RecentIdle * idleShare));
+        var neighbour = Math.Exp(Neighbour + NeighbourIdle * idleShare);
+        var recent = Math.Exp(Recent + RecentIdle * idleShare);
         var run = kw.Length - 1 - Array.FindLastIndex(kw, value => Math.Abs(value - At(latest)) > Tolerance * scale);
         var latestLogWeight = Latest + LatestIdle * idleShare + (At(latest) == 0 ? LatestZero : 0) + LatestLogRun * Math.Log(1 + run);
 
@@ -71,7 +74,8 @@ internal sealed class AnalogDays
         var samples = new WeightedSamples(3 * DaysMax + 1 + Day);
         for (var hour = 0; hour < Horizon; hour++)
         {
-            var (lead, isFreeDay) = (hour - latest, isFree(hour));
+            var lead = hour - latest;
+            var isFreeDay = isFree(hour);
             var perStartDistance = StartDistance + NearStartDistance * Math.Exp(-lead / NearHours);
             samples.Clear();
             for (var age = 1; age <= DaysMax && hour - age * Day + 1 >= -kw.Length; age++)
@@ -86,7 +90,9 @@ internal sealed class AnalogDays
 
             samples.Add(At(latest), Math.Exp(latestLogWeight + LatestLogLead * Math.Log(lead) + LatestLogError * LogPersistenceError(hour)));
             for (var past = -Day; past < 0; past++) samples.Add(At(past), recent);
-            (forecast.Low[hour], forecast.Median[hour], forecast.High[hour]) = (samples.Quantile(0.1), samples.Quantile(0.5), samples.Quantile(0.9));
+            forecast.Low[hour] = samples.Quantile(0.1);
+            forecast.Median[hour] = samples.Quantile(0.5);
+            forecast.High[hour] = samples.Quantile(0.9);
             forecast.Mean[hour] = samples.Mean;
         }
 
@@ -98,7 +104,8 @@ internal sealed class AnalogDays
     private double LogPersistenceError(int hour)
     {
         var mean = OverDays(hour, At);
-        var (persistence, spread) = (OverDays(hour, past => Math.Abs(At(past) - At(past - hour + latest))), OverDays(hour, past => Math.Abs(At(past) - mean)));
+        var persistence = OverDays(hour, past => Math.Abs(At(past) - At(past - hour + latest)));
+        var spread = OverDays(hour, past => Math.Abs(At(past) - mean));
         return Math.Log((persistence + Tolerance * scale) / (spread + Tolerance * scale)) is var error && double.IsFinite(error) ? error : 0;
     }
 
@@ -106,13 +113,18 @@ internal sealed class AnalogDays
     // hours, to an unbiased estimate: the mean of the last week, adjusted for the day type.
     private void CorrectEnergy(double[] mean)
     {
-        var (sameType, anyType) = (0.0, 0.0);
+        var sameType = 0.0;
+        var anyType = 0.0;
         for (var hour = 0; hour < Horizon; hour++)
         {
             var isFreeDay = isFree(hour);
             var any = OverDays(hour, past => Math.Abs(At(past)));
             var same = OverDays(hour, past => double.IsNaN(At(past)) || isFree(past) != isFreeDay ? double.NaN : Math.Abs(At(past)));
-            if (!double.IsNaN(any)) (sameType, anyType) = (sameType + (double.IsNaN(same) ? any : same), anyType + any);
+            if (!double.IsNaN(any))
+            {
+                sameType = sameType + (double.IsNaN(same) ? any : same);
+                anyType += any;
+            }
         }
 
         var energy = Horizon * Average(Math.Min(Week, known.Length), age => known[^(age + 1)]) * (anyType > 0 ? sameType / anyType : 1);
@@ -138,9 +150,17 @@ internal sealed class AnalogDays
     // Skips NaN, and returns NaN if no term remains.
     private static double Average(int count, Func<int, double> term)
     {
-        var (sum, terms) = (0.0, 0);
+        var sum = 0.0;
+        var terms = 0;
         for (var index = 0; index < count; index++)
-            if (term(index) is var value && !double.IsNaN(value)) (sum, terms) = (sum + value, terms + 1);
+        {
+            if (term(index) is var value && !double.IsNaN(value))
+            {
+                sum += value;
+                terms++;
+            }
+        }
+
         return sum / terms;
     }
 }

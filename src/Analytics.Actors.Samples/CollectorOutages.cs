@@ -32,7 +32,8 @@ internal static class CollectorOutages
             var logProbability = 0.0;
             for (var offset = 0; offset < Math.Min(length, Day); offset++)
             {
-                var (hour, inRun) = ((start + offset) % Day, (length - offset + Day - 1) / Day);
+                var hour = (start + offset) % Day;
+                var inRun = (length - offset + Day - 1) / Day;
                 logProbability += inRun * Math.Log((zeros[hour] - inRun + 0.5) / (known[hour] - inRun + 1));
             }
 

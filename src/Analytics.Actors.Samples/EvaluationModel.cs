@@ -78,7 +78,8 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
         // The view's time moves only with a change, so the current states last until the call.
         var toMs = Math.Min(view.ToUnixMs(last) + (long)(grid.PeriodHours * 3_600_000), Math.Max(view.AsOfMs, input.TimeMs));
         var windowFromMs = view.ToUnixMs(first);
-        var (occupiedMs, knownMs) = (0L, 0L);
+        var occupiedMs = 0L;
+        var knownMs = 0L;
         foreach (var gun in view.Guns)
         {
             // Older days do not distinguish available from occupied.
@@ -121,7 +122,8 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
         var found = new Equipment();
         foreach (var host in TolerantInput.Items(hosts))
         {
-            var (states, powers) = (TolerantInput.Field(host, "dcWorkStatus"), TolerantInput.Field(host, "dcPower"));
+            var states = TolerantInput.Field(host, "dcWorkStatus");
+            var powers = TolerantInput.Field(host, "dcPower");
             for (var module = 0; module < Math.Max(TolerantInput.Count(states), TolerantInput.Count(powers)); module++)
             {
                 var power = TolerantInput.Number(TolerantInput.Item(powers, module));
@@ -160,9 +162,12 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
         public static Load? Of(StationGrid? grid)
         {
             if (grid is null) return null;
-            var (known, sum, peak) = (0, 0.0, double.MinValue);
+            var known = 0;
+            var sum = 0.0;
+            var peak = double.MinValue;
             // Power can be negative, because cars can also discharge.
-            var (flow, largest) = (0.0, 0.0);
+            var flow = 0.0;
+            var largest = 0.0;
             foreach (var power in grid.AverageKw)
             {
                 if (double.IsNaN(power)) continue;

@@ -28,7 +28,10 @@ internal sealed record LiveGuns(int Free, int Occupied, int Down, int Unknown)
 
     private static LiveGuns? Count(IEnumerable<GunState> states)
     {
-        var (free, occupied, down, unknown) = (0, 0, 0, 0);
+        var free = 0;
+        var occupied = 0;
+        var down = 0;
+        var unknown = 0;
         foreach (var state in states)
         {
             if (state == GunState.Available) free++;

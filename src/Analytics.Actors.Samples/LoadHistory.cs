@@ -39,10 +39,13 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
         var storedHours = newestHour - stored.Newest + stored.Kw.Length;
         var count = Math.Min(HoursMax, Math.Max(Math.Max(storedHours, 1), firstLoad < 0 ? 0 : window.Length - firstLoad));
         var decay = Math.Exp(-Math.Max(0, newestHour - stored.Newest) / (double)HoursMax);
-        var (kw, delayed, total) = (new double[count], stored.DelayedKwh * decay, stored.TotalKwh * decay);
+        var kw = new double[count];
+        var delayed = stored.DelayedKwh * decay;
+        var total = stored.TotalKwh * decay;
         for (var age = 0; age < count; age++)
         {
-            var (now, before) = (age < window.Length ? window[^(age + 1)] : double.NaN, stored.At(newestHour - age));
+            var now = age < window.Length ? window[^(age + 1)] : double.NaN;
+            var before = stored.At(newestHour - age);
             kw[^(age + 1)] = double.IsNaN(now) ? before : now;
             var added = (float)now - (double.IsNaN(before) ? 0 : before);
             if (!double.IsFinite(added) || age >= Day) continue;
@@ -81,14 +84,19 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
     // Drivers follow the clock, so the rows before a daylight saving time change move by an hour. The hour that the clock skips is missing.
     private static double[] ByLocalHour(StationGrid grid, DateTime? newest)
     {
-        var (rows, length) = (grid.AverageKw, 0);
+        var rows = grid.AverageKw;
+        var length = 0;
         var hours = new double[HoursMax];
         Array.Fill(hours, double.NaN);
         for (var row = 0; row < rows.Length; row++)
         {
             var age = rows.Length - 1 - row;
             if (newest is { } time && HourOf(time) - HourOf(grid.Starts.Span[row]) is >= 0 and var local && Math.Abs(local - age) <= 1) age = (int)local;
-            if (age < HoursMax) (hours[^(age + 1)], length) = (rows[row], Math.Max(length, age + 1));
+            if (age < HoursMax)
+            {
+                hours[^(age + 1)] = rows[row];
+                length = Math.Max(length, age + 1);
+            }
         }
 
         return hours[^length..];

@@ -47,15 +47,25 @@ internal sealed class StationGrid
         if (PeriodHours == 1) return this;
         var periodSeconds = (int)Math.Round(PeriodHours * 3600);
         if (periodSeconds == 0 || 3600 % periodSeconds != 0) return null;
-        var (perHour, newest) = (3600 / periodSeconds, Starts.Span[^1]);
+        var perHour = 3600 / periodSeconds;
+        var newest = Starts.Span[^1];
         var end = Math.Max(0, AverageKw.Length - (((((newest.Minute * 60) + newest.Second) / periodSeconds) + 1) % perHour));
-        var (power, starts) = (new double[end / perHour], new DateTime[end / perHour]);
+        var power = new double[end / perHour];
+        var starts = new DateTime[end / perHour];
         for (var hour = 0; hour < power.Length; hour++)
         {
             var first = (end % perHour) + (hour * perHour);
-            var (sum, known) = (0.0, 0);
+            var sum = 0.0;
+            var known = 0;
             foreach (var value in AverageKw.AsSpan(first, perHour))
-                if (!double.IsNaN(value)) (sum, known) = (sum + value, known + 1);
+            {
+                if (!double.IsNaN(value))
+                {
+                    sum += value;
+                    known++;
+                }
+            }
+
             power[hour] = Known(sum / known);
             starts[hour] = Starts.Span[first].Date.AddHours(Starts.Span[first].Hour);
         }

@@ -34,7 +34,11 @@ internal sealed class Tariff
     private readonly double?[] electric;
     private readonly double?[] service;
 
-    private Tariff(int positions) => (electric, service) = (new double?[positions], new double?[positions]);
+    private Tariff(int positions)
+    {
+        electric = new double?[positions];
+        service = new double?[positions];
+    }
 
     private double PositionHours => 24.0 / electric.Length;
 

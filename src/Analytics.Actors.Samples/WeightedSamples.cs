@@ -11,14 +11,23 @@ internal sealed class WeightedSamples(int capacity)
     /// <summary>The weighted mean, or NaN without samples.</summary>
     public double Mean => sum / total;
 
-    public void Clear() => (count, total, sum) = (0, 0, 0);
+    public void Clear()
+    {
+        count = 0;
+        total = 0;
+        sum = 0;
+    }
 
     /// <summary>Adds a sample, unless its value is NaN.</summary>
     public void Add(double value, double weight)
     {
         if (double.IsNaN(value)) return;
-        (values[count], weights[count], isSorted) = (value, weight, false);
-        (count, total, sum) = (count + 1, total + weight, sum + weight * value);
+        values[count] = value;
+        weights[count] = weight;
+        isSorted = false;
+        count++;
+        total += weight;
+        sum = sum + weight * value;
     }
 
     /// <summary>Returns the lowest value up to which the samples have this share of the weight, or NaN without samples.</summary>

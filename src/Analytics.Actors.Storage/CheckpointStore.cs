@@ -40,7 +40,8 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         ArgumentException.ThrowIfNullOrEmpty(group);
         ArgumentOutOfRangeException.ThrowIfLessThan(shardCount, 1);
         var identity = await IdempotentAsync(WriteKind.Other, session => Schema.OpenAsync(session, group, shardCount), cancellation).ConfigureAwait(false);
-        (storeId, this.shardCount) = (identity.StoreId, shardCount);
+        storeId = identity.StoreId;
+        this.shardCount = shardCount;
         return identity with { Warning = Warning };
     }
 
@@ -151,7 +152,8 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     private async ValueTask<RecoveredShard> RecoverAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedGracefully)
     {
         if (ChangeLogs is null) return await ShardStateReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
-        var (decode, earlierNodes) = (ChangeLogRows.Query(session, shard), MembershipQueries.QueryNodesWithoutChangeLog(session));
+        var decode = ChangeLogRows.Query(session, shard);
+        var earlierNodes = MembershipQueries.QueryNodesWithoutChangeLog(session);
         var stored = await ShardStateReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
         var changes = decode();
         var recovered = changes.ApplyTo(stored);

@@ -79,7 +79,8 @@ internal static class OutboxRows
 
     private static int CountEarlier(ReadOnlySpan<OutboxEntry> entries)
     {
-        var (count, bytes) = (0, 0L);
+        var count = 0;
+        var bytes = 0L;
         while (count < Math.Min(EarlierMax, entries.Length - 1) && entries[count + 1].Sequence == entries[count].Sequence + 1
             && entries[count + 1].Destination == entries[count].Destination && (bytes += entries[count].Value.Length) <= EarlierBytesMax) count++;
         return count;

@@ -14,7 +14,8 @@ internal sealed class ShardRows(StoreSession session) : IShardRows
         var shards = session.Query("SELECT shard, epoch, checkpoint, released, rules, state FROM shard ORDER BY shard", row =>
             new StoredShard(row.Shard(0), new Epoch(row.Integer(1)), row.Integer(2), row.Boolean(3), row.Integer(4), row.Blob(5)));
         var store = session.Query("SELECT consumer_group, shard_count FROM store", row => (Group: row.Text(0), Count: (int)row.Integer(1)));
-        var (positions, dedupOffsets) = (ShardStateReader.QueryPositions(session), ShardStateReader.QueryDedupOffsets(session));
+        var positions = ShardStateReader.QueryPositions(session);
+        var dedupOffsets = ShardStateReader.QueryDedupOffsets(session);
         var waiting = session.Query("SELECT count(*) + coalesce(sum(earlier_count), 0) FROM outbox", row => row.Integer(0));
         var rules = session.Query("SELECT name, rule FROM routing_rule ORDER BY name", row => new RoutingRule(row.Text(0), row.Text(1)));
         Send();

@@ -9,9 +9,17 @@ internal readonly struct SqlValue
     private readonly object? reference;
     private readonly long number;
 
-    private SqlValue(Kind type, long number) => (Type, this.number) = (type, number);
+    private SqlValue(Kind type, long number)
+    {
+        Type = type;
+        this.number = number;
+    }
 
-    private SqlValue(Kind type, object? reference) => (Type, this.reference) = (type, reference);
+    private SqlValue(Kind type, object? reference)
+    {
+        Type = type;
+        this.reference = reference;
+    }
 
     internal enum Kind : byte
     {

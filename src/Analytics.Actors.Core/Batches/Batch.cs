@@ -236,7 +236,9 @@ internal sealed class Batch(PendingBatch opening, string module)
             : new Origin("", outputs.Shard, HandlerPartition, handlers.Add(configuration, this, value, traces, nowMs));
         if (sent is { } origin && returned is not null) outputs.Return(configuration.OutputTopic, origin, returned, nowMs);
         if (Revision > 1) outputs.Raise(new BatchRevised(outputs.Shard, Key.Module, Key.BatchId, Revision, results.Count, failed.Count));
-        (traces, IsReprocessed, PipelineVersion) = (default, false, null);
+        traces = default;
+        IsReprocessed = false;
+        PipelineVersion = null;
         DropUploaded();
         return results.Count;
     }
@@ -249,7 +251,9 @@ internal sealed class Batch(PendingBatch opening, string module)
             DeleteTail(rows);
             var state = Save(writer);
             rows.Add(new EntityState(EntityKind.Batch, Key.ToEntityKey(), state));
-            (headBytes, tailBytes, isReshaped) = (state.Length, 0, false);
+            headBytes = state.Length;
+            tailBytes = 0;
+            isReshaped = false;
         }
         else
         {
@@ -285,14 +289,25 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>Restores one stored row. Pass the base row first, then the delta rows in order.</summary>
     internal void Restore(BatchState state, int bytes, bool isTail)
     {
-        if (isTail) (tailRows, tailBytes) = (tailRows + 1, tailBytes + bytes + TailRowBytes);
-        else headBytes = bytes;
+        if (isTail)
+        {
+            tailRows++;
+            tailBytes = tailBytes + bytes + TailRowBytes;
+        }
+        else
+        {
+            headBytes = bytes;
+        }
+
         foreach (var saved in state.Outcomes)
         {
             var member = members.Of(saved.Station);
             Count(member, 0, (saved.OutcomeCount == 0 ? 1 : saved.OutcomeCount) - member.Reported);
-            (member.Outcome, member.Result, member.Reason, member.IsUploaded, member.IsKept) =
-                ((Outcome)saved.Outcome, saved.Result, saved.Reason, saved.Uploaded, saved.Kept);
+            member.Outcome = (Outcome)saved.Outcome;
+            member.Result = saved.Result;
+            member.Reason = saved.Reason;
+            member.IsUploaded = saved.Uploaded;
+            member.IsKept = saved.Kept;
             member.Version = saved.HasVersion ? saved.Version : state.Version;
             member.ForecastStartMs = saved.HasForecastStartMs ? saved.ForecastStartMs : null;
         }
@@ -361,7 +376,8 @@ internal sealed class Batch(PendingBatch opening, string module)
 
     private void Count(BatchMember member, int announced, int reported)
     {
-        var (wasUnsettled, wasWaiting) = (member.Announced != member.Reported, member.Announced > member.Reported);
+        var wasUnsettled = member.Announced != member.Reported;
+        var wasWaiting = member.Announced > member.Reported;
         if (headBytes > 0) (changed ??= []).Add(member);
         member.Announced += announced;
         member.Reported += reported;

@@ -16,7 +16,12 @@ internal struct BatchMembers
     public BatchMember Of(string station)
     {
         if (Find(station) is { } known) return known;
-        if (only is not null) (several, only) = (new(StringComparer.Ordinal) { [only.Station] = only }, null);
+        if (only is not null)
+        {
+            several = new(StringComparer.Ordinal) { [only.Station] = only };
+            only = null;
+        }
+
         return several is null ? only = new BatchMember(station) : several[station] = new BatchMember(station);
     }
 

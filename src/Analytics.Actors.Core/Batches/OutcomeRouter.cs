@@ -37,9 +37,15 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
             result = default;
         }
 
-        (message.Module, message.BatchId, message.Station, message.Outcome, message.Reason) = (module, pending.BatchId, station, outcome, reason);
-        (message.Topic, message.Incarnation, message.Partition, message.Offset) =
-            (pending.Source.Topic, pending.Source.Incarnation, pending.Source.Partition, pending.Offset);
+        message.Module = module;
+        message.BatchId = pending.BatchId;
+        message.Station = station;
+        message.Outcome = outcome;
+        message.Reason = reason;
+        message.Topic = pending.Source.Topic;
+        message.Incarnation = pending.Source.Incarnation;
+        message.Partition = pending.Source.Partition;
+        message.Offset = pending.Offset;
         message.Result = result.IsEmpty ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(result);
         message.Attempt = attempt;
         message.TookMs = call?.TookMs ?? 0;

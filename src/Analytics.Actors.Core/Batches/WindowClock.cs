@@ -21,7 +21,11 @@ internal sealed class WindowClock(string module, string topic)
     /// Limits event time to the wall clock. Otherwise one producer with a fast clock would close the windows of all other producers and expire future
     /// windows.
     /// </summary>
-    public void Bound(long nowMs) => (HighestMs, ForgottenMs) = (Math.Min(HighestMs, nowMs), Math.Min(ForgottenMs, nowMs));
+    public void Bound(long nowMs)
+    {
+        HighestMs = Math.Min(HighestMs, nowMs);
+        ForgottenMs = Math.Min(ForgottenMs, nowMs);
+    }
 
     /// <summary>The open windows, in the order in which they were opened.</summary>
     public List<Batch> Open { get; } = [];

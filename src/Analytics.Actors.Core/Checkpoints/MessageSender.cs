@@ -37,7 +37,9 @@ internal sealed class MessageSender
         while (count < channel.Waiting.Count && channel.Waiting[count].Sequence <= upToSequence) count++;
         if (count == 0) return;
         channel.Waiting.RemoveRange(0, count);
-        (channel.InFlight, channel.RepeatMs, channel.PauseMs) = (Math.Max(0, channel.InFlight - count), null, ResendFirstMs);
+        channel.InFlight = Math.Max(0, channel.InFlight - count);
+        channel.RepeatMs = null;
+        channel.PauseMs = ResendFirstMs;
         if (channel.Waiting.Count > 0) Touch(channel);
         else channels.Remove(name);
     }
@@ -48,7 +50,8 @@ internal sealed class MessageSender
         foreach (var channel in channels.Values)
         {
             if (channel.Name.Partition != receiver.Value) continue;
-            (channel.InFlight, channel.RepeatMs) = (0, null);
+            channel.InFlight = 0;
+            channel.RepeatMs = null;
             Touch(channel);
         }
     }
@@ -62,7 +65,12 @@ internal sealed class MessageSender
             foreach (var channel in channels.Values)
             {
                 if (IsDue(channel.RepeatMs, nowMs))
-                    (channel.InFlight, channel.RepeatMs, channel.PauseMs) = (0, null, Math.Min(2 * channel.PauseMs, ResendMaxMs));
+                {
+                    channel.InFlight = 0;
+                    channel.RepeatMs = null;
+                    channel.PauseMs = Math.Min(2 * channel.PauseMs, ResendMaxMs);
+                }
+
                 Touch(channel);
             }
         }

@@ -110,7 +110,8 @@ internal sealed class Outbox
     public IReadOnlyList<OutboxAcknowledgement> TakeRemoved()
     {
         if (removed.Count == 0) return [];
-        var (taken, count) = (new OutboxAcknowledgement[removed.Count], 0);
+        var taken = new OutboxAcknowledgement[removed.Count];
+        var count = 0;
         foreach (var destination in removed) taken[count++] = new OutboxAcknowledgement(destination, channels[destination].AcknowledgedUpTo);
         Array.Sort(taken, static (left, right) => left.Destination.CompareTo(right.Destination));
         removed.Clear();

@@ -307,8 +307,13 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
 /// <summary>One send of an outbox entry, as scheduled by <see cref="OutputSender"/>.</summary>
 internal sealed class OutputSend
 {
-    internal OutputSend(OutputSender.SendChannel channel, OutboxEntry entry, SendMode mode, int producer) =>
-        (Channel, Entry, Mode, Producer) = (channel, entry, mode, producer);
+    internal OutputSend(OutputSender.SendChannel channel, OutboxEntry entry, SendMode mode, int producer)
+    {
+        Channel = channel;
+        Entry = entry;
+        Mode = mode;
+        Producer = producer;
+    }
 
     internal OutputSender.SendChannel Channel { get; }
 

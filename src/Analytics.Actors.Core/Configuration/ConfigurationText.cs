@@ -71,7 +71,8 @@ internal static class ConfigurationText
     public static (int Line, int Column) Place(JsonException failure, string text)
     {
         var line = (int)(failure.LineNumber ?? 0) + 1;
-        var (column, bytes) = (1, failure.BytePositionInLine ?? 0);
+        var column = 1;
+        var bytes = failure.BytePositionInLine ?? 0;
         foreach (var rune in LineOf(text, line).EnumerateRunes())
         {
             if ((bytes -= rune.Utf8SequenceLength) < 0) break;

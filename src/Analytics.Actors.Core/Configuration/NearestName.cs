@@ -42,7 +42,9 @@ internal static class NearestName
     // A cheap filter, because there may be 100,000 candidates. A single edit leaves the text before and after it unchanged.
     private static bool MayBeOneEdit(string left, string right)
     {
-        var (shorter, begin, end) = (Math.Min(left.Length, right.Length), 0, 0);
+        var shorter = Math.Min(left.Length, right.Length);
+        var begin = 0;
+        var end = 0;
         while (begin < shorter && Same(left[begin], right[begin])) begin++;
         while (end < shorter - begin && Same(left[^(end + 1)], right[^(end + 1)])) end++;
         return begin + end >= Math.Max(left.Length, right.Length) - 2;

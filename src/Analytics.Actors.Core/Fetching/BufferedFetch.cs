@@ -33,7 +33,8 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     public void Seek(long offset)
     {
         Clear();
-        (Next, isRepositioned) = (offset, true);
+        Next = offset;
+        isRepositioned = true;
     }
 
     /// <summary>Offers a fetched run to the readers, and takes ownership of it.</summary>
@@ -42,8 +43,16 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         // A run further ahead was usually fetched before the last seek. It must not move the fetch, or the readers would lag again.
         var isNext = run.From <= Next && Next < run.To;
         Offer(run, effects);
-        if (isNext) (Next, idleSinceMs) = (run.To, null);
-        else if (IsStarted) skippedTo = Math.Max(skippedTo, run.To);
+        if (isNext)
+        {
+            Next = run.To;
+            idleSinceMs = null;
+        }
+        else if (IsStarted)
+        {
+            skippedTo = Math.Max(skippedTo, run.To);
+        }
+
         if (isNext && (buffer.Count > 0 || IsNeeded(run)))
         {
             buffer.Enqueue(run);
@@ -93,8 +102,11 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         if (isWanted && (isRepositioned || !isOrdered || nowMs >= idleSinceMs + limits.WaitMs))
         {
             effects.Add(new ReadSource(opening, stream, Next));
-            (skippedTo, idleSinceMs) = (0, null);
-            (isOrdered, isPaused, isRepositioned) = (true, false, false);
+            skippedTo = 0;
+            idleSinceMs = null;
+            isOrdered = true;
+            isPaused = false;
+            isRepositioned = false;
         }
         else if (isOrdered && isPaused == isWanted)
         {
@@ -107,7 +119,11 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     {
         Clear();
         if (isOrdered) effects.Add(new StopSource(opening.Partition, stream));
-        (Next, isOrdered, isPaused, isRepositioned, idleSinceMs) = (-1, false, false, false, null);
+        Next = -1;
+        isOrdered = false;
+        isPaused = false;
+        isRepositioned = false;
+        idleSinceMs = null;
     }
 
     private void Offer(RoutedRun run, List<NodeEffect> effects)

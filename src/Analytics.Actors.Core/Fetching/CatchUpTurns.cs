@@ -20,7 +20,8 @@ internal sealed class CatchUpTurns(BufferedFetch fetch, List<FetchReader> reader
     /// <param name="frontStart">Readers below this offset lag.</param>
     public bool Settle(long frontStart, long nowMs)
     {
-        (DueMs, HasLaggards) = (null, false);
+        DueMs = null;
+        HasLaggards = false;
         waiting.Clear();
         var isInUse = false;
         foreach (var reader in readers)

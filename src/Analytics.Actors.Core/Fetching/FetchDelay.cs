@@ -21,7 +21,8 @@ internal sealed class FetchDelay(FetchLimits limits)
     {
         var elapsedMs = Math.Max(0, nowMs - seenMs);
         delayMs = Math.Clamp(isWaiting ? delayMs + elapsedMs : delayMs - elapsedMs, 0, limits.WaitMs);
-        (isWaiting, seenMs) = (waits, nowMs);
+        isWaiting = waits;
+        seenMs = nowMs;
         return waits && delayMs == limits.WaitMs;
     }
 
@@ -46,5 +47,10 @@ internal sealed class FetchDelay(FetchLimits limits)
         return true;
     }
 
-    public void Reset() => (delayMs, isWaiting, sample) = (0, false, null);
+    public void Reset()
+    {
+        delayMs = 0;
+        isWaiting = false;
+        sample = null;
+    }
 }

@@ -32,7 +32,8 @@ internal readonly record struct ErrorSums(long Count, double AbsoluteError, doub
     /// <param name="mean">The expected value. Null if it is the forecast value, and NaN if it is missing.</param>
     public static ErrorSums Of(double forecast, double actual, double? mean = null)
     {
-        var (error, meanError) = (Limit(forecast) - Limit(actual), Limit(mean ?? forecast) - Limit(actual));
+        var error = Limit(forecast) - Limit(actual);
+        var meanError = Limit(mean ?? forecast) - Limit(actual);
         return new ErrorSums(
             1, Math.Abs(error), error, Math.Abs(Limit(actual)), double.IsNaN(meanError) ? default : new MeanErrorSums(1, meanError * meanError, meanError));
     }

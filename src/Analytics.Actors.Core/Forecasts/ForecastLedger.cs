@@ -28,7 +28,8 @@ internal sealed class ForecastLedger
         state = stored?.Declaration == forecast.Hash ? stored : new ForecastLedgerState { Declaration = forecast.Hash };
         // The row of another declaration must be replaced or deleted. Otherwise it would outlive the station.
         IsDirty = stored is not null && !ReferenceEquals(stored, state);
-        (Totals, state.Totals) = (state.Totals is { } totals ? VersionScores.From(totals) : null, null);
+        Totals = state.Totals is { } totals ? VersionScores.From(totals) : null;
+        state.Totals = null;
     }
 
     /// <summary>The scores of the module version that made the latest forecast; null before the first forecast.</summary>
@@ -67,7 +68,10 @@ internal sealed class ForecastLedger
 
         if (!(state.HasFirstMeasuredMs && state.FirstMeasuredMs <= current.OldestMs) && current.FindOldestMeasured() is { } firstMs
             && (!state.HasFirstMeasuredMs || firstMs < state.FirstMeasuredMs))
-            (state.FirstMeasuredMs, IsDirty) = (firstMs, true);
+        {
+            state.FirstMeasuredMs = firstMs;
+            IsDirty = true;
+        }
 
         if (state.HasNewest && newest > state.Newest)
         {
@@ -80,7 +84,8 @@ internal sealed class ForecastLedger
 
         var value = current.At(current.NewestMs);
         IsDirty |= !state.HasNewest || newest != state.Newest || !value.Equals(state.NewestValue);
-        (state.Newest, state.NewestValue) = (newest, value);
+        state.Newest = newest;
+        state.NewestValue = value;
 
         long PositionOf(long period) => current.NewestMs - (newest - period) * current.PeriodMs;
     }
@@ -90,7 +95,8 @@ internal sealed class ForecastLedger
     {
         if (Totals?.Version == version) return;
         foreach (var pending in state.Forecasts) pending.OfEarlierVersion = true;
-        (Totals, IsDirty) = (new VersionScores(version, nowMs), true);
+        Totals = new VersionScores(version, nowMs);
+        IsDirty = true;
     }
 
     /// <summary>Adds a forecast, which replaces an earlier one with the same origin. Call <see cref="Score"/> with this origin first.</summary>
@@ -133,7 +139,8 @@ internal sealed class ForecastLedger
     /// <returns>The new scores of the current version, and those of earlier versions.</returns>
     public (ForecastScores Current, ForecastScores Earlier) Score(long pendingOrigin)
     {
-        var (current, earlier) = (default(ForecastScores), default(ForecastScores));
+        var current = default(ForecastScores);
+        var earlier = default(ForecastScores);
         for (var index = 0; index < state.Forecasts.Count && state.Forecasts[index] is var pending && pending.Origin < pendingOrigin; index++)
         {
             if (pending.OfEarlierVersion) earlier += ScoreFinalPeriods(pending);
@@ -156,7 +163,12 @@ internal sealed class ForecastLedger
     /// <summary>Deletes all forecasts and scores.</summary>
     public void Clear()
     {
-        if (state.HasNewest) (state, Totals, IsDirty) = (new ForecastLedgerState { Declaration = forecast.Hash }, null, true);
+        if (state.HasNewest)
+        {
+            state = new ForecastLedgerState { Declaration = forecast.Hash };
+            Totals = null;
+            IsDirty = true;
+        }
     }
 
     /// <summary>Returns the state for a checkpoint, or null if the ledger is empty.</summary>
@@ -172,7 +184,8 @@ internal sealed class ForecastLedger
 
     private ForecastScores ScoreFinalPeriods(PendingForecastState pending)
     {
-        var (scores, position) = (default(ForecastScores), 0);
+        var scores = default(ForecastScores);
+        var position = 0;
         for (var period = pending.Origin + pending.Done + 1; period < FinalUntil && position < pending.Values.Length; period++, pending.Done++)
         {
             var (value, baseline) = PackedForecast.Read(pending.Values.Span, ref position);
@@ -186,7 +199,8 @@ internal sealed class ForecastLedger
 
         if (position == 0) return scores;
         pending.Values = UnsafeByteOperations.UnsafeWrap(pending.Values.Memory[position..]);
-        (state.ScoredOrigin, IsDirty) = (state.HasScoredOrigin ? Math.Max(state.ScoredOrigin, pending.Origin) : pending.Origin, true);
+        state.ScoredOrigin = state.HasScoredOrigin ? Math.Max(state.ScoredOrigin, pending.Origin) : pending.Origin;
+        IsDirty = true;
         return scores;
     }
 

@@ -41,7 +41,8 @@ internal static class PackedForecast
             return 1 + sizeof(double);
         }
 
-        var (integer, length) = ((long)scaled, 0);
+        var integer = (long)scaled;
+        var length = 0;
         var code = ((ulong)((integer << 1) ^ (integer >> 63)) << 2) | flags;
         for (; code >= 0x80; code >>= 7) destination[length++] = (byte)(code | 0x80);
         destination[length] = (byte)code;

@@ -28,7 +28,9 @@ internal sealed class BatchHandlers : IBatchHandlers
 
     public BatchHandlers(ShardSettings settings, ShardOutputs outputs, CallRegister register)
     {
-        (pipeline, this.outputs, this.register) = (settings.Pipeline, outputs, register);
+        pipeline = settings.Pipeline;
+        this.outputs = outputs;
+        this.register = register;
         rows = new HandlerRows(settings.HasStore);
         outcomes = new HandlerOutcomes(outputs);
         foreach (var module in pipeline.Modules.Values.Where(module => module is { Enabled: true, Handler: not null }))
@@ -134,7 +136,8 @@ internal sealed class BatchHandlers : IBatchHandlers
 
     private long Add(HandlerCallState state, long nowMs)
     {
-        (state.Sequence, state.CreatedMs) = (register.NextTrigger(), nowMs);
+        state.Sequence = register.NextTrigger();
+        state.CreatedMs = nowMs;
         var call = new HandlerCall(HandlerRows.KeyOf(outputs.Shard, state.Sequence), state, state.Sequence);
         outputs.Raise(new HandlerCallQueued(outputs.Shard, state.Module, call.BatchId, state.Revision, state.Upload.Memory));
         rows.Change(call);

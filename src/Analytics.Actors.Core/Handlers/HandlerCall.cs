@@ -22,7 +22,8 @@ internal sealed class HandlerCall
     /// <param name="triggerId">A number that the shard has not given to any other call.</param>
     public HandlerCall(string key, HandlerCallState state, long triggerId)
     {
-        (Key, State) = (key, state);
+        Key = key;
+        State = state;
         Trigger = new Trigger(triggerId, $"{state.Module}.handler");
         Trigger.AddBatch(BatchStateMessage.FromMessage(state.Batch));
         foreach (var trace in state.TraceParents) Trigger.AddTrace(trace);

@@ -41,7 +41,9 @@ internal static class TimeNumber
             _ => (0L, 0L),
         };
         if (date == 0 || !TryReadDay((int)(date / 10_000), (int)(date / 100 % 100), (int)(date % 100), out var dayMs)) return false;
-        var (hour, minute, second) = (timeOfDay / 10_000_000, timeOfDay / 100_000 % 100, timeOfDay / 1000 % 100);
+        var hour = timeOfDay / 10_000_000;
+        var minute = timeOfDay / 100_000 % 100;
+        var second = timeOfDay / 1000 % 100;
         time = new ParsedTime(dayMs + ((hour * 60 + minute) * 60 + second) * 1000 + timeOfDay % 1000, false, false);
         return hour < 24 && minute < 60 && second < 60;
     }

@@ -55,10 +55,13 @@ internal ref struct TimeText
 
     private bool TryRead(out ParsedTime time, out long zoneMs)
     {
-        (time, zoneMs) = (default, 0);
+        time = default;
+        zoneMs = 0;
         if (!TryReadDate(out var year, out var month, out var day)) return false;
         // A date without a time means midnight.
-        var (timeOfDayMs, offsetMs, withT) = (0L, (long?)null, false);
+        var timeOfDayMs = 0L;
+        long? offsetMs = null;
+        var withT = false;
         if (!IsAtEnd)
         {
             withT = Next == 'T';
@@ -75,7 +78,9 @@ internal ref struct TimeText
 
     private bool TryReadDate(out int year, out int month, out int day)
     {
-        (year, month, day) = (0, 0, 0);
+        year = 0;
+        month = 0;
+        day = 0;
         if (!char.IsAsciiDigit(Next)) return TryReadNamedMonth(out year, out month, out day);
         var start = at;
         if (TryReadNumber(1, 2, out day) && Take('.') && TryReadNumber(1, 2, out month) && Take('.')) return TryReadNumber(4, 4, out year);
@@ -102,7 +107,8 @@ internal ref struct TimeText
     // Reads "Nov 4, 2025". After a weekday, the day may precede the month. If the year is missing here, it follows the time.
     private bool TryReadNamedMonth(out int year, out int month, out int day)
     {
-        (year, day) = (0, 0);
+        year = 0;
+        day = 0;
         if (!TryReadMonth(out month))
         {
             if (!Days.Contains(TakeWord(), StringComparer.OrdinalIgnoreCase)) return false;
@@ -117,7 +123,8 @@ internal ref struct TimeText
         var isWithYear = Take(',');
         var start = at;
         if (TakeBlanks() && TryReadNumber(4, 4, out year)) return true;
-        (at, year) = (start, 0);
+        at = start;
+        year = 0;
         return !isWithYear;
     }
 
@@ -135,7 +142,9 @@ internal ref struct TimeText
     private bool TryReadTimeOfDay(out long timeMs)
     {
         timeMs = 0;
-        var (minute, second, ms) = (0, 0, 0);
+        var minute = 0;
+        var second = 0;
+        var ms = 0;
         if (!TryReadNumber(1, 2, out var hour)) return false;
         if (Take(':') || Take('时') || Take('時') || Take('点'))
         {

@@ -50,7 +50,8 @@ internal sealed class FieldOwners
         for (var index = 0; index < names.Length; index++)
         {
             // Most topics return the same list instance each time. Topics whose records determine the field names return a new list.
-            var (now, before) = (fragments[index].Fragment?.Names, names[index]);
+            var now = fragments[index].Fragment?.Names;
+            var before = names[index];
             if (!ReferenceEquals(now, before) && (now is null || before is null || !now.SequenceEqual(before))) return false;
         }
 

@@ -45,7 +45,11 @@ public readonly struct ModuleResult
     private const int LevelsMax = 64;
     private const int ReasonLengthMax = 300;
 
-    private ModuleResult(ReadOnlyMemory<byte> json, string? reason = null) => (Json, Reason) = (json, reason);
+    private ModuleResult(ReadOnlyMemory<byte> json, string? reason = null)
+    {
+        Json = json;
+        Reason = reason;
+    }
 
     /// <summary>The module has no result for this station in this call. This is not an error.</summary>
     public static ModuleResult Nothing => default;

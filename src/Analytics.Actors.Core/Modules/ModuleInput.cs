@@ -196,7 +196,9 @@ public sealed class ModuleInput
     {
         json.Add("{\"available_topics\":"u8).AddStrings(Quality.AvailableTopics).Add(",\"missing_topics\":"u8).AddStrings(Quality.MissingTopics)
             .Add(",\"stale_topics\":"u8).AddStrings(Quality.StaleTopics).Add(",\"failed_topics\":{"u8);
-        var (failed, ages, filled) = (Quality.FailedTopics, Quality.AgeSeconds, Quality.FilledPeriods);
+        var failed = Quality.FailedTopics;
+        var ages = Quality.AgeSeconds;
+        var filled = Quality.FilledPeriods;
         for (var index = 0; index < failed.Count; index++) json.Separate(index).AddString(failed[index].Key).Add(":"u8).AddString(failed[index].Value);
         json.Add("},\"total_topics\":"u8).AddNumber(Quality.TotalTopics).Add(",\"availability_ratio\":"u8).AddNumber(Quality.AvailabilityRatio)
             .Add(",\"age_seconds\":{"u8);

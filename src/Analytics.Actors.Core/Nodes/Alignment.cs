@@ -22,14 +22,19 @@ internal readonly record struct Alignment(int ShardsNotReady, long Offsets, Topi
 
     internal static Alignment Of(IReadOnlyCollection<Shard> running, IEnumerable<SourceOpening> openings, int shards)
     {
-        var (offsets, most) = (0L, 0L);
+        var offsets = 0L;
+        var most = 0L;
         TopicPartition? partition = null;
         foreach (var opening in openings)
         {
             var left = running.Where(shard => opening.IsReadBy(shard.Id))
                 .Sum(shard => Math.Max(0, (opening.Barrier ?? 0) - (shard.PositionOf(opening.Partition) ?? 0)));
             offsets += left;
-            if (left > most) (most, partition) = (left, opening.Partition);
+            if (left > most)
+            {
+                most = left;
+                partition = opening.Partition;
+            }
         }
 
         return new Alignment(

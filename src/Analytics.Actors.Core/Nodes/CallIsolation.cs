@@ -51,7 +51,8 @@ internal sealed class CallIsolation(SortedList<ShardId, ShardSlot> slots, bool i
         var hasChanged = false;
         if (turn == Turn.Granted && !ContinueTurn(nowMs, ref hasChanged))
         {
-            (turn, hasRequested) = (Turn.Drained, false);
+            turn = Turn.Drained;
+            hasRequested = false;
             effects.Add(new ReleaseIsolation());
         }
 
@@ -64,7 +65,8 @@ internal sealed class CallIsolation(SortedList<ShardId, ShardSlot> slots, bool i
         // The next suspension may arrive together with the resumption. The deferred calls start nevertheless, and their outcomes cause the next step.
         var defers = turn != Turn.None && !(wasResumed && turn == Turn.Draining && HasDeferredCalls());
         hasChanged |= defers != IsDeferring;
-        (IsDeferring, wasResumed) = (defers, false);
+        IsDeferring = defers;
+        wasResumed = false;
         if (defers && turn == Turn.Draining && !HasDispatchedCalls())
         {
             turn = Turn.Drained;

@@ -60,7 +60,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         get
         {
             if (inFlight is not null) return null;
-            var (hasUrgent, hasOther) = (false, false);
+            var hasUrgent = false;
+            var hasOther = false;
             for (var index = 0; index < slots.Count; index++)
             {
                 if (slots.GetValueAtIndex(index) is not { IsDirty: true, Shard: not null } slot) continue;
@@ -146,7 +147,11 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         var costMs = (PausePerCommit * tookMs) + (PartitionsOf(checkpoints) / PartitionsPerMs);
         pauseMs = Math.Min(settings.UrgentIntervalMs, Math.Max(settings.UrgentIntervalMinMs, costMs));
         if (Math.Min(PauseAfter(checkpoints, tookMs), settings.CheckpointIntervalMs) is > 0 and var largePauseMs)
-            (mayDrain, largePauseEndMs) = (lastMs >= largePauseEndMs, nowMs + largePauseMs);
+        {
+            mayDrain = lastMs >= largePauseEndMs;
+            largePauseEndMs = nowMs + largePauseMs;
+        }
+
         lastMs = nowMs;
         List<(ShardSlot Slot, long Number, CheckpointOutcome Outcome)> running = new(checkpoints.Count);
         foreach (var (checkpoint, outcome) in TakeInFlight().Zip(outcomes))
@@ -214,7 +219,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         long stateBytes = 0, outputBytes = 0;
         foreach (var checkpoint in checkpoints)
         {
-            var (added, entities) = (checkpoint.OutboxAdded, checkpoint.Entities);
+            var added = checkpoint.OutboxAdded;
+            var entities = checkpoint.Entities;
             for (var index = 0; index < added.Count; index++) outputBytes += RowBytes + added[index].Value.Length;
             for (var index = 0; index < entities.Count; index++)
                 if (entities[index].Kind is EntityKind.Window or EntityKind.Station) stateBytes += RowBytes + (entities[index].State?.Length ?? 0);

@@ -313,7 +313,8 @@ internal sealed class NodeCore
 
     private void TakeOver(ShardSlot slot, List<NodeEffect> effects)
     {
-        (slot.Phase, slot.TakenOverFor) = (ShardPhase.TakingOver, shardSettings.ConfigurationVersion);
+        slot.Phase = ShardPhase.TakingOver;
+        slot.TakenOverFor = shardSettings.ConfigurationVersion;
         effects.Add(new TakeOver(slot.Id));
     }
 

@@ -33,7 +33,11 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
     /// <summary>The number up to which, inclusively, dead letters have expired.</summary>
     private long Floor => LastNumber - settings.DeadLettersMax;
 
-    internal void Restore(long lastNumber, long lastTimeMs) => (LastNumber, LastTimeMs) = (lastNumber, lastTimeMs);
+    internal void Restore(long lastNumber, long lastTimeMs)
+    {
+        LastNumber = lastNumber;
+        LastTimeMs = lastTimeMs;
+    }
 
     /// <summary>Adds a dead letter and returns it in its stored form.</summary>
     public DeadLetter Add(DeadLetter deadLetter)

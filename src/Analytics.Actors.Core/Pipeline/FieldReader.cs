@@ -110,7 +110,9 @@ internal static class FieldReader
 
     private static NumberRules? ReadNumbers(ConfigurationObject section)
     {
-        var (min, max, scale) = (Number("min"), Number("max"), Number("scale"));
+        var min = Number("min");
+        var max = Number("max");
+        var scale = Number("scale");
         List<double> none = [];
         if (section.Find("none") is { } value)
             foreach (var entry in value.Kind == JsonValueKind.Array ? value.List("a list of numbers") ?? [] : [value])

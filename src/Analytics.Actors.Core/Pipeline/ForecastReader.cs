@@ -66,7 +66,8 @@ internal static class ForecastReader
         if (grids.FindLast(topic => SeriesNames(topic).Contains(forecast.Of)) is { } grid)
         {
             var periodsPerDay = (int)Math.Clamp(TimeSpan.MillisecondsPerDay / grid.PeriodMs!.Value, 1, HorizonMax);
-            var (horizon, periodMs) = (forecast.Horizon > 0 ? forecast.Horizon : periodsPerDay, grid.PeriodMs.Value);
+            var horizon = forecast.Horizon > 0 ? forecast.Horizon : periodsPerDay;
+            var periodMs = grid.PeriodMs.Value;
             var identity = FormattableString.Invariant($"{grid.Name}\n{forecast.Of}\n{forecast.Values}\n{periodMs}\n{horizon}");
             if (forecast.Mean is { } mean) identity += $"\n{mean}";
             var isSessions = SessionSeries.Is(grid, forecast.Of);

@@ -27,7 +27,8 @@ internal static class LookupReader
     public static (LookupConfiguration? Lookup, string? By) ReadReference(
         ConfigurationObject station, IReadOnlyDictionary<string, TopicConfiguration> lookups, bool isView)
     {
-        var (named, by) = (station.Find("lookup"), station.Find("by"));
+        var named = station.Find("lookup");
+        var by = station.Find("by");
         if (named is null) station.ReportMissing("lookup", "must be the name of an entry of \"lookups\"");
         if (by is null && !isView) station.ReportMissing("by", "must be the path of the device id in an item");
         station.Close();

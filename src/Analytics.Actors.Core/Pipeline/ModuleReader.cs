@@ -114,7 +114,8 @@ internal static class ModuleReader
         var notAwaited = new HashSet<string>(StringComparer.Ordinal);
         foreach (var entry in section.Find("dependsOn")?.List("a list of modules") ?? [])
         {
-            var (named, waits) = (entry, true);
+            var named = entry;
+            var waits = true;
             if (entry.Kind == JsonValueKind.Object)
             {
                 var dependency = entry.Section()!;

@@ -119,7 +119,8 @@ internal static class PipelineReader
     {
         if (root.Find("stationTimeZone") is not { } value) return null;
         if (value.Section() is not { } section) return null;
-        var (topic, field) = (section.Find("topic"), section.Find("member"));
+        var topic = section.Find("topic");
+        var field = section.Find("member");
         if (topic is null) section.ReportMissing("topic", "must be the topic whose records contain the station's time zone");
         if (field is null) section.ReportMissing("member", "must be the field that contains the time zone, such as \"timeZone\"");
         section.Close();

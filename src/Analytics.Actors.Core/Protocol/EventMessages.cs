@@ -42,12 +42,15 @@ internal static class EventMessages
     /// <summary>Adds the record and the station events of a message to the tables.</summary>
     public static void Add(RecordEvents message, RoutedEvents to)
     {
-        var (firstEvent, firstBatch) = (to.Events.Count, to.Batches.Count);
+        var firstEvent = to.Events.Count;
+        var firstBatch = to.Batches.Count;
         foreach (var batch in message.Batches) to.Batches.Add(batch);
         var batches = to.Batches.Since(firstBatch);
         foreach (var stationEvent in message.Events)
         {
-            var (firstItem, firstIndex, firstOwn) = (to.Items.Count, to.ItemIndexes.Count, to.Batches.Count);
+            var firstItem = to.Items.Count;
+            var firstIndex = to.ItemIndexes.Count;
+            var firstOwn = to.Batches.Count;
             foreach (var item in stationEvent.Items) to.Items.Add(item.Memory);
             foreach (var index in stationEvent.ItemIndexes) to.ItemIndexes.Add(index);
             foreach (var batch in stationEvent.Batches) to.Batches.Add(batch);

@@ -42,8 +42,11 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     {
         var ids = JsonSlice.Buffer(stackalloc JsonSlice[EnvelopePlan.PathsOnStack], plan.StationNames.Length);
         ids.Clear();
-        var (listRank, listStart) = (EnvelopePlan.NoRank, 0);
-        var (output, repeatInOutput, hasVariant) = (default(JsonSlice), default(string), false);
+        var listRank = EnvelopePlan.NoRank;
+        var listStart = 0;
+        var output = default(JsonSlice);
+        var repeatInOutput = default(string);
+        var hasVariant = false;
         var walk = new FieldScanner(json, at, plan.RecordNames);
         while (walk.Next() is var slot && slot != FieldScanner.End)
         {
@@ -61,7 +64,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             var kind = JsonScanner.Kind(JsonScanner.At(json, start));
             if (role.Rank < listRank && kind == JsonTokenType.StartArray)
             {
-                (listRank, listStart) = (role.Rank, start);
+                listRank = role.Rank;
+                listStart = start;
                 isKeyLater = true;
                 if (!plan.IsGlobal && ids.ContainsAnyExcept(default(JsonSlice))) FindStation(ids, default, out envelopeStation);
                 walk.At = plan.IsGlobal ? JsonScanner.SkipValue(json, start, RecordSplitter.DepthMax - 1) : Items(start, level: 2);
@@ -138,7 +142,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             if (index == itemsMax) throw new TooManyItemsException(itemsMax);
             ids.Clear();
             var kind = JsonScanner.Kind(JsonScanner.At(json, at));
-            var (repeat, hasVariant) = (default(string), false);
+            var repeat = default(string);
+            var hasVariant = false;
             var end = kind == JsonTokenType.StartObject
                 ? Object(at, plan.ItemNames, ids, level + 1, out repeat, out hasVariant)
                 : JsonScanner.SkipValue(json, at, RecordSplitter.DepthMax - level);
@@ -167,7 +172,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     /// <param name="hasVariant">True if the object may have a wanted field in another spelling.</param>
     private readonly int Object(int at, FieldNameCache names, scoped Span<JsonSlice> ids, int level, out string? repeat, out bool hasVariant)
     {
-        (repeat, hasVariant) = (null, false);
+        repeat = null;
+        hasVariant = false;
         var walk = new FieldScanner(json, at, names);
         while (walk.Next() is var slot && slot != FieldScanner.End)
         {
@@ -223,7 +229,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     private readonly Rejection? FindStation(scoped ReadOnlySpan<JsonSlice> candidates, out ReadOnlyMemory<byte> station)
     {
         station = default;
-        var (problem, isNull) = (default(string), false);
+        var problem = default(string);
+        var isNull = false;
         for (var path = 0; path < candidates.Length; path++)
         {
             var slice = candidates[path];

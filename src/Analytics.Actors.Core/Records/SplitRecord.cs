@@ -191,7 +191,8 @@ internal sealed class SplitRecord
 
     private void Sort(FieldLocator order, ref SplitEvent splitEvent)
     {
-        var (first, count) = (splitEvent.FirstItem, splitEvent.ItemCount);
+        var first = splitEvent.FirstItem;
+        var count = splitEvent.ItemCount;
         Reorder(first, [.. Enumerable.Range(first, count).OrderBy(place => TimeOf(order, Items[place].Span))]);
         var isScattered = false;
         for (var i = 0; i < count; i++) isScattered |= itemIndexes[first + i] != splitEvent.Index + i;

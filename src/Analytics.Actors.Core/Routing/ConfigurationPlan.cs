@@ -20,7 +20,8 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
     public static ConfigurationPlan Of(PipelineConfiguration from, PipelineConfiguration to)
     {
         List<PlannedChange> changes = [], refused = [];
-        var (old, given) = (SectionDiff.Parse(from.Text), SectionDiff.Parse(to.Text));
+        var old = SectionDiff.Parse(from.Text);
+        var given = SectionDiff.Parse(to.Text);
         var whole = new SectionDiff(old, given);
         if (from.TimeZone != to.TimeZone || from.StationTimeZone != to.StationTimeZone)
             changes.Add(new("pipeline", whole.Of("timeZone", "stationTimeZone"),
@@ -49,7 +50,8 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
         foreach (var window in from.DeviceWindows.Values.Concat(to.DeviceWindows.Values).Where(window => window.Lookup is not null).DistinctBy(w => w.Name))
         {
             var (before, after) = (SectionDiff.Section(old, "lookups", window.Lookup!.Name), SectionDiff.Section(given, "lookups", window.Lookup.Name));
-            var (isAdded, isRemoved) = (before.ValueKind == JsonValueKind.Undefined, after.ValueKind == JsonValueKind.Undefined);
+            var isAdded = before.ValueKind == JsonValueKind.Undefined;
+            var isRemoved = after.ValueKind == JsonValueKind.Undefined;
             if (!isAdded && !isRemoved && JsonElement.DeepEquals(before, after)) continue;
             changes.Add(new($"lookup {window.Lookup.Name}", isAdded ? "added" : isRemoved ? "removed" : "changed",
                 "applies to new records, and to the items that devices hold"));

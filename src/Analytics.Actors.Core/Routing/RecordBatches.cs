@@ -25,7 +25,8 @@ internal sealed class TopicBatches
     public TopicBatches(IReadOnlyList<TopicConfiguration> topics, ShardSettings settings)
     {
         var topic = topics.FirstOrDefault(topic => ModulesOf(topic, settings.Pipeline).Any(module => module.Batch.Kind == BatchKind.Window));
-        (this.settings, clock) = (settings, topic?.TimeZone ?? settings.Pipeline.TimeZone);
+        this.settings = settings;
+        clock = topic?.TimeZone ?? settings.Pipeline.TimeZone;
         var modules = topics.SelectMany(topic => ModulesOf(topic, settings.Pipeline)).DistinctBy(module => module.Name).ToList();
         byRecord = modules.Where(module => module.Batch.Kind == BatchKind.Record).ToList();
         byWindow = modules.Where(module => module.Batch.Kind == BatchKind.Window).ToList();
@@ -58,8 +59,11 @@ internal sealed class TopicBatches
 
         internal RecordBatches Begin(in LogRecord next, int nextIncarnation, RoutedRecord destination)
         {
-            (record, incarnation, into) = ((next.Partition, next.Offset, next.Origin), nextIncarnation, destination);
-            (stations, recordMs) = (default, RecordTimestamp.Read(next.TimestampMs));
+            record = (next.Partition, next.Offset, next.Origin);
+            incarnation = nextIncarnation;
+            into = destination;
+            stations = default;
+            recordMs = RecordTimestamp.Read(next.TimestampMs);
             windows.Clear();
             batchId = topic.byRecord.Count == 0 ? "" : next.Origin is { Length: > 0 } origin
                 ? $"{next.Partition.Topic}:{origin}"

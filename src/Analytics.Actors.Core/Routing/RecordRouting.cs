@@ -89,7 +89,8 @@ internal sealed class RecordRouting
             return;
         }
 
-        var (eventsSize, manifests) = (into.Events.Size, into.Manifests.Count);
+        var eventsSize = into.Events.Size;
+        var manifests = into.Manifests.Count;
         try
         {
             RouteRecord(ref source, into);
@@ -145,7 +146,8 @@ internal sealed class RecordRouting
     {
         var value = source.Record.Value;
         if (value.Length > settings.RecordBytesMax - EnvelopeBytes || !item.TryRead(value, out var id)) return false;
-        var (firstEvent, firstItem) = (into.Events.Count, into.Items.Count);
+        var firstEvent = into.Events.Count;
+        var firstItem = into.Items.Count;
         ref var routedEvent = ref into.Events.Add();
         routedEvent.Station = value.Span.Overlaps(id, out var at) ? value.Slice(at, id.Length) : id.ToArray();
         into.Items.Add(value);
@@ -207,7 +209,8 @@ internal sealed class RecordRouting
     // The dead letter of a derived reader names that reader. If it names the Kafka topic instead, no reader has seen the record.
     private bool TryReplayDerived(in Source source, string station, RoutedRecord into)
     {
-        var (from, pipeline) = (source.Replay!, settings.Pipeline);
+        var from = source.Replay!;
+        var pipeline = settings.Pipeline;
         var topic = pipeline.FindWindow(from.Topic) is { IsDerived: true } derived ? derived : null;
         if (!splitters.TryGetValue(topic?.SourceName ?? from.Topic, out splitter)) return false;
         var reader = pipeline.Sources[topic?.SourceName ?? from.Topic].Readers.FirstOrDefault(
@@ -282,7 +285,10 @@ internal sealed class RecordRouting
         {
             AddSortKey(Murmur2.Partition(splitEvent.Station.Span, settings.ShardCount));
             ref var removal = ref into.Events.Add();
-            (removal.Station, removal.Index, removal.Ordinal, removal.Removes) = (splitEvent.Station, splitEvent.Index, splitEvent.Ordinal, true);
+            removal.Station = splitEvent.Station;
+            removal.Index = splitEvent.Index;
+            removal.Ordinal = splitEvent.Ordinal;
+            removal.Removes = true;
         }
 
         if (split.Events.Count == 0)
@@ -392,11 +398,15 @@ internal sealed class RecordRouting
     private ref RoutedEvents.Event Add(in SplitEvent splitEvent, RoutedEvents into)
     {
         ref var added = ref into.Events.Add();
-        (added.Station, added.Index, added.Ordinal) = (splitEvent.Station, splitEvent.Index, splitEvent.Ordinal);
-        var (firstItem, firstIndex) = (into.Items.Count, into.ItemIndexes.Count);
+        added.Station = splitEvent.Station;
+        added.Index = splitEvent.Index;
+        added.Ordinal = splitEvent.Ordinal;
+        var firstItem = into.Items.Count;
+        var firstIndex = into.ItemIndexes.Count;
         foreach (ref readonly var item in split.ItemsOf(splitEvent)) into.Items.Add(item);
         foreach (var index in split.ItemIndexesOf(splitEvent)) into.ItemIndexes.Add(index);
-        (added.Items, added.ItemIndexes) = (into.Items.Since(firstItem), into.ItemIndexes.Since(firstIndex));
+        added.Items = into.Items.Since(firstItem);
+        added.ItemIndexes = into.ItemIndexes.Since(firstIndex);
         if (splitter is null) return ref added;
         var indexes = split.ItemIndexesOf(splitEvent);
         added.ItemTopics = new string[splitEvent.ItemCount];
@@ -412,7 +422,8 @@ internal sealed class RecordRouting
         AddSortKey(source.DeadLetterShard?.Value ?? ShardOfRejected(source.Record.Partition));
         var kept = rejected.Bytes.Length <= DeadLetter.KeptBytesMax ? rejected.Bytes : rejected.Bytes[..DeadLetter.KeptBytesMax];
         ref var routedEvent = ref into.Events.Add();
-        (routedEvent.Station, routedEvent.Index) = (rejected.Station, rejected.Index);
+        routedEvent.Station = rejected.Station;
+        routedEvent.Index = rejected.Index;
         if (splitter is not null) routedEvent.ItemTopics = [splitter.TopicAt(rejected.Index)];
         routedEvent.Rejected = new RejectedEvent
         {

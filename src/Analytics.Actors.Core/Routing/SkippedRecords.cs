@@ -20,7 +20,8 @@ internal sealed record SkippedRecord(SourcePartition Source, long Offset, ShardI
 
     public static SkippedRecord FromRule(RoutingRule rule)
     {
-        var (name, value) = (rule.Name[RulePrefix.Length..].Split(' '), rule.Rule.Split(' ', 2));
+        var name = rule.Name[RulePrefix.Length..].Split(' ');
+        var value = rule.Rule.Split(' ', 2);
         var source = new SourcePartition(name[0], (int)Number(name[1]), (int)Number(name[2]));
         return new SkippedRecord(source, Number(name[3]), new ShardId((int)Number(value[0])), value[1]);
 

@@ -45,7 +45,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         {
             for (var index = 0; index < source.Readers.Count; index++)
             {
-                var (reader, itemCount) = (source.Readers[index], result.Items.Count);
+                var reader = source.Readers[index];
+                var itemCount = result.Items.Count;
                 if (only is not null && !ReferenceEquals(reader, only)) continue;
                 if (record.Encoded?.Failure is { } undecodable) RejectRecord(reader, record, undecodable);
                 else if (!record.HasValue) Remove(reader, record);
@@ -85,7 +86,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
 
     private void Begin(SplitRecord result)
     {
-        (into, ReadersWithItems) = (result, 0);
+        into = result;
+        ReadersWithItems = 0;
         result.Clear(source.Topic.Scope == TopicScope.Global);
         topics.Clear();
     }

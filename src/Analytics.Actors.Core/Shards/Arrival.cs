@@ -72,7 +72,9 @@ internal sealed class Arrival
     public void ReadRun(RoutedRun run, long offset, int? row, Manifest? announced, Origin? writtenBy)
     {
         Reset(ArrivalKind.RoutedRecord, new LogRecord(run.Partition, offset, 0, default), run.Opening.Incarnation);
-        (Events, Announced, WrittenBy) = (run.Events, announced, writtenBy);
+        Events = run.Events;
+        Announced = announced;
+        WrittenBy = writtenBy;
         Begin(row is { } at ? new RoutedEvents.RowRange(at, 1) : default);
     }
 
@@ -80,7 +82,10 @@ internal sealed class Arrival
     public void ReadAgain(WaitingRecord waiting)
     {
         Reset(waiting.Kind, waiting.Record, waiting.Incarnation);
-        (Announced, WrittenBy, Channel, Failure) = (waiting.Announced, waiting.WrittenBy, waiting.Channel, waiting.Failure);
+        Announced = waiting.Announced;
+        WrittenBy = waiting.WrittenBy;
+        Channel = waiting.Channel;
+        Failure = waiting.Failure;
         Read(waiting.Events);
     }
 
@@ -160,14 +165,20 @@ internal sealed class Arrival
 
     private void Reset(ArrivalKind kind, in LogRecord record, int incarnation)
     {
-        (Kind, Record, Incarnation) = (kind, record, incarnation);
-        (Announced, WrittenBy, Channel, Failure) = (null, null, null, null);
+        Kind = kind;
+        Record = record;
+        Incarnation = incarnation;
+        Announced = null;
+        WrittenBy = null;
+        Channel = null;
+        Failure = null;
     }
 
     private void Begin(RoutedEvents.RowRange records)
     {
         own = records;
-        (IsGlobal, Rules) = (false, 0);
+        IsGlobal = false;
+        Rules = 0;
         foreach (ref readonly var record in Own)
         {
             IsGlobal |= record.Global;

@@ -85,7 +85,9 @@ internal sealed class Arrivals(
         var shard = outputs.Shard.Value;
         var from = partition.Received;
         var rows = run.RowsOf(shard);
-        var (nextRow, nextManifest, nextOutput) = (0, 0, 0);
+        var nextRow = 0;
+        var nextManifest = 0;
+        var nextOutput = 0;
         while (true)
         {
             // A record's manifest and its station events are processed together.
@@ -93,8 +95,8 @@ internal sealed class Arrivals(
             while (nextManifest < run.Manifests.Count && (run.Manifests[nextManifest].Shard != shard || run.Manifests[nextManifest].Manifest.Offset < from))
                 nextManifest++;
             while (nextOutput < run.Outputs.Count && run.Outputs[nextOutput].Offset < from) nextOutput++;
-            var (row, manifest) =
-                (nextRow < rows.Length ? rows[nextRow] : (int?)null, nextManifest < run.Manifests.Count ? run.Manifests[nextManifest].Manifest : null);
+            var row = nextRow < rows.Length ? rows[nextRow] : (int?)null;
+            var manifest = nextManifest < run.Manifests.Count ? run.Manifests[nextManifest].Manifest : null;
             var output = nextOutput < run.Outputs.Count ? run.Outputs[nextOutput] : (Offset: long.MaxValue, Origin: default);
             var offset = Math.Min(Math.Min(row is { } at ? run.Events.Records[at].Offset : long.MaxValue, manifest?.Offset ?? long.MaxValue), output.Offset);
             if (offset == long.MaxValue) return true;

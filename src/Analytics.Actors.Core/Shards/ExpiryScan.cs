@@ -35,7 +35,8 @@ internal sealed class ExpiryScan
     public void TimePassed(bool isNeeded, long nowMs)
     {
         if (!(DueMs <= nowMs)) return;
-        (isPageWanted, DueMs) = (isNeeded, isNeeded ? null : nowMs + passPauseMs);
+        isPageWanted = isNeeded;
+        DueMs = isNeeded ? null : nowMs + passPauseMs;
     }
 
     public void ClockSetBack(long byMs) => DueMs -= byMs;
@@ -46,7 +47,8 @@ internal sealed class ExpiryScan
     {
         key = after;
         if (!isPageWanted) return false;
-        (isPageWanted, isPagePending) = (false, true);
+        isPageWanted = false;
+        isPagePending = true;
         return true;
     }
 
@@ -56,8 +58,18 @@ internal sealed class ExpiryScan
         if (!isPagePending || kind != EntityKind.Window || key != after) return false;
         isPagePending = false;
         pages++;
-        if (rows.Count == StationScan.PageSize) (after, DueMs) = (rows[^1].Key, nowMs + PagePauseMs);
-        else (after, pages, DueMs) = (null, 0, nowMs + Math.Max(passPauseMs, PausePerPass * pages * PagePauseMs));
+        if (rows.Count == StationScan.PageSize)
+        {
+            after = rows[^1].Key;
+            DueMs = nowMs + PagePauseMs;
+        }
+        else
+        {
+            after = null;
+            DueMs = nowMs + Math.Max(passPauseMs, PausePerPass * pages * PagePauseMs);
+            pages = 0;
+        }
+
         return true;
     }
 }

@@ -31,7 +31,10 @@ internal sealed class PartitionCursor(TopicPartition partition)
 
     public void Restore(PartitionPosition position)
     {
-        (Received, Next, Incarnation, Plain) = (position.Next, position.Next, position.Incarnation, null);
+        Received = position.Next;
+        Next = position.Next;
+        Incarnation = position.Incarnation;
+        Plain = null;
         last = position.Digest;
         pendingSkip = (-1, -1, null);
     }
@@ -39,7 +42,8 @@ internal sealed class PartitionCursor(TopicPartition partition)
     /// <summary>Records that everything before this offset has been applied. The digest of the preceding record is set later from its run.</summary>
     public void Advance(long next)
     {
-        (Next, last) = (next, null);
+        Next = next;
+        last = null;
         CatchUp();
     }
 

@@ -206,7 +206,8 @@ internal sealed class Resharding
     private StoredShards Finish()
     {
         var epoch = new Epoch(stored.Shards.Max(shard => shard.Epoch.Value) + 1);
-        var (rules, isReleased) = (stored.Shards.Max(shard => shard.Rules), Present.All(shard => shard.ReleasedGracefully));
+        var rules = stored.Shards.Max(shard => shard.Rules);
+        var isReleased = Present.All(shard => shard.ReleasedGracefully);
         var lastSequence = states.Values.Max(state => Math.Max(state.LastMessageSequence, state.ReshardedSequence));
         List<StoredShard> shards = [];
         for (var number = 0; number < Math.Max(count, stored.Shards.Count); number++)

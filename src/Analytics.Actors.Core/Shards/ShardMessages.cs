@@ -87,7 +87,8 @@ internal sealed class ShardMessages(
 
         if (asks)
         {
-            (askedMs, backlog.HasRefusedMessages) = (nowMs, false);
+            askedMs = nowMs;
+            backlog.HasRefusedMessages = false;
             for (var other = 0; other < settings.ShardCount; other++)
                 if (other != shard) MessageTo(other).Asks = true;
         }

@@ -67,7 +67,8 @@ internal sealed class ShardRecovery(
         writer.Number(ShardState.MissingRecordsFieldNumber, deduplicator.MissingRecords);
         for (var index = outputs.Outbox.PartitionCount - 1; index >= 0; index--)
         {
-            var (start, (destination, next)) = (writer.Length, outputs.Outbox.NextSequenceAt(index));
+            var start = writer.Length;
+            var (destination, next) = outputs.Outbox.NextSequenceAt(index);
             writer.Number(DestinationState.NextSequenceFieldNumber, next);
             writer.Number(DestinationState.PartitionFieldNumber, destination.Partition);
             writer.Text(DestinationState.TopicFieldNumber, destination.Topic);

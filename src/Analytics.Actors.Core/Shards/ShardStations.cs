@@ -148,7 +148,8 @@ internal sealed class ShardStations
     /// <summary>Collects the pending store reads: the required stations and the next page of a scan.</summary>
     public void TakeLoads(List<NodeEffect> effects)
     {
-        var (shard, epoch) = (outputs.Shard, outputs.Epoch);
+        var shard = outputs.Shard;
+        var epoch = outputs.Epoch;
         if (Residents.HasLoads)
         {
             foreach (var stations in Residents.TakeLoads().Chunk(LoadSizeMax))

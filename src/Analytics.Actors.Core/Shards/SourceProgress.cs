@@ -57,7 +57,8 @@ internal sealed class SourceProgress(
     public long SourceClockMs(TopicConfiguration protocol, long nowMs)
     {
         if (backlog.HasForwardedEvents || backlog.HasRefusedMessages) return long.MinValue;
-        var (observer, topic) = (ObserverOf(protocol), protocol.SourceName);
+        var observer = ObserverOf(protocol);
+        var topic = protocol.SourceName;
         var clockMs = !settings.ReportsLogEnds ? ReadUntilMs(topic, nowMs) ?? long.MinValue : sources[topic].RecordClockMs(cursor =>
             observer.Find(cursor.Partition.Partition) is { } read && cursor.Next >= read.NextOffset ? read.NewestMs - WindowTimer.IdleDelayMs : 0);
         var replayedMs = ReplayedUntilMs(observer, nowMs);

@@ -52,8 +52,15 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
         }
 
         isPageWanted = true;
-        if (rows.Count == PageSize) after = rows[^1].Key;
-        else (kind, after) = (kind == EntityKind.Station && readsAll ? EntityKind.Window : null, null);
+        if (rows.Count == PageSize)
+        {
+            after = rows[^1].Key;
+        }
+        else
+        {
+            kind = kind == EntityKind.Station && readsAll ? EntityKind.Window : null;
+            after = null;
+        }
     }
 
     /// <summary>Pauses the scan until this station has been loaded.</summary>

@@ -24,7 +24,8 @@ internal static class StationStateWriter
         state.Number(StationState.WakeMsFieldNumber, station.Entry.SavedWakeMs ?? 0);
         for (var index = station.Intervals.All.Count - 1; index >= 0; index--)
         {
-            var (start, (module, dueMs)) = (state.Length, station.Intervals.All.At(index));
+            var start = state.Length;
+            var (module, dueMs) = station.Intervals.All.At(index);
             state.Number(IntervalState.DueMsFieldNumber, dueMs);
             state.Text(IntervalState.ModuleFieldNumber, module);
             state.Close(StationState.IntervalsFieldNumber, start);
@@ -46,7 +47,8 @@ internal static class StationStateWriter
     {
         for (var index = seconds.Count - 1; index >= 0; index--)
         {
-            var (start, waiting) = (state.Length, seconds.GetValueAtIndex(index));
+            var start = state.Length;
+            var waiting = seconds.GetValueAtIndex(index);
             for (var position = waiting.Count - 1; position >= 0; position--)
             {
                 var batchStart = state.Length;
@@ -97,7 +99,8 @@ internal static class StationStateWriter
 
     private static void Write(in Stations.CapturedTopic captured, ForecastConfiguration? forecast, StateWriter state)
     {
-        var (status, reason) = (captured.Status, captured.Reason);
+        var status = captured.Status;
+        var reason = captured.Reason;
         ReadOnlySpan<byte> json = [];
         int? filled = null;
         MeasuredSeriesState? measured = null;
@@ -113,7 +116,8 @@ internal static class StationStateWriter
         }
         catch (Exception cause)
         {
-            (status, reason) = (TopicStatus.Faulted, $"Cannot build the module input from the window of {captured.Topic}: {RecordFault.Describe(cause)}");
+            status = TopicStatus.Faulted;
+            reason = $"Cannot build the module input from the window of {captured.Topic}: {RecordFault.Describe(cause)}";
         }
 
         var start = state.Length;

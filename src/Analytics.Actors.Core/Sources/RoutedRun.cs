@@ -72,11 +72,17 @@ internal sealed class RoutedRun
             if (context != record.TraceParent) record = record with { TraceParent = context };
         }
 
-        var (offset, shared) = (-1L, (string?)null);
+        var offset = -1L;
+        string? shared = null;
         foreach (ref var row in Events.Records.Span)
         {
             if (!isHere(new ShardId(row.Shard))) continue;
-            if (row.Offset != offset) (offset, shared) = (row.Offset, continueTrace(row.Offset, row.TimestampMs, row.TraceParent));
+            if (row.Offset != offset)
+            {
+                offset = row.Offset;
+                shared = continueTrace(row.Offset, row.TimestampMs, row.TraceParent);
+            }
+
             row.TraceParent = shared;
         }
     }

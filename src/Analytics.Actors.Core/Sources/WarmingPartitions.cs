@@ -47,7 +47,11 @@ internal sealed class WarmingPartitions(PipelineConfiguration pipeline)
 
     public void Remove(TopicPartition partition)
     {
-        if (untilOffsets.Remove(partition)) (waiting, Version) = (null, Version + 1);
+        if (untilOffsets.Remove(partition))
+        {
+            waiting = null;
+            Version++;
+        }
     }
 
     /// <summary>True if the live records of this Kafka topic must wait.</summary>

@@ -67,7 +67,8 @@ internal static class CallOutcomes
         Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookUs, string? version = null,
         long? forecastStartMs = null)
     {
-        var (outputs, outcomes) = (station.Context.Outputs, station.Context.Outcomes);
+        var outputs = station.Context.Outputs;
+        var outcomes = station.Context.Outcomes;
         CompletedCall? call = trigger is { Attempts: > 0, Captured: { } input } ? new CompletedCall(trigger.BeganMs, tookUs, input.Without) : null;
         foreach (var pending in trigger.Batches)
             outcomes.Route(station.Id, trigger.Module, pending, outcome, result, reason, trigger.Attempts, nowMs, call, version, forecastStartMs);

@@ -208,7 +208,12 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
         withheld.RemoveRange(0, committing);
         committing = 0;
-        if (isolatedOutcome == IsolatedOutcome.Committing) (isolated, isolatedOutcome) = (null, IsolatedOutcome.None);
+        if (isolatedOutcome == IsolatedOutcome.Committing)
+        {
+            isolated = null;
+            isolatedOutcome = IsolatedOutcome.None;
+        }
+
         if (isScanned && ++committed == writeAheadCheckpoints) firstTrusted = NextTriggerId;
     }
 

@@ -47,7 +47,9 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
     /// <exception cref="ShapeException">A topic is <see cref="TopicStatus.Faulted"/>.</exception>
     public ModuleInput ToModuleInput(string station, ReadOnlyMemory<byte> state = default)
     {
-        var (availableCount, fragmentCount, filledCount) = (0, 0, 0);
+        var availableCount = 0;
+        var fragmentCount = 0;
+        var filledCount = 0;
         foreach (ref readonly var topic in Topics.AsSpan())
         {
             if (topic.Status == TopicStatus.Faulted) throw new ShapeException(topic.Reason);
@@ -57,9 +59,12 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
             if (topic.Fragment?.FilledPeriods is not null) filledCount++;
         }
 
-        var (fragments, ages) = (new TopicFragment[fragmentCount], new KeyValuePair<string, double>[availableCount]);
+        var fragments = new TopicFragment[fragmentCount];
+        var ages = new KeyValuePair<string, double>[availableCount];
         var filled = filledCount == 0 ? [] : new KeyValuePair<string, int>[filledCount];
-        (availableCount, fragmentCount, filledCount) = (0, 0, 0);
+        availableCount = 0;
+        fragmentCount = 0;
+        filledCount = 0;
         List<KeyValuePair<string, string>>? failed = null;
         foreach (ref readonly var topic in Topics.AsSpan())
         {

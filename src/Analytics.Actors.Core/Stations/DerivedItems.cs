@@ -122,12 +122,22 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
     private void Finish()
     {
         Devices.Send();
-        if (items.Length < local.Count) (items, indexes) = (new ReadOnlyMemory<byte>[local.Count], new int[local.Count]);
+        if (items.Length < local.Count)
+        {
+            items = new ReadOnlyMemory<byte>[local.Count];
+            indexes = new int[local.Count];
+        }
+
         var all = CollectionsMarshal.AsSpan(local);
         for (int first = 0, end; first < all.Length; first = end)
         {
             ref readonly var head = ref all[first];
-            for (end = first; end < all.Length && IsSameGroup(all, first, end); end++) (items[end], indexes[end]) = (all[end].Item, all[end].Origin.Index);
+            for (end = first; end < all.Length && IsSameGroup(all, first, end); end++)
+            {
+                items[end] = all[end].Item;
+                indexes[end] = all[end].Origin.Index;
+            }
+
             var count = head.Item.IsEmpty ? 0 : end - first;
             var group = EventOf(head.Topic.Name, head.Origin) with { Items = items.AsMemory(first, count), ItemIndexes = indexes.AsMemory(first, count) };
             groups.Add(new TopicItems(head.Topic, group, isTombstone: count == 0));

@@ -64,7 +64,8 @@ internal static class Inputs
     public static ArraySegment<CapturedTopic> PinAll(
         Station station, ModuleConfiguration module, ReadOnlySpan<CapturedTopic> pinned, in SmallList<Trigger> awaited, long nowMs)
     {
-        var (all, count) = (new CapturedTopic[module.Topics.Count], 0);
+        var all = new CapturedTopic[module.Topics.Count];
+        var count = 0;
         for (var index = 0; index < all.Length; index++)
         {
             var topic = module.Topics[index];
@@ -81,7 +82,8 @@ internal static class Inputs
     /// <param name="isNew">True if the output was computed for the same cause; false if the previous output is used as stale data.</param>
     public static void PinOutput(Station station, Trigger trigger, string output, bool isNew, long nowMs)
     {
-        var (topics, count) = (trigger.Pinned.Array!, 0);
+        var topics = trigger.Pinned.Array!;
+        var count = 0;
         foreach (ref readonly var topic in trigger.Pinned.AsSpan())
             if (topic.Topic != output) topics[count++] = topic;
         // The array of a trigger that was loaded from the store has no spare capacity.
@@ -93,7 +95,8 @@ internal static class Inputs
     /// <summary>Returns a copy of the pinned topics with the previous output of a module that is not called for the same cause.</summary>
     public static CapturedTopic[] WithStaleOutput(Station station, ReadOnlySpan<CapturedTopic> pinned, string output, long nowMs)
     {
-        var (topics, count) = (new CapturedTopic[Find(pinned, output) is null ? pinned.Length + 1 : pinned.Length], 0);
+        var topics = new CapturedTopic[Find(pinned, output) is null ? pinned.Length + 1 : pinned.Length];
+        var count = 0;
         foreach (ref readonly var topic in pinned)
             if (topic.Topic != output) topics[count++] = topic;
         topics[count] = Capture(output, WindowOf(station, output), nowMs) with { IsStale = true };

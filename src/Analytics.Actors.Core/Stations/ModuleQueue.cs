@@ -94,7 +94,9 @@ internal sealed class ModuleQueue(string module) : INamed
     public List<Trigger> TakeAll()
     {
         var all = All.ToList();
-        (Running, ready, waiting) = (null, null, null);
+        Running = null;
+        ready = null;
+        waiting = null;
         return all;
     }
 

@@ -294,7 +294,8 @@ internal struct StationCalls
         Station station, PlanStep step, in SmallList<Trigger> awaited, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, CapturedTopic[] pinned,
         long nowMs, EventSpan? span, string? traceParent)
     {
-        var (module, context) = (step.Module, station.Context);
+        var module = step.Module;
+        var context = station.Context;
         if (station.IsPaused) return Skip(station, module, pending, PausedReason, nowMs);
         if (awaited.Count == 0 && !step.IsDirect) return Skip(station, module, pending, NoOutputReason, nowMs);
         // A module that is also called with an incomplete input starts its delay only after the awaited outputs have arrived.

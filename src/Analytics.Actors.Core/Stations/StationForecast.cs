@@ -79,7 +79,8 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
         // Shaping a sampled grid aggregates its samples, which must not happen for every sample.
         var stamp = window.ClosedPeriodEndMs is { } endMs && !window.Topic.IncludesOpenPeriod ? endMs : window.Version;
         if (window == observed && stamp == observedStamp) return false;
-        (observed, observedStamp) = (window, stamp);
+        observed = window;
+        observedStamp = stamp;
         if (window.FindMeasured(forecast.Of) is { } current) Ledger.Observe(current);
         return true;
     }

@@ -49,7 +49,9 @@ internal sealed class StationTimers
         queue.Clear();
         foreach (var timer in timers.Values)
         {
-            (timer.DueMs, timer.QueuedMs, timer.LaterMs) = (timer.DueMs - byMs, timer.QueuedMs - byMs, null);
+            timer.DueMs -= byMs;
+            timer.QueuedMs -= byMs;
+            timer.LaterMs = null;
             queue.Enqueue(timer, timer.QueuedMs!.Value);
         }
     }
@@ -62,7 +64,8 @@ internal sealed class StationTimers
             queue.Dequeue();
             // Skip an obsolete entry, left by a timer that moved earlier.
             if (timer.QueuedMs != queuedMs) continue;
-            (timer.QueuedMs, timer.LaterMs) = (timer.LaterMs, null);
+            timer.QueuedMs = timer.LaterMs;
+            timer.LaterMs = null;
             if (timer.DueMs is { } dueMs && dueMs > nowMs)
             {
                 Set(timer, dueMs);

@@ -29,7 +29,9 @@ internal sealed class LocalClock : IEquatable<LocalClock>
 
     private LocalClock(string name, long[] fromMs, long[] offsetsMs)
     {
-        (Name, this.fromMs, this.offsetsMs) = (name, fromMs, offsetsMs);
+        Name = name;
+        this.fromMs = fromMs;
+        this.offsetsMs = offsetsMs;
         for (var at = 1; at < fromMs.Length; at++)
         {
             if (fromMs[at] >= RecentFromMs) ShiftMs = GreatestDivisor(ShiftMs, Math.Abs(offsetsMs[at] - offsetsMs[at - 1]));

@@ -82,7 +82,8 @@ internal sealed class Product(JmesPathExpression first, string symbol, JmesPathE
             var text = last is JmesPathRawString ? (string?)last.Transform(JmesPathArgument.True).Token : null;
             if (text is "*" or "//" or "%" && before is not null) return new Product(before, text, operand);
             if (text != "-") return new Product(rest, "/", operand);
-            (rest, operand) = (before, new Product(new JmesPathLiteral(new JValue(-1)), "*", operand));
+            rest = before;
+            operand = new Product(new JmesPathLiteral(new JValue(-1)), "*", operand);
         }
 
         return operand;

@@ -27,7 +27,8 @@ internal static class TimeFunctions
 
     private static JValue Combine(string name, string expected, JmesPathFunctionArgument[] args, Func<string, string, ParsedTime?> combine)
     {
-        var (time, other) = (TextOf(name, expected, args[0]), TextOf(name, expected, args[1]));
+        var time = TextOf(name, expected, args[0]);
+        var other = TextOf(name, expected, args[1]);
         if (time is null || other is null || TimeParts.IsUnset(time)) return JValue.CreateNull();
         return combine(time, other) is { } result && TimeParts.Format(result) is { } text ? new JValue(text) : throw Invalid(name, expected, time, other);
     }

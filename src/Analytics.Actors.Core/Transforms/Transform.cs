@@ -118,7 +118,8 @@ internal sealed partial class Transform
     {
         if (SyntaxError().Match(message) is { Success: true } syntax)
         {
-            var (line, column) = (Number(syntax.Groups[1]), Number(syntax.Groups[2]));
+            var line = Number(syntax.Groups[1]);
+            var column = Number(syntax.Groups[2]);
             var near = syntax.Groups[3].Value;
             if (near.Length == 0) return $"the expression ends unexpectedly at position {text.Length + 1}";
             var index = text.Split('\n').Take(line - 1).Sum(before => before.Length + 1) + column;
@@ -130,7 +131,8 @@ internal sealed partial class Transform
         }
 
         // For other errors, the library reports no position, so locate the function, variable or slice that the message names, or else the first literal.
-        var (function, variable) = (FunctionName().Match(message).Groups[1].Value, VariableName().Match(message).Groups[1].Value);
+        var function = FunctionName().Match(message).Groups[1].Value;
+        var variable = VariableName().Match(message).Groups[1].Value;
         var place = Regex.Match(text, function.Length > 0 ? $@"\b{function}\s*\(" : variable.Length > 0 ? $@"\${variable}\b"
             : message.Contains("slice", StringComparison.Ordinal) ? @"(?<=:[^:\[]*:\s*)-?0+\s*\]" : "[`'\"]");
         return $"error at position {place.Index + 1}: {WithoutPrefix(message)}";

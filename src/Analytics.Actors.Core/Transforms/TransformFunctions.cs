@@ -176,7 +176,8 @@ internal static class TransformFunctions
 
     private static long SplitBytes(JmesPathFunctionArgument[] args)
     {
-        var (text, separator) = ((string)args[0].Token!, (string)args[1].Token!);
+        var text = (string)args[0].Token!;
+        var separator = (string)args[1].Token!;
         var count = separator.Length == 0 ? text.Length : text.AsSpan().Count(separator.AsSpan());
         var pieces = Math.Min(count, args.Length > 2 ? (long)args[2].Token : count) + 1;
         return pieces * (TokenSizes.ScalarBytes + TokenSizes.OfText(0) + TokenSizes.ProjectedBytes);

@@ -116,7 +116,8 @@ internal sealed class StateWriter
     {
         var bytes = buffer.AsSpan(start).ToArray();
         if (buffer.Length > 0) ArrayPool<byte>.Shared.Return(buffer);
-        (buffer, start) = ([], 0);
+        buffer = [];
+        start = 0;
         return bytes;
     }
 
@@ -128,6 +129,7 @@ internal sealed class StateWriter
         var larger = ArrayPool<byte>.Shared.Rent(Math.Max(Math.Max(buffer.Length * 2, FirstLength), written + length));
         buffer.AsSpan(start).CopyTo(larger.AsSpan(larger.Length - written));
         if (buffer.Length > 0) ArrayPool<byte>.Shared.Return(buffer);
-        (buffer, start) = (larger, larger.Length - written);
+        buffer = larger;
+        start = larger.Length - written;
     }
 }

@@ -196,7 +196,11 @@ internal abstract class TopicWindow : INamed
     private protected abstract void Save(StateWriter state);
 
     /// <summary>Records that the window received a record.</summary>
-    internal void TrackRecord(long nowMs, bool isSkipped) => (LastRecordMs, WasLastSkipped) = (nowMs, isSkipped);
+    internal void TrackRecord(long nowMs, bool isSkipped)
+    {
+        LastRecordMs = nowMs;
+        WasLastSkipped = isSkipped;
+    }
 
     /// <summary>
     /// Invalidates the version when another window replaces this one. Inputs that were captured from this window must not be looked up in its
@@ -210,7 +214,11 @@ internal abstract class TopicWindow : INamed
     }
 
     /// <summary>Stores the result of <see cref="ShapeCore"/> for the current version, if the window has already computed it.</summary>
-    protected void CacheShape(InputFragment fragment) => (shaped, shapedKnown) = (fragment, true);
+    protected void CacheShape(InputFragment fragment)
+    {
+        shaped = fragment;
+        shapedKnown = true;
+    }
 
     /// <summary>Increments the version and discards the cached shape. Every change must call this method.</summary>
     protected void MarkChanged()

@@ -200,7 +200,8 @@ internal sealed class WindowPlan
     {
         foreach (var (path, slot) in parents)
             if (found[slot].HasValue && found[slot].Kind != JsonTokenType.StartObject) return WrongType(path, found[slot].Kind, FieldType.Object);
-        var (isPresent, hasValue) = (false, false);
+        var isPresent = false;
+        var hasValue = false;
         foreach (var series in Series.Concat(RowSeries))
         {
             Note(found[series.Slot]);
@@ -212,7 +213,11 @@ internal sealed class WindowPlan
         if (hasKeys ? isPresent || keyCount == 0 || Series.Length + RowSeries.Length == 0 : KeysSlot < 0 ? isPresent : hasValue) return null;
         return NoValues(hasKeys, Series.Concat(RowSeries).Select(series => series.Source));
 
-        void Note(JsonSlice slice) => (isPresent, hasValue) = (isPresent || slice.IsPresent, hasValue || slice.HasValue);
+        void Note(JsonSlice slice)
+        {
+            isPresent = isPresent || slice.IsPresent;
+            hasValue = hasValue || slice.HasValue;
+        }
     }
 
     /// <summary>Rejects a tariff item that has no position and no field other than the station id.</summary>
@@ -245,11 +250,13 @@ internal sealed class WindowPlan
 
     private Rejection? CompareLists(ReadOnlySpan<byte> json, ReadOnlySpan<JsonSlice> found)
     {
-        var (length, counted) = (-1, -1);
+        var length = -1;
+        var counted = -1;
         foreach (var field in Fields)
         {
             if (!field.IsIndex || !found[field.Slot].HasValue) continue;
-            (length, counted) = (JsonList.Count(found[field.Slot].Of(json)), field.Slot);
+            length = JsonList.Count(found[field.Slot].Of(json));
+            counted = field.Slot;
             break;
         }
 

@@ -55,10 +55,12 @@ internal sealed class BrokerTokens(TokenSource source, TimeProvider time)
     {
         try
         {
-            var (fresh, now) = (source.Read(), time.GetUtcNow());
+            var fresh = source.Read();
+            var now = time.GetUtcNow();
             var expiresAt = fresh.ExpiresAt ?? now + AssumedLifetime;
             if (expiresAt <= now) throw new TokenException($"The token expired at {expiresAt:u}.");
-            (token, Problem) = ((fresh.Value, expiresAt), null);
+            token = (fresh.Value, expiresAt);
+            Problem = null;
             var longest = source.File is null ? CommandIntervalMax : FileIntervalMax;
             return TimeSpan.FromTicks(Math.Clamp(((expiresAt - now) / 2).Ticks, RetryDelay.Ticks, longest.Ticks));
         }

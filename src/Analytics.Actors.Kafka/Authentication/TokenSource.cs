@@ -83,7 +83,8 @@ internal sealed record TokenSource(IReadOnlyList<string> Command, string? File)
         };
         using var process = Process.Start(start)!;
         process.StandardInput.Close();
-        var (output, errors) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        var output = process.StandardOutput.ReadToEndAsync();
+        var errors = process.StandardError.ReadToEndAsync();
         if (!Task.WaitAll([output, errors, process.WaitForExitAsync()], CommandLimit))
         {
             process.Kill(entireProcessTree: true);

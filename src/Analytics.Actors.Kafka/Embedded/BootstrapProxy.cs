@@ -15,7 +15,8 @@ internal sealed class BootstrapProxy : IDisposable
 
     private BootstrapProxy(TcpListener listener, IPEndPoint broker)
     {
-        (this.listener, this.broker) = (listener, broker);
+        this.listener = listener;
+        this.broker = broker;
         _ = AcceptAsync();
     }
 
@@ -69,7 +70,8 @@ internal sealed class BootstrapProxy : IDisposable
             try
             {
                 await upstream.ConnectAsync(broker, cancellation).ConfigureAwait(false);
-                var (clientStream, brokerStream) = (client.GetStream(), upstream.GetStream());
+                var clientStream = client.GetStream();
+                var brokerStream = upstream.GetStream();
                 // When either side closes its connection, both are closed.
                 await Task.WhenAny(clientStream.CopyToAsync(brokerStream, cancellation), brokerStream.CopyToAsync(clientStream, cancellation))
                     .ConfigureAwait(false);

@@ -43,7 +43,8 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
         List<LogRecord>? decoded = null;
         for (var index = 0; index < records.Count; index++)
         {
-            var (record, settings) = (records[index], settingsAt?.Invoke(records[index].Offset));
+            var record = records[index];
+            var settings = settingsAt?.Invoke(records[index].Offset);
             var isChanged = settings?.Skipped.Find(record, incarnation) is null && Decode(ref record, settings, ref missing);
             if (isChanged || missing is not null) decoded ??= [.. records.Take(index)];
             if (missing is not null) break;
@@ -98,7 +99,11 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
             var topic = record.Partition.Topic;
             var isChanged = false;
             if (DecodeValue(record.Value, topic, topic, record.TimestampMs / SlotMs, settings, ref missing) is var (json, failure))
-                (record, isChanged) = (record with { Value = json, Encoded = new EncodedValue(record.ValueInLog, failure) }, true);
+            {
+                record = record with { Value = json, Encoded = new EncodedValue(record.ValueInLog, failure) };
+                isChanged = true;
+            }
+
             if (missing is not null || record.Key is not { } key || DecodeKey(key, topic, settings, ref missing) is not { } plain) return isChanged;
             record = record with { Key = plain };
             return true;

@@ -43,7 +43,9 @@ internal sealed record CommitOptions
 
     internal static CommitOptions Read(ConfigurationObject root)
     {
-        var (size, retries, delay) = (root.Find(BatchSize), root.Find(Retries), root.Find(RetryDelay));
+        var size = root.Find(BatchSize);
+        var retries = root.Find(Retries);
+        var delay = root.Find(RetryDelay);
         size?.Integer(1, 1_000_000);
         retries?.Integer(0, 1_000);
         delay?.Number(0.001, 3_600);

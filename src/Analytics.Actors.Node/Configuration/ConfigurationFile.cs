@@ -68,7 +68,8 @@ internal static class ConfigurationFile
     /// <summary>Reads the text that a pipeline file has or is about to get, together with the CSV files of its lookups.</summary>
     public static PipelineReadResult ReadPipeline(string text, string file)
     {
-        var (problems, notes) = (new List<ConfigurationProblem>(), new ConfigurationProblems(file));
+        var problems = new List<ConfigurationProblem>();
+        var notes = new ConfigurationProblems(file);
         if (LookupFiles.Embed(text, file, problems, notes) is not { } complete) return new PipelineReadResult(null, problems);
         var result = PipelineReader.Read(Encoding.UTF8.GetBytes(complete), file);
         return result.Configuration is { } pipeline && notes.Warnings.Count > 0

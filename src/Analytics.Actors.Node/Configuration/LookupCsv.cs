@@ -27,7 +27,8 @@ internal static partial class LookupCsv
             if (values.SequenceEqual(header, StringComparer.OrdinalIgnoreCase)) continue;
             if (values.Length <= Math.Max(idColumn, stationColumn) || values.Skip(header.Length).Any(value => value.Length > 0))
                 throw Invalid(line, $"has {values.Length} values, but the header has {header.Length}. Put values that contain the separator in quotes");
-            var (device, station) = (Id(values[idColumn], line), Id(values[stationColumn], line));
+            var device = Id(values[idColumn], line);
+            var station = Id(values[stationColumn], line);
             if (station.Length == 0) continue;
             if (device.Length == 0) throw Invalid(line, $"has the station \"{station}\" but no device id");
             if (seen.TryAdd(device, (station, line))) yield return (device, station, line);
@@ -39,7 +40,8 @@ internal static partial class LookupCsv
 
     private static (int Id, int Station) Columns(string[] header, int line)
     {
-        var (id, station) = (Find(LookupReader.IdField), Find(LookupReader.StationField));
+        var id = Find(LookupReader.IdField);
+        var station = Find(LookupReader.StationField);
         if (id >= 0 && station >= 0) return (id, station);
         if (Array.FindLastIndex(header, name => name.Length > 0) != 1)
             throw Invalid(line, $"must have the columns \"id\" and \"station\", or exactly two columns. The header has: {string.Join(", ", header)}");

@@ -21,7 +21,10 @@ internal static class LookupFiles
     {
         var utf8 = Encoding.UTF8.GetBytes(text);
         var result = new StringBuilder();
-        var (copied, entries, idBytes, problemCount) = (0, 0, 0L, problems.Count);
+        var copied = 0;
+        var entries = 0;
+        var idBytes = 0L;
+        var problemCount = problems.Count;
         foreach (var (lookup, file, end, hasEntries) in FindReferences(utf8))
         {
             var path = Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", file);
@@ -32,7 +35,8 @@ internal static class LookupFiles
                 continue;
             }
 
-            var (ofFile, ofPipeline) = (new ConfigurationProblems(path), new ConfigurationProblems(pipelineFile));
+            var ofFile = new ConfigurationProblems(path);
+            var ofPipeline = new ConfigurationProblems(pipelineFile);
             if (!File.Exists(path)) ofPipeline.Add(key, file, $"must be the path of a CSV file, relative to the pipeline file, but {path} was not found");
             else if (ConfigurationFile.ReadText(path, ofFile) is { } csv) Append(csv, end, ofFile, doubt => warnings?.Warn(key, file, doubt));
             problems.AddRange(ofPipeline.Errors.Concat(ofFile.Errors));
@@ -49,7 +53,8 @@ internal static class LookupFiles
                 var separator = "";
                 foreach (var (device, station, line) in LookupCsv.Read(csv, warn))
                 {
-                    var (name, value) = (JsonEncodedText.Encode(device).Value, JsonEncodedText.Encode(station).Value);
+                    var name = JsonEncodedText.Encode(device).Value;
+                    var value = JsonEncodedText.Encode(station).Value;
                     if (++entries > EntriesMax || (idBytes += name.Length + value.Length) > IdBytesMax)
                         throw new NotReadableException(line, 1, string.Create(CultureInfo.InvariantCulture,
                             $"exceeds the limit of {EntriesMax:#,0} entries and {IdBytesMax:#,0} bytes of ids for the lookup files of a pipeline. "
@@ -76,7 +81,11 @@ internal static class LookupFiles
     {
         List<(string, string, int, bool)> found = [];
         var reader = new Utf8JsonReader(utf8, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
-        var (inLookups, lookup, file, end, hasEntries) = (false, "", (string?)null, 0, false);
+        var inLookups = false;
+        var lookup = "";
+        string? file = null;
+        var end = 0;
+        var hasEntries = false;
         try
         {
             while (reader.Read())
@@ -87,12 +96,18 @@ internal static class LookupFiles
                         inLookups = reader.ValueTextEquals("lookups"u8);
                         break;
                     case (JsonTokenType.PropertyName, 2) when inLookups:
-                        (lookup, file, hasEntries) = (reader.GetString()!, null, false);
+                        lookup = reader.GetString()!;
+                        file = null;
+                        hasEntries = false;
                         break;
                     case (JsonTokenType.PropertyName, 3) when inLookups:
                         hasEntries |= reader.ValueTextEquals("entries"u8);
                         if (reader.ValueTextEquals("file"u8) && reader.Read() && reader.TokenType == JsonTokenType.String)
-                            (file, end) = (reader.GetString(), (int)reader.BytesConsumed);
+                        {
+                            file = reader.GetString();
+                            end = (int)reader.BytesConsumed;
+                        }
+
                         break;
                     case (JsonTokenType.EndObject, 2) when inLookups && file is not null:
                         found.Add((lookup, file, end, hasEntries));

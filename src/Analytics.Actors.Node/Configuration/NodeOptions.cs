@@ -140,7 +140,9 @@ internal sealed record NodeOptions
             recordBytes!.Reject(
                 $"must not exceed {KafkaClientOptions.RecordBytesLimit} (512 MB), which is the limit of the Kafka client. By default, brokers accept "
                     + "requests of up to 100 MB");
-        var (httpSection, metricsSection, clusterSection) = (root.Section("http"), root.Section("metrics"), root.Section("cluster"));
+        var httpSection = root.Section("http");
+        var metricsSection = root.Section("metrics");
+        var clusterSection = root.Section("cluster");
         var http = EndpointOptions.Read(httpSection, 8000);
         var metrics = EndpointOptions.Read(metricsSection, 8001);
         var cluster = ClusterOptions.Read(clusterSection);

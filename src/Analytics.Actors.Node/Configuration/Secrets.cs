@@ -20,7 +20,8 @@ internal static partial class Secrets
     /// sufficient.</param>
     public static string? Read(ConfigurationObject section, string key, string form, Func<string, string?> flawOf)
     {
-        var (given, file) = (section.Find(key), section.Find($"{key}File"));
+        var given = section.Find(key);
+        var file = section.Find($"{key}File");
         if (given is not null && file is not null)
         {
             file.Reject($"cannot be combined with \"{key}\". Remove one of them");
@@ -30,10 +31,20 @@ internal static partial class Secrets
         if ((given ?? file) is not { } value) return null;
         string? text = null;
         var rule = $"must be {form}";
-        if (value == given) value.TryString(out text);
+        if (value == given)
+        {
+            value.TryString(out text);
+        }
         else if (value.Text("the path of a file", lengthMax: 4096) is { } path && ReadFile(value, path) is { } held)
-            (text, rule) = (held.Trim(), $"the file {path} must contain {form}");
-        else return null;
+        {
+            text = held.Trim();
+            rule = $"the file {path} must contain {form}";
+        }
+        else
+        {
+            return null;
+        }
+
         var flaw = text is null ? "" : flawOf(text);
         if (flaw is null) return text;
         value.Reject(flaw.Length == 0 ? rule : $"{rule}: {flaw}");

@@ -44,7 +44,10 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         IOptions<AnalyticsOptions> options, IEnumerable<IModule> modules, IOptions<HostOptions> host, IHostApplicationLifetime lifetime, ILoggerFactory logging,
         IServiceProvider services, IEnumerable<IBatchHandler> handlers)
     {
-        (this.options, this.host, this.lifetime, this.services) = (options.Value, host.Value, lifetime, services);
+        this.options = options.Value;
+        this.host = host.Value;
+        this.lifetime = lifetime;
+        this.services = services;
         this.modules = [.. modules, .. handlers.Select(handler => new HandlerModule(handler))];
         this.logging = new ApplicationLogging(logging);
         logger = logging.CreateLogger("Analytics.Actors.Node");

@@ -156,7 +156,8 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
             return;
         }
 
-        var (previous, token) = (feed, (feeding = new CancellationTokenSource()).Token);
+        var previous = feed;
+        var token = (feeding = new CancellationTokenSource()).Token;
         var next = new HistoryFeed(context, Journal.Database, Journal.History, new HistoryRegion(current!.Region!), current.System);
         feed = Task.Run(async () =>
         {

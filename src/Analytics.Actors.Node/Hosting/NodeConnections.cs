@@ -21,7 +21,8 @@ internal sealed class NodeConnections
     /// <param name="isRunning">Whether startup has finished. Only then do silent brokers make the node give up its shards.</param>
     public NodeConnections(NodeContext context, StoreIdentity store, NodeIdentity identity, Func<bool> isRunning)
     {
-        var (options, dependencies) = (context.Options, context.Dependencies);
+        var options = context.Options;
+        var dependencies = context.Dependencies;
         logger = context.Logger;
         Store = store;
         Registrar = new ClusterRegistrar(dependencies.Store, identity, dependencies.Time, logger);

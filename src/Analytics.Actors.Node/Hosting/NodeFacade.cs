@@ -65,7 +65,8 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
 
     public NodeConditions ReadConditions()
     {
-        var (connections, running) = (host.Connections, host.Running);
+        var connections = host.Connections;
+        var running = host.Running;
         return new NodeConditions
         {
             BrokersAwayFor = connections?.Brokers.DownFor is { } away && (!WasReady || away >= ClusterMembership.BrokersMissedAfter) ? away : null,

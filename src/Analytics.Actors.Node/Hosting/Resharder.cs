@@ -85,7 +85,8 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> crea
             var running = await node.StartAsync(stop).ConfigureAwait(false);
             await RequireKeyedPartitionsAsync(running.Settings, dependencies.Kafka, shards).ConfigureAwait(false);
             var isHolding = false;
-            var (reported, reportedAt) = ("", 0L);
+            var reported = "";
+            var reportedAt = 0L;
             while (true)
             {
                 stop.ThrowIfCancellationRequested();
@@ -106,7 +107,8 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> crea
                 if (what != reported && (reportedAt == 0 || time.GetElapsedTime(reportedAt) >= ReportInterval))
                 {
                     report($"Waiting for {what}.");
-                    (reported, reportedAt) = (what, time.GetTimestamp());
+                    reported = what;
+                    reportedAt = time.GetTimestamp();
                 }
 
                 await Task.Delay(PollInterval, time, stop).ConfigureAwait(false);

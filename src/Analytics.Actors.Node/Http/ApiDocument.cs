@@ -13,7 +13,8 @@ internal static class ApiDocument
     public static void Map(IEndpointRouteBuilder routes, string root)
     {
         var text = Read();
-        var (document, contents) = (JsonResponses.Text(text), JsonResponses.Json(Contents(JsonNode.Parse(text)!)));
+        var document = JsonResponses.Text(text);
+        var contents = JsonResponses.Json(Contents(JsonNode.Parse(text)!));
         routes.MapGet(root, () => contents).Needs(Right.Read);
         routes.MapGet($"{root}/openapi.json", () => document).Needs(Right.Read);
     }

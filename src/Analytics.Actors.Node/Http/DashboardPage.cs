@@ -23,7 +23,8 @@ internal static class DashboardPage
     {
         foreach (var name in Assembly.GetExecutingAssembly().GetManifestResourceNames().Where(name => name.StartsWith(Folder, StringComparison.Ordinal)))
         {
-            var (file, bytes) = (name[Folder.Length..], Read(name));
+            var file = name[Folder.Length..];
+            var bytes = Read(name);
             routes.MapGet(file == "index.html" ? "/" : $"/{file}", (HttpContext context) =>
             {
                 context.Response.Headers.ContentSecurityPolicy = Policy;

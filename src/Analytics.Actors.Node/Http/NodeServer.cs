@@ -128,7 +128,9 @@ internal sealed class NodeServer : IAsyncDisposable
         peers?.Dispose();
         authorizer?.Dispose();
         tls?.Dispose();
-        (peers, authorizer, tls) = (null, null, null);
+        peers = null;
+        authorizer = null;
+        tls = null;
     }
 
     public async ValueTask DisposeAsync()

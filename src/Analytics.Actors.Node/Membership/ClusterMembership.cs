@@ -261,7 +261,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     // Only full members can down an unreachable node, and no node can join until then. Without a reachable full member, joining nodes would wait forever.
     private static bool IsStranded(Cluster cluster)
     {
-        var (members, unreachable) = (cluster.State.Members, cluster.State.Unreachable);
+        var members = cluster.State.Members;
+        var unreachable = cluster.State.Unreachable;
         return !unreachable.IsEmpty && members.All(member => member.Status == MemberStatus.Joining || unreachable.Contains(member));
     }
 

@@ -89,7 +89,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     {
         get
         {
-            var (known, since) = (rows, Age);
+            var known = rows;
+            var since = Age;
             return since is not { } elapsed
                 ? known
                 : [.. known.Select(row => row with { AgeMs = row.AgeMs + (long)elapsed.TotalMilliseconds, ReadMs = (long)elapsed.TotalMilliseconds })];
@@ -258,7 +259,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
             var sent = time.GetTimestamp();
             var fetched = await Store.RegisterAsync(entry, cancellation).ConfigureAwait(false);
             var silence = rowsAt is { } last ? time.GetElapsedTime(last) : (TimeSpan?)null;
-            (rows, rowsAt) = (fetched, sent);
+            rows = fetched;
+            rowsAt = sent;
             storeFailure = null;
             ReportJoin(fetched, silence);
             await CheckDismissalAsync(fetched, cancellation).ConfigureAwait(false);
@@ -395,7 +397,8 @@ internal sealed class LoadMeter(TimeProvider time)
 
     public NodeLoad Read(NodeStats reading)
     {
-        var (now, used) = (time.GetTimestamp(), Environment.CpuUsage.TotalTime);
+        var now = time.GetTimestamp();
+        var used = Environment.CpuUsage.TotalTime;
         var elapsed = at is { } last ? time.GetElapsedTime(last, now).TotalSeconds : 0;
         if (at is null || elapsed >= 1)
         {
@@ -406,7 +409,9 @@ internal sealed class LoadMeter(TimeProvider time)
                     CpuShare = Math.Clamp((used - cpu).TotalSeconds / elapsed / Environment.ProcessorCount, 0, 1),
                 }
                 : load;
-            (at, records, cpu) = (now, reading.RecordsApplied, used);
+            at = now;
+            records = reading.RecordsApplied;
+            cpu = used;
         }
 
         return load = load with { CallsRunning = reading.CallsRunning, MemoryBytes = Environment.WorkingSet };

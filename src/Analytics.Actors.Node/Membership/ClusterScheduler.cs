@@ -49,7 +49,8 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
                 if (isAlone == value) return;
                 isAlone = value;
                 if (value) return;
-                var (waiting, nowMs) = (entries.UnorderedItems.OrderBy(item => item.Priority).ToList(), Environment.TickCount64);
+                var waiting = entries.UnorderedItems.OrderBy(item => item.Priority).ToList();
+                var nowMs = Environment.TickCount64;
                 entries.Clear();
                 foreach (var (entry, due) in waiting) Add(entry, entry.IntervalMs > 0 ? Math.Min(due.DueMs, nowMs + entry.IntervalMs) : due.DueMs);
                 Sleep();

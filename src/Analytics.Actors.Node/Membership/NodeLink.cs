@@ -46,7 +46,8 @@ internal sealed class NodeLink : AssociationHandle
 
     private async Task RunAsync(TimeProvider time)
     {
-        var (sending, receiving) = (SendAsync(), ReceiveAsync());
+        var sending = SendAsync();
+        var receiving = ReceiveAsync();
         await Task.WhenAny(sending, receiving).ConfigureAwait(false);
         outgoing.Writer.TryComplete();
         await Task.WhenAny(sending, Task.Delay(DrainTimeout, time)).ConfigureAwait(false);

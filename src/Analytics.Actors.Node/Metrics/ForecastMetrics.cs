@@ -28,7 +28,8 @@ internal sealed class ForecastMetrics(Meter meter)
 
     public void Add(string module, in ForecastScores scores)
     {
-        var (all, compared) = (scores.All, scores.Compared);
+        var all = scores.All;
+        var compared = scores.Compared;
         var name = new KeyValuePair<string, object?>("module", module);
         Add(name, "known", compared.Count, compared.AbsoluteError, compared.AbsoluteActual);
         if (all.Count > compared.Count)

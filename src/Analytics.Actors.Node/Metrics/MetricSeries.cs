@@ -39,7 +39,8 @@ internal sealed class MetricSeries
     /// <summary>Returns the sum of the measurements, or the value of a gauge, and the number of measurements in each bucket.</summary>
     public (double Value, long[] Counts) Read()
     {
-        var (value, counts) = (0.0, new long[cells[0].Counts.Length]);
+        var value = 0.0;
+        var counts = new long[cells[0].Counts.Length];
         foreach (var cell in cells)
         {
             lock (cell)

@@ -16,8 +16,12 @@ internal sealed class LocalModules : IAsyncDisposable
     private readonly ModuleLoader loader;
     private readonly ILoggerFactory logging;
 
-    private LocalModules(ModuleLoader loader, ILoggerFactory logging, IReadOnlyDictionary<string, IModule> byName) =>
-        (this.loader, this.logging, ByName) = (loader, logging, byName);
+    private LocalModules(ModuleLoader loader, ILoggerFactory logging, IReadOnlyDictionary<string, IModule> byName)
+    {
+        this.loader = loader;
+        this.logging = logging;
+        ByName = byName;
+    }
 
     public IReadOnlyDictionary<string, IModule> ByName { get; }
 

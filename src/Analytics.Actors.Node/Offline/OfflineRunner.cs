@@ -138,7 +138,8 @@ internal sealed class OfflineRunner
 
     private void Route(LogRecord record)
     {
-        var (partition, offset) = (record.Partition, record.Offset);
+        var partition = record.Partition;
+        var offset = record.Offset;
         if (!sources.TryGetValue(partition, out var opening))
         {
             sources.Add(partition, opening = new SourceOpening(partition, 0, offset, offset, null, new SourceRules(partition, 0, [new RulesFrom(0, 0)]))

@@ -21,14 +21,16 @@ internal static partial class JsonNormalizer
     public static IEnumerable<string> NormalizeSequence(IEnumerable<string> chunks, TextLimit limit)
     {
         var pending = new StringBuilder();
-        var (lines, retryAt) = (0, 0L);
+        var lines = 0;
+        var retryAt = 0L;
         foreach (var chunk in chunks)
         {
             // Waiting until an unfinished value has doubled keeps the work linear.
             if (pending.Append(chunk).Length < retryAt) continue;
             var whole = NormalizePending(out var length)[..length];
             pending.Remove(0, length);
-            (lines, retryAt) = (lines + whole.AsSpan().Count('\n'), Math.Min(2L * pending.Length, limit.BytesMax + 1L));
+            lines = lines + whole.AsSpan().Count('\n');
+            retryAt = Math.Min(2L * pending.Length, limit.BytesMax + 1L);
             yield return whole;
             if (pending.Length > limit.BytesMax) throw new NotReadableException(lines + 1, 1, limit.Problem);
         }
@@ -53,7 +55,8 @@ internal static partial class JsonNormalizer
     {
         wholeLength = 0;
         char[]? plain = null;
-        var (depth, comma) = (0, -1);
+        var depth = 0;
+        var comma = -1;
         for (var index = 0; index < text.Length; index++)
         {
             var character = text[index];
@@ -61,7 +64,12 @@ internal static partial class JsonNormalizer
             {
                 comma = -1;
                 var end = character == '"' ? End(text, index) : CurlyEnd(text, index);
-                if (character != '"') (Changed()[index], Changed()[end]) = ('"', '"');
+                if (character != '"')
+                {
+                    Changed()[index] = '"';
+                    Changed()[end] = '"';
+                }
+
                 index = end;
                 continue;
             }

@@ -16,7 +16,8 @@ internal static class TextChunks
         var isEnded = end < FirstBytes;
         // Every later chunk gets the byte order mark, so that it is decoded like the first.
         var (mark, lineFeed, carriageReturn) = TextEncodings.Framing(buffer.AsSpan(0, end), encoding);
-        var (lines, start) = (0, 0);
+        var lines = 0;
+        var start = 0;
         while (true)
         {
             var length = isEnded ? end : LastLineEnd(buffer.AsSpan(0, end), lineFeed, carriageReturn);
@@ -37,7 +38,8 @@ internal static class TextChunks
             var wanted = Math.Min(Math.Max(ChunkBytes, end), remaining + lineFeed.Length);
             if (buffer.Length < end + wanted) Array.Resize(ref buffer, end + wanted);
             var read = input.ReadAtLeast(buffer.AsSpan(end, wanted), wanted, throwOnEndOfStream: false);
-            (end, isEnded) = (end + read, read < wanted);
+            end += read;
+            isEnded = read < wanted;
         }
     }
 

@@ -59,7 +59,8 @@ internal static class TextEncodings
     private static Encoding? Unmarked16(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length % 2 != 0) return null;
-        var (little, big) = (0, 0);
+        var little = 0;
+        var big = 0;
         var begin = bytes[..Math.Min(bytes.Length, 4096)];
         for (var index = 0; index + 1 < begin.Length; index += 2)
         {
@@ -141,7 +142,9 @@ internal static class TextEncodings
     // Chinese text consists of pairs of high bytes, mostly common characters. Western accented letters appear between ASCII letters.
     private static string? Likely(ReadOnlySpan<byte> bytes)
     {
-        var (chinese, western, other) = (0, 0, 0);
+        var chinese = 0;
+        var western = 0;
+        var other = 0;
         bytes = bytes[..Math.Min(bytes.Length, 65_536)];
         for (var index = 0; index < bytes.Length;)
         {
@@ -170,7 +173,8 @@ internal static class TextEncodings
 
     private static (int Common, int Rare) Pairs(ReadOnlySpan<byte> run)
     {
-        var (common, rare) = (0, 0);
+        var common = 0;
+        var rare = 0;
         for (var index = 0; index + 1 < run.Length; index += 2)
         {
             if (run[index] is >= 0xB0 and <= 0xD7 or 0xA1 or 0xA3 && run[index + 1] >= 0xA1) common++;

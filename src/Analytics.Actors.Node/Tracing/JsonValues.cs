@@ -95,9 +95,19 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
         {
             for (; begin < end; begin++)
             {
-                if (buffer[begin] == '\n') (line, column) = (line + 1, 0);
-                else if (buffer[begin] is (byte)' ' or (byte)'\t' or (byte)'\r') column++;
-                else return true;
+                if (buffer[begin] == '\n')
+                {
+                    line++;
+                    column = 0;
+                }
+                else if (buffer[begin] is (byte)' ' or (byte)'\t' or (byte)'\r')
+                {
+                    column++;
+                }
+                else
+                {
+                    return true;
+                }
             }
 
             if (!Fill()) return false;

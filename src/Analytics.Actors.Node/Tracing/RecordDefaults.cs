@@ -31,7 +31,8 @@ internal static partial class RecordDefaults
     {
         string? inferred = null;
         Dictionary<TopicPartition, long> next = [];
-        var (split, derived) = (new SplitRecord(), new SourceItems(pipeline));
+        var split = new SplitRecord();
+        var derived = new SourceItems(pipeline);
         long? lastMs = null;
         foreach (var line in lines)
         {

@@ -62,7 +62,8 @@ internal sealed partial class HugePages
         // A collection in the middle of a pass changes the memory that the pass has already collapsed.
         if (next == 0) roundAfter = fullCollections;
         if (isAllowed && !CollapseHeap(limit)) return;
-        (collapsedAfter, next) = (roundAfter, 0);
+        collapsedAfter = roundAfter;
+        next = 0;
     }
 
     // Returns false if the time ran out.
@@ -95,7 +96,8 @@ internal sealed partial class HugePages
     // Matches private, writable, anonymous mappings: "7f4651800000-7f4652cb9000 rw-p 00000000 00:00 0".
     private static bool TryRead(string line, out ulong first, out ulong end)
     {
-        (first, end) = (0, 0);
+        first = 0;
+        end = 0;
         Span<Range> fields = stackalloc Range[6];
         if (line.AsSpan().Split(fields, ' ', StringSplitOptions.RemoveEmptyEntries) != 5) return false;
         var place = line.AsSpan(fields[0]);

@@ -44,7 +44,8 @@ internal sealed class MemoryTrimmer : IDisposable
     /// <summary>Decides which garbage collection, if any, to force.</summary>
     public static MemoryStep Decide(in MemoryReading reading)
     {
-        var (isOver, isIdle) = (IsSpikeOver(reading), IsIdle(reading));
+        var isOver = IsSpikeOver(reading);
+        var isIdle = IsIdle(reading);
         // A busy heap may commit twice its live size. Memory far beyond that is left over from a load spike.
         var isBloated = reading.Committed - reading.Live > Math.Max(64 * Megabyte, reading.Live) && reading.SinceCollection >= reading.Patience;
         if (!isOver && !isIdle && !isBloated) return MemoryStep.None;
@@ -79,7 +80,8 @@ internal sealed class MemoryTrimmer : IDisposable
         try
         {
             BufferPool.Shared.Shrink();
-            var (before, info) = (allocated, GC.GetGCMemoryInfo(GCKind.Any));
+            var before = allocated;
+            var info = GC.GetGCMemoryInfo(GCKind.Any);
             allocated = GC.GetTotalAllocatedBytes();
             peak = Math.Max(peak, allocated - before);
             var reading = new MemoryReading(
@@ -119,7 +121,8 @@ internal sealed class MemoryTrimmer : IDisposable
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
         }
 
-        (collectedAt, peak) = (Stopwatch.GetTimestamp(), 0);
+        collectedAt = Stopwatch.GetTimestamp();
+        peak = 0;
     }
 
     private static string Text(double milliseconds) => milliseconds.ToString("0", CultureInfo.InvariantCulture);

@@ -66,7 +66,8 @@ internal sealed class StoreUpgrade(
     // Migrates the shard's unread incoming messages. The shard drops duplicates by its deduplication offsets.
     private async Task<bool> MigrateMessagesAsync(LegacyShard shard, IReadOnlyDictionary<string, int> counts, CancellationToken cancellation)
     {
-        var (events, batches) = (settings.EventsTopic, settings.BatchTopic);
+        var events = settings.EventsTopic;
+        var batches = settings.BatchTopic;
         foreach (var topic in (string[])[events, batches])
         {
             var partition = new TopicPartition(topic, shard.Id.Value);

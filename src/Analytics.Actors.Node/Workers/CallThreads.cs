@@ -43,7 +43,10 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
     /// <param name="codeOf">Returns the module's current code when a call starts, or null if the module has no code.</param>
     public CallThreads(string name, int limit, Func<string, IModule?> codeOf, TimeProvider time)
     {
-        (this.name, this.limit, this.codeOf, this.time) = (name, limit, codeOf, time);
+        this.name = name;
+        this.limit = limit;
+        this.codeOf = codeOf;
+        this.time = time;
         timer = time.CreateTimer(_ => Check(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 

@@ -80,7 +80,8 @@ internal sealed class GroupQueue
     /// <summary>Records that the module has returned for a group.</summary>
     public void Succeeded(CallGroup group, TimeSpan ran)
     {
-        (streak, IsModuleFailing) = (0, false);
+        streak = 0;
+        IsModuleFailing = false;
         if (group.Calls is [{ } only]) separated.Remove(only.Call.Input.Station);
         // A module that is too slow for a full group would otherwise time out on every record.
         var timeoutMs = group.Calls[0].Call.Module.CallTimeoutMs;
@@ -149,10 +150,12 @@ internal sealed class GroupQueue
     {
         if (waiting.First is not { } node) return null;
         var size = Math.Min(SizeFor(node.Value), waiting.Count);
-        var (calls, stations) = (new List<ScheduledCall>(size), new HashSet<string>(size, StringComparer.Ordinal));
+        var calls = new List<ScheduledCall>(size);
+        var stations = new HashSet<string>(size, StringComparer.Ordinal);
         while (node is not null && calls.Count < size)
         {
-            var (next, station) = (node.Next, node.Value.Call.Input.Station);
+            var next = node.Next;
+            var station = node.Value.Call.Input.Station;
             if (stations.Add(station))
             {
                 waiting.Remove(node);

@@ -101,7 +101,11 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         WorkerLimits limits, Func<IWorkerListener, IWorker> start, WorkerLog log, TimeProvider time, Func<long?> shareOfMemory, bool isVectorized = false)
     {
         groups = isVectorized ? new GroupQueue() : null;
-        (this.limits, this.start, this.log, this.time, this.shareOfMemory) = (limits, start, log, time, shareOfMemory);
+        this.limits = limits;
+        this.start = start;
+        this.log = log;
+        this.time = time;
+        this.shareOfMemory = shareOfMemory;
         timer = time.CreateTimer(_ => Check(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
@@ -269,7 +273,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
                         failure = null;
                         var ready = LoadedCode.Parse(message.Payload);
                         log.Ready(worker.ProcessId, ready, code);
-                        (code, slot.Version) = (ready, ready.Version);
+                        code = ready;
+                        slot.Version = ready.Version;
                         loaded.TrySetResult(null);
                         behindSince = null;
                         break;

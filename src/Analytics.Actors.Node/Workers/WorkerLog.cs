@@ -121,7 +121,8 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     {
         if (time.GetElapsedTime(spanBegan) < Span) return;
         if (lines > MaxLines) logger.ModuleOutputSuppressed(module, lines - MaxLines);
-        (spanBegan, lines) = (time.GetTimestamp(), 0);
+        spanBegan = time.GetTimestamp();
+        lines = 0;
         logged.Clear();
     }
 }

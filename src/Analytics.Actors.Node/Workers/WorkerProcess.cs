@@ -43,7 +43,9 @@ internal sealed partial class WorkerProcess : IWorker
     /// <param name="arrays">Set if the module receives NumPy arrays.</param>
     public WorkerProcess(ProcessStartInfo start, byte[] definition, IWorkerListener listener, ArrayFields? arrays = null)
     {
-        (this.start, this.listener, this.arrays) = (start, listener, arrays);
+        this.start = start;
+        this.listener = listener;
+        this.arrays = arrays;
         outgoing.Add(new WorkerTask(WorkerRequest.Define, Definition: definition));
         new Thread(Run, StackBytes) { IsBackground = true, Name = "worker-answers" }.Start();
     }
@@ -233,7 +235,8 @@ internal sealed partial class WorkerProcess : IWorker
     {
         try
         {
-            var (line, buffer) = (new StringBuilder(), new char[1024]);
+            var line = new StringBuilder();
+            var buffer = new char[1024];
             for (int read; (read = errors.Read(buffer, 0, buffer.Length)) > 0;)
             {
                 foreach (var character in buffer.AsSpan(0, read))

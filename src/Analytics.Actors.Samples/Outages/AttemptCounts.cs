@@ -32,7 +32,8 @@ internal sealed class AttemptCounts
 
     public (long Attempts, long Failed) Sum(IEnumerable<string> names, DateInterval days)
     {
-        var (attempts, failed) = (0L, 0L);
+        var attempts = 0L;
+        var failed = 0L;
         foreach (var name in names)
         {
             if (!guns.TryGetValue(name, out var gun)) continue;

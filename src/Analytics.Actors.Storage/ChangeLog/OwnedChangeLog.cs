@@ -29,7 +29,10 @@ internal sealed class OwnedChangeLog : IDisposable
     /// <param name="stored">The log that the previous owner left.</param>
     public OwnedChangeLog(RecoveredShard recovered, ShardChanges stored)
     {
-        (Shard, Epoch, number, changes) = (recovered.Shard, recovered.Epoch, recovered.CheckpointNumber, stored);
+        Shard = recovered.Shard;
+        Epoch = recovered.Epoch;
+        number = recovered.CheckpointNumber;
+        changes = stored;
         NoteSequences(recovered.Outbox);
     }
 
@@ -76,7 +79,11 @@ internal sealed class OwnedChangeLog : IDisposable
     }
 
     /// <summary>Creates the encoder of an empty log.</summary>
-    public void Start() => (encoder, startedAt) = (new ChangeLogEncoder(), Stopwatch.GetTimestamp());
+    public void Start()
+    {
+        encoder = new ChangeLogEncoder();
+        startedAt = Stopwatch.GetTimestamp();
+    }
 
     /// <summary>Returns true if the log has rows and was started at least this long ago.</summary>
     public bool IsOlderThan(TimeSpan age)
@@ -96,7 +103,8 @@ internal sealed class OwnedChangeLog : IDisposable
         lock (gate)
         {
             if (isClaimed || isDisposed || changes.Count == 0) return false;
-            (isClaimed, compaction) = (true, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            isClaimed = true;
+            compaction = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             tableVersion++;
             return true;
         }

@@ -46,7 +46,9 @@ internal sealed class ShardChanges
     /// <summary>Adds the next checkpoint. Its outputs must have higher sequence numbers than all earlier outputs of their destinations.</summary>
     public void Add(ShardCheckpoint checkpoint)
     {
-        (last, Count, LargestBytes) = (checkpoint, Count + 1, Math.Max(LargestBytes, BytesOf(checkpoint)));
+        last = checkpoint;
+        Count++;
+        LargestBytes = Math.Max(LargestBytes, BytesOf(checkpoint));
         for (var index = 0; index < checkpoint.Entities.Count; index++)
         {
             var entity = checkpoint.Entities[index];

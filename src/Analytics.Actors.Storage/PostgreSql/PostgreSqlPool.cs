@@ -82,7 +82,8 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
     public async Task<NpgsqlConnection> OpenAsync(CancellationToken cancellation)
     {
         if (hosts.Count == 1) return await OpenAsync(hosts[0], cancellation).ConfigureAwait(false);
-        var (first, failures) = (latest, new List<string>());
+        var first = latest;
+        var failures = new List<string>();
         while (failures.Count < hosts.Count)
         {
             var host = (first + failures.Count) % hosts.Count;

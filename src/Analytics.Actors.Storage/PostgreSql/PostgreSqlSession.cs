@@ -287,7 +287,11 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         {
             if (columns.Length == 0) Begin(values);
             for (var i = 0; i < values.Length; i++) Add(columns[i], values[i]);
-            if (size >= StatementBytesMax) (columns, size) = ([], 0);
+            if (size >= StatementBytesMax)
+            {
+                columns = [];
+                size = 0;
+            }
         }
 
         private void Begin(ReadOnlySpan<SqlValue> values)

@@ -38,7 +38,10 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
 
         // Only a trace lets calls wait for the "answer" lines of a file.
         manualModules.UnionWith(past.Lines.Select(ManualModuleOf).OfType<string>());
-        (found, latest, whyNotCalled, isClosed) = (null, null, null, false);
+        found = null;
+        latest = null;
+        whyNotCalled = null;
+        isClosed = false;
         TraceFile.RunTimed(pipeline, new Dictionary<string, IModule>(), past.File ?? "records", past.Lines, TextWriter.Null,
             settleMs: OfflineRunner.SettleMs, decorate: inner =>
             {

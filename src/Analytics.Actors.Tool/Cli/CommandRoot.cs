@@ -489,7 +489,8 @@ internal static class CommandRoot
 
     private static (int Drop, int Duplicate) Faults(string? text)
     {
-        var (drop, duplicate) = (0, 0);
+        var drop = 0;
+        var duplicate = 0;
         foreach (var part in (text ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
             var (name, number) = part.Split('=') is [var left, var right] ? (left, right) : (part, "");

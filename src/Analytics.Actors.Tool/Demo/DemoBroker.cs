@@ -20,8 +20,13 @@ internal sealed class DemoBroker : IAsyncDisposable
     private DemoBroker(
         string group, KafkaClientOptions kafka, PipelineConfiguration pipeline, int shards, IAsyncDisposable? temporary, EmbeddedBroker? embedded)
     {
-        (Group, Kafka, Pipeline, Shards, Topics) = (group, kafka, pipeline, shards, new DemoTopics(pipeline, group, shards));
-        (this.temporary, this.embedded) = (temporary, embedded);
+        Group = group;
+        Kafka = kafka;
+        Pipeline = pipeline;
+        Shards = shards;
+        Topics = new DemoTopics(pipeline, group, shards);
+        this.temporary = temporary;
+        this.embedded = embedded;
     }
 
     /// <summary>The group name of the nodes.</summary>

@@ -62,8 +62,10 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
             Outputs: shard.Outputs.Outbox.Count,
             Timers: shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000))).ConfigureAwait(false);
         if (shards.Count < node.Options.Shards) return $"only {shards.Count} of {node.Options.Shards} shards are running";
-        var (calls, batches) = (shards.Sum(shard => shard.Calls), shards.Sum(shard => shard.Batches));
-        var (outputs, timers) = (shards.Sum(shard => shard.Outputs), shards.Sum(shard => shard.Timers));
+        var calls = shards.Sum(shard => shard.Calls);
+        var batches = shards.Sum(shard => shard.Batches);
+        var outputs = shards.Sum(shard => shard.Outputs);
+        var timers = shards.Sum(shard => shard.Timers);
         if (calls + batches + outputs + timers > 0)
             return string.Create(CultureInfo.InvariantCulture,
                 $"{calls} pending calls, {batches} open batches, {outputs} unsent outputs, {timers} stations with a timer that is due");

@@ -57,7 +57,9 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
         var own = await ReadAllAsync("shards").ConfigureAwait(false);
         var running = own.Count(shard => (string?)shard["phase"] == "running");
         if (running < shards) return $"only {running} of {shards} shards are running";
-        var (calls, batches, outputs) = (Total(own, "running_calls"), Total(own, "batches"), Total(own, "outbox"));
+        var calls = Total(own, "running_calls");
+        var batches = Total(own, "batches");
+        var outputs = Total(own, "outbox");
         if (calls + batches + outputs > 0)
             return string.Create(CultureInfo.InvariantCulture, $"{calls} running calls, {batches} open batches, {outputs} unsent outputs");
         var lag = Total(own, "lag") + Total(await ReadAllAsync("sources").ConfigureAwait(false), "lag");

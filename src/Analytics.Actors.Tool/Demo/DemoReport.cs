@@ -127,7 +127,9 @@ internal sealed record DemoReport
     {
         var text = new StringBuilder();
         void Line(FormattableString line) => text.AppendLine(line.ToString(CultureInfo.InvariantCulture));
-        var (lost, doubled, steady) = (RecordsLost, RecordsDuplicated, LatencySteadyMs);
+        var lost = RecordsLost;
+        var doubled = RecordsDuplicated;
+        var steady = LatencySteadyMs;
         Line($"records       {RecordsIn:N0} in, {RecordsApplied:N0} applied, {RecordsRejected:N0} rejected, {lost:N0} lost, {doubled:N0} duplicated");
         Line($"              {RecordsPerSecond:N0} records/s for {Seconds:N1} s from {Stations:N0} stations");
         Line($"modules       {Calls:N0} calls, {Results:N0} results");

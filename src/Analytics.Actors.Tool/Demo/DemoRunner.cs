@@ -267,7 +267,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
     private static string DescribeBacklog(DemoActivity activity)
     {
-        var (batches, lag) = (activity.OpenBatchesByModule.Values.Sum(), activity.LagByTopic.Values.Sum());
+        var batches = activity.OpenBatchesByModule.Values.Sum();
+        var lag = activity.LagByTopic.Values.Sum();
         return batches + lag == 0 ? "" : $"{batches} open batches, lag of {lag} records";
     }
 }

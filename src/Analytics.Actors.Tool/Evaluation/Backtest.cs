@@ -42,12 +42,15 @@ internal sealed class Backtest : IOfflineObserver
 
     public Backtest(PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> code, BacktestOptions options, CancellationToken cancellation)
     {
-        (this.code, this.options, this.cancellation) = (code, options, cancellation);
+        this.code = code;
+        this.options = options;
+        this.cancellation = cancellation;
         independent = [.. options.Stateless.Where(name => !OfflineModules.HasReader(pipeline, name))];
         List<ModuleConfiguration> modules = [.. options.Modules.Select(name => pipeline.Modules[name])];
         Modules = [.. modules.Select(module =>
         {
-            var (forecast, periodMs) = (module.Forecast!, pipeline.Topics[module.Forecast!.Topic].PeriodMs!.Value);
+            var forecast = module.Forecast!;
+            var periodMs = pipeline.Topics[module.Forecast!.Topic].PeriodMs!.Value;
             var isCompared = modules.Count(other => (other.Forecast!.Topic, other.Forecast.Of) == (forecast.Topic, forecast.Of)) > 1;
             return new ModuleEvaluation(module, periodMs)
             {
@@ -80,7 +83,8 @@ internal sealed class Backtest : IOfflineObserver
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
     {
         if (!targets.TryGetValue(call.Module.Name, out var target)) return runner.Groups.Run(code, call, cancellation);
-        var (module, station) = (target.Evaluation, call.Input.Station);
+        var module = target.Evaluation;
+        var station = call.Input.Station;
         // Items that a device forwards change the station's window without an event of that station.
         Observe(runner, call.Id.Shard, station);
         var basis = ForecastValues.Basis(call.Input, module.Forecast);

@@ -58,8 +58,13 @@ internal static class EvaluationJson
 
     private static JsonObject AddErrors(JsonObject json, ErrorSums errors)
     {
-        (json["count"], json["mae"], json["wape"], json["bias"]) = (errors.Count, errors.Mae, errors.Wape, errors.Bias);
-        (json["mean_count"], json["rmse"], json["mean_bias"]) = (errors.Mean.Count, errors.Mean.Rmse, errors.Mean.Bias);
+        json["count"] = errors.Count;
+        json["mae"] = errors.Mae;
+        json["wape"] = errors.Wape;
+        json["bias"] = errors.Bias;
+        json["mean_count"] = errors.Mean.Count;
+        json["rmse"] = errors.Mean.Rmse;
+        json["mean_bias"] = errors.Mean.Bias;
         return json;
     }
 
@@ -94,13 +99,18 @@ internal static class EvaluationJson
     private static JsonObject Baselines(BaselineScores scores, Func<ErrorSums, JsonObject> write) => new(Baseline.All.Zip(scores.Compared, (baseline, pair) =>
     {
         var json = write(pair.Baseline);
-        (json["skill"], json["rmse_skill"], json["module"]) = (pair.Skill, pair.RmseSkill, write(pair.Module));
+        json["skill"] = pair.Skill;
+        json["rmse_skill"] = pair.RmseSkill;
+        json["module"] = write(pair.Module);
         return KeyValuePair.Create(baseline.Code, (JsonNode?)json);
     }));
 
     private static JsonObject AddQuantile(JsonObject json, QuantileSums sums)
     {
-        (json["count"], json["pinball"], json["below"], json["coverage"]) = (sums.Count, sums.Pinball, sums.Below, sums.Coverage);
+        json["count"] = sums.Count;
+        json["pinball"] = sums.Pinball;
+        json["below"] = sums.Below;
+        json["coverage"] = sums.Coverage;
         return json;
     }
 }

@@ -100,7 +100,8 @@ internal static class EvaluationReport
 
     private static string ByStation(ChartedModule module)
     {
-        var (stations, count) = (module.Scores.WorstStations.Take(StationBarsMax).ToList(), module.Scores.StationCount);
+        var stations = module.Scores.WorstStations.Take(StationBarsMax).ToList();
+        var count = module.Scores.StationCount;
         var title = stations.Count < count ? $"MAE by station: the highest {stations.Count} of {EvaluationTables.Count(count)}" : "MAE by station";
         return SvgChart.Bars(
             module.Titled(title), [.. stations.Select(station => station.Key)], Errors([module], _ => stations.Select(station => station.Value)));

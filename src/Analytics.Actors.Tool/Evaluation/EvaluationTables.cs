@@ -34,7 +34,8 @@ internal static class EvaluationTables
     /// <summary>Returns the sentences that say what was scored, and what was not scored and why.</summary>
     public static IEnumerable<string> Coverage(ModuleEvaluation module)
     {
-        var (scores, periods) = (module.Scores, module.Scores.Overall.All.Count);
+        var scores = module.Scores;
+        var periods = module.Scores.Overall.All.Count;
         if (periods > 0) yield return $"Stations: {Count(scores.StationCount)}, from {Time(scores.Range.FirstMs)} to {Time(scores.Range.LastMs)} local time";
         if (periods > 0) yield return Units(module) + (module.Versions.Count > 0 ? $"; module version: {string.Join(", ", module.Versions)}" : "");
         yield return $"Calls: {Count(module[CallFate.Scored])} scored{Unscored(module.UnscoredCalls)}";
@@ -110,7 +111,8 @@ internal static class EvaluationTables
     /// <summary>Returns a warning for each declared field that the results lack.</summary>
     public static IEnumerable<string> Warnings(ModuleEvaluation module)
     {
-        var (forecast, details) = (module.Forecast, module.Scores.Details);
+        var forecast = module.Forecast;
+        var details = module.Scores.Details;
         var periods = details.Periods.All;
         if (periods.Count - periods.Mean.Count is > 0 and var withoutMean)
             yield return $"Warning: {Count(withoutMean)} periods of {module.Name} have no number in \"{forecast.Mean}\". RMSE and daily energy omit them.";

@@ -27,7 +27,8 @@ internal sealed class CsvRows(string path) : IRowWriter
     {
         if (columns.Count > header.Length)
         {
-            (hasGrown, header) = (header.Length > 0, [.. columns]);
+            hasGrown = header.Length > 0;
+            header = [.. columns];
             if (!hasGrown) WriteRow(csv, header);
         }
 
@@ -70,7 +71,11 @@ internal sealed class JsonRows : IRowWriter
     private readonly System.Buffers.ArrayBufferWriter<byte> line = new();
     private readonly Utf8JsonWriter json;
 
-    public JsonRows(string path) => (stream, json) = (File.Create(path), new Utf8JsonWriter(line));
+    public JsonRows(string path)
+    {
+        stream = File.Create(path);
+        json = new Utf8JsonWriter(line);
+    }
 
     public void Write(IReadOnlyList<string> columns, IReadOnlyList<object?> row)
     {

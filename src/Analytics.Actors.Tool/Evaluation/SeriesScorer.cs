@@ -25,7 +25,8 @@ internal sealed class SeriesScorer
 
     public SeriesScorer(IReadOnlyList<ModuleEvaluation> modules, ForecastFile? file)
     {
-        (this.modules, this.file) = (modules, file);
+        this.modules = modules;
+        this.file = file;
         horizonMax = modules.Max(module => module.Forecast.Horizon);
         actuals = new ActualValues<Origin>(horizonMax, Complete);
     }
@@ -62,7 +63,8 @@ internal sealed class SeriesScorer
             actuals.Add(station, basis, origin);
         }
 
-        var (forecast, week) = (modules[moduleIndex].Forecast, weeks.GetValueOrDefault(station));
+        var forecast = modules[moduleIndex].Forecast;
+        var week = weeks.GetValueOrDefault(station);
         modules[moduleIndex][origin.Predictions[moduleIndex] is null ? CallFate.Scored : CallFate.Replaced]++;
         origin.Predictions[moduleIndex] = new Prediction(
             values, ForecastValues.ReadMean(result, forecast, values), ForecastValues.ReadQuantiles(result, forecast),
@@ -109,7 +111,8 @@ internal sealed class SeriesScorer
         Span<double> baselines = stackalloc double[Baseline.All.Count];
         for (var lead = 0; lead < prediction.Values.Length; lead++)
         {
-            var (value, mean) = (prediction.Values[lead], prediction.Means[lead]);
+            var value = prediction.Values[lead];
+            var mean = prediction.Means[lead];
             if (double.IsNaN(actual[lead]) || double.IsNaN(value)) continue;
             prediction.Baselines.CopyTo(baselines, lead);
             scores.Add(station, lead, origin.LocalMs(lead), value, mean, actual[lead], baselines);
@@ -131,7 +134,8 @@ internal sealed class SeriesScorer
         var count = scores.PeriodsPerDay;
         if (count == 0 || count > prediction.Values.Length) return;
         var hours = unit.IsAmount ? 1 : 24.0 / count;
-        var (expected, measured) = (0.0, 0.0);
+        var expected = 0.0;
+        var measured = 0.0;
         Span<double> baselines = stackalloc double[Baseline.All.Count], totals = stackalloc double[Baseline.All.Count];
         totals.Clear();
         for (var lead = 0; lead < count; lead++)

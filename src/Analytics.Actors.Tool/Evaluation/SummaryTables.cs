@@ -53,7 +53,8 @@ internal static class SummaryTables
         string[] daily = ["DAILY ENERGY", ">DAYS", ">MAE", ">WAPE", ">BIAS", ">FLEET MAE", "?>FLEET WAPE"];
         yield return new ScoreTable(daily, [.. Rows(modules, isDaily: true).Select(row =>
         {
-            var (errors, fleet) = (row.Errors(row.Scores.Details.Days), row.Errors(fleets[row.Scores]));
+            var errors = row.Errors(row.Scores.Details.Days);
+            var fleet = row.Errors(fleets[row.Scores]);
             return (string[])
                 [row.Name, Count(errors.Count), Number(errors.Mae), Percent(errors.Wape), Percent(errors.RelativeBias), Number(fleet.Mae), Percent(fleet.Wape)];
         })]);

@@ -71,7 +71,10 @@ internal static class SvgChart
     /// <summary>Draws one row of horizontal bars per label. The values must not be negative.</summary>
     public static string Bars(string title, IReadOnlyList<string> labels, IReadOnlyList<ChartSeries> series)
     {
-        var (svg, scale, height, thickness) = (new StringBuilder(), Scale.Of(series), Top + labels.Count * BarRow + Bottom, (BarRow - 6.0) / series.Count);
+        var svg = new StringBuilder();
+        var scale = Scale.Of(series);
+        var height = Top + labels.Count * BarRow + Bottom;
+        var thickness = (BarRow - 6.0) / series.Count;
         foreach (var tick in scale.Ticks)
         {
             svg.Append(CultureInfo.InvariantCulture, $"<path class=\"grid\" d=\"M{BarLeft + Length(tick):0.#} {Top}V{height - Bottom}\"/>");

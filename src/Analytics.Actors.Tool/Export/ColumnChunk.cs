@@ -88,7 +88,8 @@ internal sealed class ColumnChunk
     public void CopyTo(ColumnChunk wider)
     {
         using var json = new PooledBuffer();
-        var (open, values) = (0, 0);
+        var open = 0;
+        var values = 0;
         for (var index = 0; index < definitions.WrittenCount; index++)
         {
             var definition = definitions.WrittenSpan[index];
@@ -231,10 +232,12 @@ internal sealed class ColumnChunk
         }
 
         var reader = new Utf8JsonReader(json);
-        var (repetition, previous) = (0, JsonTokenType.None);
+        var repetition = 0;
+        var previous = JsonTokenType.None;
         for (; reader.Read(); previous = reader.TokenType)
         {
-            var (token, depth) = (reader.TokenType, reader.CurrentDepth);
+            var token = reader.TokenType;
+            var depth = reader.CurrentDepth;
             if (token == JsonTokenType.StartArray) continue;
             if (token != JsonTokenType.EndArray) AddLevels(token == JsonTokenType.Null ? 2 * depth : Present, repetition);
             else if (previous == JsonTokenType.StartArray) AddLevels(2 * depth + 1, repetition);

@@ -45,7 +45,8 @@ internal sealed class ExampleCollector(
 
     private void Collect(OfflineRunner runner, ModuleCall call)
     {
-        var (input, station) = (call.Input, Of(call.Input.Station));
+        var input = call.Input;
+        var station = Of(call.Input.Station);
         if (EveryMs is { } everyMs)
         {
             var intervalMs = pipeline.TimeZone.StartOfPeriod(input.TimeMs, everyMs);
@@ -79,7 +80,12 @@ internal sealed class ExampleCollector(
     {
         if (runner.Measured(shard, id, forecast!) is not { } current) return;
         var station = Of(id);
-        if (current.NewestMs != station.NewestMs) (station.NewestMs, station.AdvancedAtMs) = (current.NewestMs, runner.NowMs);
+        if (current.NewestMs != station.NewestMs)
+        {
+            station.NewestMs = current.NewestMs;
+            station.AdvancedAtMs = runner.NowMs;
+        }
+
         station.Actuals!.Observe(id, current);
     }
 

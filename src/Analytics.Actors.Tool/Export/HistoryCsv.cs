@@ -61,7 +61,8 @@ internal static class HistoryCsv
     // Returns null if the results need too many columns.
     private static Column? Layout(IReadOnlyList<JsonElement> entries, int depth)
     {
-        var (root, count) = (new Column(), 0);
+        var root = new Column();
+        var count = 0;
         foreach (var entry in entries)
         {
             root.Visit(entry.GetProperty("result"), depth, (column, _) =>

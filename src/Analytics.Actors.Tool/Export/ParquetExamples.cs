@@ -24,10 +24,19 @@ internal sealed class ParquetExamples : IExampleWriter
 
     public ParquetExamples(string path, PipelineConfiguration pipeline, ModuleConfiguration module, CancellationToken cancellation)
     {
-        (this.pipeline, this.cancellation, table) = (pipeline, cancellation, new ParquetTableWriter(path));
-        (station, time, batch) = (AddColumn("station", Text), AddColumn("time", UtcTime), AddColumn("batch_id", Text));
+        this.pipeline = pipeline;
+        this.cancellation = cancellation;
+        table = new ParquetTableWriter(path);
+        station = AddColumn("station", Text);
+        time = AddColumn("time", UtcTime);
+        batch = AddColumn("batch_id", Text);
         if (module.Forecast is not null)
-            (origin, windowFull, label) = (AddColumn("origin", UtcTime), AddColumn("window_full", True.Type), AddColumn("label", Numbers));
+        {
+            origin = AddColumn("origin", UtcTime);
+            windowFull = AddColumn("window_full", True.Type);
+            label = AddColumn("label", Numbers);
+        }
+
         if (module.Span is not null) window = AddColumn("_window", ColumnType.Json);
         quality = AddColumn("_data_quality", ColumnType.Json);
     }

@@ -112,7 +112,8 @@ internal sealed class ParquetTableWriter(string path) : IDisposable
             chunk.WriteTo(group);
         }
 
-        (rows, bytes) = (0, 0);
+        rows = 0;
+        bytes = 0;
     }
 
     private Segment StartSegment()

@@ -36,7 +36,11 @@ internal sealed class PythonImport
     private string? group;
     private string? reset;
 
-    private PythonImport(ImportSource source, JsonObject defaults) => (this.source, pipeline) = (source, (JsonObject)defaults.DeepClone());
+    private PythonImport(ImportSource source, JsonObject defaults)
+    {
+        this.source = source;
+        pipeline = (JsonObject)defaults.DeepClone();
+    }
 
     /// <summary>Returns true if the library has a setting of this name.</summary>
     public static bool IsSection(string name) => Names.Contains(name.ToLowerInvariant());

@@ -45,12 +45,15 @@ internal static class KafkaMerge
         // The following records contradict a jump if they all continue from the time before it.
         var floorMs = previousMs is { } before and >= Year2000Ms ? before - AheadMaxMs : Year2000Ms;
         long? nextMs = null;
-        var (witnesses, newestMs) = (0, long.MinValue);
+        var witnesses = 0;
+        var newestMs = long.MinValue;
         for (var ahead = 1; ahead <= RangeReader.LookAhead && timestampAt(ahead) is { } timestamp; ahead++)
         {
             var laterMs = RecordTimestamp.Read(timestamp);
             if (laterMs < floorMs || laterMs > nowMs + AheadMaxMs) continue;
-            (nextMs, witnesses, newestMs) = (nextMs ?? laterMs, witnesses + 1, Math.Max(newestMs, laterMs));
+            nextMs = nextMs ?? laterMs;
+            witnesses++;
+            newestMs = Math.Max(newestMs, laterMs);
         }
 
         // A single older record is as likely to be the wrong one.

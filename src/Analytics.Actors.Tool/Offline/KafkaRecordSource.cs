@@ -69,7 +69,8 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
             if (from < range.End) ranges.Add(range with { From = from });
         }
 
-        var (next, total) = (new long[ranges.Count], ranges.Sum(range => range.End - range.From));
+        var next = new long[ranges.Count];
+        var total = ranges.Sum(range => range.End - range.From);
         return new PastRecords(pipeline, target.Code, Lines(pipeline, ranges, untilMs, next, cancellation))
         {
             FromMs = sinceMs,
@@ -90,7 +91,8 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
         if (await log.CompactionWarningAsync(topic, null, cancellation).ConfigureAwait(false) is { } warning) Warn(warning);
         var keptFromMs = OldestTimes([.. logs.Where(range => range.From > 0)], cancellation).Max(timeMs => (long?)timeMs);
         List<OffsetRange> ranges = [.. logs.Where(range => range.From < range.End)];
-        var (next, total) = (new long[ranges.Count], ranges.Sum(range => range.End - range.From));
+        var next = new long[ranges.Count];
+        var total = ranges.Sum(range => range.End - range.From);
         var lines = Lines(pipeline, ranges, untilMs, next, cancellation);
         return (new PastRecords(pipeline, target.Code, lines) { Progress = () => total == 0 ? null : (double)next.Sum() / total }, keptFromMs);
     }

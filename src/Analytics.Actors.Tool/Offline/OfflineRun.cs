@@ -61,7 +61,8 @@ internal static class OfflineRun
         public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
         {
             cancellation.ThrowIfCancellationRequested();
-            var (outcome, name) = (inner.OnCall(runner, call), call.Module.Name);
+            var outcome = inner.OnCall(runner, call);
+            var name = call.Module.Name;
             if (outcome is not { Kind: CallOutcomeKind.Timeout }) timeouts.Remove(name);
             else if ((timeouts[name] = timeouts.GetValueOrDefault(name) + 1) == ConsecutiveTimeoutsMax)
             {

@@ -52,7 +52,11 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
         if (runner.NowMs < request.SinceMs) return;
         if (happened is Uploaded uploaded && uploaded.Topic == request.Module.OutputTopic) Add(uploaded, runner.NowMs);
         if (happened is not CallEnded { IsFinal: true } ended || ended.Module != request.Name || ended.Reason == PastCalls.Skipped.Reason) return;
-        if (ended.Outcome == CallOutcomeKind.Nothing) (CallsWithoutResult, Reason) = (CallsWithoutResult + 1, ended.Reason);
+        if (ended.Outcome == CallOutcomeKind.Nothing)
+        {
+            CallsWithoutResult++;
+            Reason = ended.Reason;
+        }
     }
 
     private void Add(Uploaded uploaded, long nowMs)

@@ -19,7 +19,11 @@ internal sealed class RecomputePlan
     private readonly BitArray selected;
     private readonly int highest;
 
-    private RecomputePlan(BitArray selected, int highest) => (this.selected, this.highest) = (selected, highest);
+    private RecomputePlan(BitArray selected, int highest)
+    {
+        this.selected = selected;
+        this.highest = highest;
+    }
 
     /// <summary>The revision of a batch's first upload in this run.</summary>
     public int Revision => highest + 1;

@@ -62,7 +62,9 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
         foreach (var range in await log.RangesAsync([Topic], cancellation).ConfigureAwait(false))
             ranges.Add(fromMs <= 0 ? range : range with { From = await log.OffsetAtAsync(range, fromMs, cancellation).ConfigureAwait(false) });
         using var reader = KafkaLog.Reader(target, ranges, cancellation);
-        var (progress, read, total) = (ProgressLine.ForStderr(error), 0L, ranges.Sum(range => range.End - range.From));
+        var progress = ProgressLine.ForStderr(error);
+        var read = 0L;
+        var total = ranges.Sum(range => range.End - range.From);
         var describe = () => string.Create(CultureInfo.InvariantCulture, $"Compared with {read:N0} of {total:N0} records of {Topic}");
         try
         {
@@ -84,9 +86,12 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
     {
         using var producer = PartitionProducer.WithoutGaps(target.Kafka, Math.Min(BatchBytesMax, topicBytesMax));
         await producer.PrepareAsync([Topic], AcknowledgeLimit).WaitAsync(cancellation).ConfigureAwait(false);
-        var (progress, total, sequences) = (ProgressLine.ForStderr(error), plan.Count, new long[partitions]);
+        var progress = ProgressLine.ForStderr(error);
+        var total = plan.Count;
+        var sequences = new long[partitions];
         var describe = () => string.Create(CultureInfo.InvariantCulture, $"Published {Published:N0} of {total:N0} uploads");
-        var (inFlight, inFlightBytes) = (new Queue<(Task<SendOutcome> Sent, int Bytes)>(), 0L);
+        var inFlight = new Queue<(Task<SendOutcome> Sent, int Bytes)>();
+        var inFlightBytes = 0L;
         try
         {
             foreach (var (index, spooled) in uploads.Read().Index())
@@ -138,7 +143,8 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
             }
 
             if (outcome.Result != SendResult.Sent) throw new BrokerUnavailableException($"Cannot write to {Topic}: {outcome.Error}");
-            (Published, inFlightBytes) = (Published + 1, inFlightBytes - bytes);
+            Published++;
+            inFlightBytes -= bytes;
             progress.Report(describe);
         }
     }

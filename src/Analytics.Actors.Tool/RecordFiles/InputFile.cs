@@ -23,7 +23,12 @@ internal sealed partial class InputFile : IDisposable
     private bool isValidated;
     private FileStream? extracted;
 
-    private InputFile(string path, FileStream content, string? encoding) => (this.path, Content, this.encoding) = (path, content, encoding);
+    private InputFile(string path, FileStream content, string? encoding)
+    {
+        this.path = path;
+        Content = content;
+        this.encoding = encoding;
+    }
 
     /// <summary>The name for messages.</summary>
     public string Name => path == "-" ? "standard input" : path;
@@ -153,7 +158,8 @@ internal sealed partial class InputFile : IDisposable
         Content.Position = 0;
         if (!isGzip) return Content;
         if (!isValidated) GzipCheck.Validate(Content);
-        (isValidated, Content.Position) = (true, 0);
+        isValidated = true;
+        Content.Position = 0;
         return new GZipStream(Content, CompressionMode.Decompress, leaveOpen: true);
     }
 

@@ -18,8 +18,13 @@ internal sealed class ListDocument
     private readonly JsonElement root;
     private readonly JsonElement list;
 
-    private ListDocument(RecordedLine whole, JsonElement root, JsonElement list, string[] path) =>
-        (this.whole, this.root, this.list, Path) = (whole, root, list, path);
+    private ListDocument(RecordedLine whole, JsonElement root, JsonElement list, string[] path)
+    {
+        this.whole = whole;
+        this.root = root;
+        this.list = list;
+        Path = path;
+    }
 
     /// <summary>The names of the fields that lead to the list. Empty if the value is the list.</summary>
     public IReadOnlyList<string> Path { get; }
@@ -42,7 +47,8 @@ internal sealed class ListDocument
         var first = lines.First();
         if (lines.Any(line => line is not { IsRecord: true, TimestampMs: null, AgoMs: null, Offset: null } || line.Topic != first.Topic)) return null;
 
-        var (split, items) = (new SplitRecord(), new SourceItems(pipeline));
+        var split = new SplitRecord();
+        var items = new SourceItems(pipeline);
         if (lines.Take(ProbedMax).SelectMany(line => All(line).Take(ListsMax)).FirstOrDefault(HasSessions) is not { } document) return null;
         return lines.SelectMany(line => Of(line, document.Path)?.Parts() ?? [line])
             .Select(part => part with { Topic = topic, TimestampMs = TimeOf(part) });
@@ -59,7 +65,8 @@ internal sealed class ListDocument
     {
         var probed = lines.Take(ProbedMax).Where(line => line is { IsRecord: true, Offset: null }).ToList();
         if (TopicOfSpans(pipeline, probed) is not { } topic) return;
-        var (split, items) = (new SplitRecord(), new SourceItems(pipeline));
+        var split = new SplitRecord();
+        var items = new SourceItems(pipeline);
         // Each declaration gets its own item from a single session.
         var readers = pipeline.Sources.TryGetValue(topic, out var source) ? source.Readers.Count : 1;
         foreach (var line in probed.Where(line => line.Topic == probed[0].Topic))
@@ -77,7 +84,8 @@ internal sealed class ListDocument
     {
         var all = JsonMarshal.GetRawUtf8Value(root).ToArray();
         var (start, length) = PlaceOf(list);
-        var (line, counted) = (whole.Line, 0);
+        var line = whole.Line;
+        var counted = 0;
         foreach (var item in Items)
         {
             var place = PlaceOf(item);

@@ -121,7 +121,8 @@ internal sealed class RecordInput : IDisposable
         void AddSorted(IEnumerable<RecordedLine> lines, long count)
         {
             sources.Add(HoldClock(lines));
-            (Count, isSorted) = (Count + count, true);
+            Count += count;
+            isSorted = true;
         }
 
         void AddWithDefaults(IEnumerable<RecordedLine> lines)
@@ -159,7 +160,8 @@ internal sealed class RecordInput : IDisposable
     // Sorting puts a mistyped year last, where no later record can show that it is wrong. It must not fire the timers of all the years between.
     public static IEnumerable<RecordedLine> HoldClock(IEnumerable<RecordedLine> rows)
     {
-        var (nowMs, clockMs) = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), RecordTimestamp.None);
+        var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        var clockMs = RecordTimestamp.None;
         foreach (var row in rows)
         {
             var isAhead = clockMs != RecordTimestamp.None && row.VirtualTimeMs > Math.Max(nowMs, clockMs + YearMs);

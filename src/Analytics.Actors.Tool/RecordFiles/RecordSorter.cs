@@ -105,7 +105,8 @@ internal sealed class RecordSorter : IDisposable
 
     private static IEnumerable<byte[]> Chunks(FileStream source, long start, long end)
     {
-        var (handle, buffer) = (source.SafeFileHandle, new byte[ReadBytes]);
+        var handle = source.SafeFileHandle;
+        var buffer = new byte[ReadBytes];
         while (start < end && RandomAccess.Read(handle, buffer, start) is > 0 and var read)
         {
             start += read;

@@ -45,7 +45,8 @@ internal sealed class RepeatedHour(LocalClock zone, bool hasUniqueTimes) : IDisp
         {
             if (falls > rises) rows.Reverse();
             HashSet<long> taken = [];
-            var (beforeMs, isSetBack) = (long.MinValue, false);
+            var beforeMs = long.MinValue;
+            var isSetBack = false;
             foreach (var row in rows)
             {
                 var (firstMs, secondMs) = (times[row], SecondOf(times[row]));

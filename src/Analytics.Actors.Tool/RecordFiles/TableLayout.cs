@@ -10,7 +10,8 @@ internal sealed class TableLayout
 
     private TableLayout(ITable table, TopicFields topic, FileSettings settings)
     {
-        (Table, Topic) = (table, topic);
+        Table = table;
+        Topic = topic;
         var declared = topic.Declaration;
         var matches = table.Columns.Select(column => topic.Find(column.Name)).ToList();
         var names = table.Columns.Select(column => column.Name).ToList();

@@ -27,7 +27,8 @@ internal sealed class TableRecords : IFileRecords
 
     private TableRecords(PipelineConfiguration pipeline, TableLayout layout, FileSettings settings)
     {
-        (this.layout, this.settings) = (layout, settings);
+        this.layout = layout;
+        this.settings = settings;
         writer = new RowWriter(layout.Table.Name, layout.Columns, layout.Topic.Declaration);
         try
         {
@@ -78,8 +79,8 @@ internal sealed class TableRecords : IFileRecords
         }
 
         if (spellings.Warning is { } alike) settings.Warn(StationSpellings.Kind, alike);
-        var (point, comma) = (columns.Any(column => column.IsNumeric && column.Numbers.ShowsPoint),
-            columns.Any(column => column.IsNumeric && column.Numbers.ShowsComma));
+        var point = columns.Any(column => column.IsNumeric && column.Numbers.ShowsPoint);
+        var comma = columns.Any(column => column.IsNumeric && column.Numbers.ShowsComma);
         foreach (var column in columns) column.Decide(point == comma ? null : point ? '.' : ',');
     }
 
@@ -95,7 +96,8 @@ internal sealed class TableRecords : IFileRecords
 
         var zone = layout.Topic.TimeZone;
         var isTimedByRecord = layout.Topic.IsSource || declared is { Grid.IsSampled: true };
-        var (split, items) = (new SplitRecord(), new SourceItems(pipeline));
+        var split = new SplitRecord();
+        var items = new SourceItems(pipeline);
         using var repeated = new RepeatedHour(zone, layout.Topic.HasGrid);
         long? timeMs = null;
         foreach (var (line, cells) in Rows("sorted"))
@@ -149,7 +151,8 @@ internal sealed class TableRecords : IFileRecords
             }
 
             var cells = JsonSerializer.Deserialize<string[]>(row.Value)!;
-            var (station, gun) = (cells[layout.Station!.Index], string.Join('\n', gunColumns.Select(column => cells[column.Index])));
+            var station = cells[layout.Station!.Index];
+            var gun = string.Join('\n', gunColumns.Select(column => cells[column.Index]));
             if (!open.TryGetValue(station, out var current) || !current.Guns.Add(gun))
             {
                 open[station] = current = ([], [gun]);

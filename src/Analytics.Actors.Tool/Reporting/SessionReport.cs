@@ -76,7 +76,8 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
     // Returns the energy within the range.
     private static double Spread(TableSession session, long fromMs, long toMs, FleetHours hours)
     {
-        var (startMs, kwh) = (session.StartMs!.Value, session.Kwh ?? 0);
+        var startMs = session.StartMs!.Value;
+        var kwh = session.Kwh ?? 0;
         var endMs = Math.Max(session.PlausibleChargedMs, startMs + 1);
         var within = 0.0;
         for (var atMs = Math.Max(startMs, fromMs); atMs < Math.Min(endMs, toMs);)
@@ -84,7 +85,8 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
             var nextMs = Math.Min(Math.Min(endMs, toMs), hours.Periods.StartOf(hours.Periods.IndexOf(atMs) + 1));
             var share = kwh * (nextMs - atMs) / (endMs - startMs);
             hours.At(atMs).EnergyKwh += share;
-            (within, atMs) = (within + share, nextMs);
+            within += share;
+            atMs = nextMs;
         }
 
         return within;

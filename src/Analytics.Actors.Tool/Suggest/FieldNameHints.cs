@@ -31,7 +31,8 @@ internal static partial class FieldNameHints
     /// <summary>Returns how likely a field identifies the station, or 0 if it does not. A bare id has the lowest rank.</summary>
     public static int StationRank(string path)
     {
-        var (words, own) = (Words(path), Words(Last(path)));
+        var words = Words(path);
+        var own = Words(Last(path));
         // A location's id identifies a station, but its postal code does not.
         var place = Find(Places, own.Count == 1 ? words : own);
         if (place >= 0 && (Ids.Contains(own[^1]) || Places.Contains(string.Concat(own)))) return 100 - place * 2 - path.Count('.');

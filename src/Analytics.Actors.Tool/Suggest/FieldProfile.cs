@@ -104,7 +104,8 @@ internal sealed class FieldProfile(string path)
         {
             // A path cannot address such a name.
             if (property.Name.Length == 0 || property.Name.Contains('.', StringComparison.Ordinal)) continue;
-            var (path, value) = (before + property.Name, Plain(property.Value));
+            var path = before + property.Name;
+            var value = Plain(property.Value);
             if (value.ValueKind == JsonValueKind.Object)
             {
                 Add(profiles, value, path + ".");

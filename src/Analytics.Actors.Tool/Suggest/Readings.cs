@@ -27,7 +27,12 @@ internal sealed class Readings
         // Some platforms call a single charging point a station, and name its site beside it.
         var site = ids.Find(found => FieldNameHints.StationRank(found.Path) > FieldNameHints.Unlikely && ChargingHints.ChargerRank(found.Path) == 0
             && found.Distinct < Station.Distinct && !Varies(found, Station));
-        if (gun is null && site is not null) (Station, gun) = (site, Station);
+        if (gun is null && site is not null)
+        {
+            gun = Station;
+            Station = site;
+        }
+
         HasGun = gun is not null;
         var devices = ids.FindAll(found => found != Station && found != gun && !FieldNameHints.IsSession(found.Path)
             && (ChargingHints.ChargerRank(found.Path) > 1 || ChargingHints.IsGun(found.Path) || FieldNameHints.DeviceRank(found.Path) >= 0));

@@ -101,7 +101,8 @@ internal sealed class RecordSample
     public RecordSample Select(Selection selection)
     {
         if (selection.Transform is not { } text) return this;
-        var (transform, selected) = (new Transform(text), new RecordSample(Unwrap));
+        var transform = new Transform(text);
+        var selected = new RecordSample(Unwrap);
         foreach (var (record, document) in Records.Zip(Documents))
         {
             var json = JsonMarshal.GetRawUtf8Value(document);

@@ -34,7 +34,8 @@ internal static class RowTimes
         {
             // Rows must be aligned to the period in any time zone. Records that arrive once a minute at arbitrary seconds are not rows.
             if (all.Count(time => IsNear(time, Math.Min(period, QuarterMs))) < all.Count * 0.8) continue;
-            var (multiples, single) = (gaps.Count(gap => IsNear(gap, period)), gaps.Count(gap => Math.Abs(gap - period) <= ToleranceMs));
+            var multiples = gaps.Count(gap => IsNear(gap, period));
+            var single = gaps.Count(gap => Math.Abs(gap - period) <= ToleranceMs);
             if (multiples >= gaps.Count * 0.9 && single * 2 >= gaps.Count) return period;
         }
 

@@ -175,7 +175,8 @@ internal sealed partial class ShapeSuggestion(
     // Some senders omit unchanged fields.
     private bool MergePartial(string? device)
     {
-        var (partial, all) = (0, 0);
+        var partial = 0;
+        var all = 0;
         var groups = byStation.Take(StationsMax)
             .SelectMany(items => items.GroupBy(item => device is null ? "" : $"{FieldProfile.At(item.Json, device)}"));
         foreach (var items in groups)
@@ -200,7 +201,8 @@ internal sealed partial class ShapeSuggestion(
 
     private bool AreParallel(string keys, string series)
     {
-        var (same, other) = (0, 0);
+        var same = 0;
+        var other = 0;
         foreach (var item in form.Items)
         {
             if (FieldProfile.At(item.Json, keys) is not { ValueKind: JsonValueKind.Array } names || names.GetArrayLength() == 0) continue;

@@ -180,7 +180,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
 
     private static List<RecordedLine> Newest(List<RecordedLine> records, string topic)
     {
-        var (from, bytes) = (records.Count, 0L);
+        var from = records.Count;
+        var bytes = 0L;
         while (from > 0 && (bytes += records[from - 1].Value?.Length ?? 0) < TriedBytesMax) from--;
         return [.. records.Index().Skip(from).Select(record => record.Item with { Topic = topic, Partition = 0, Offset = record.Index })];
     }

@@ -56,7 +56,8 @@ internal static class Screen
     // Returns the number of characters that fit, at least one.
     private static int FittingLength(string line, int width)
     {
-        var (cells, end) = (0, 0);
+        var cells = 0;
+        var end = 0;
         var parts = StringInfo.GetTextElementEnumerator(line);
         while (parts.MoveNext())
         {

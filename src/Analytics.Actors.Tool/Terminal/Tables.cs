@@ -70,7 +70,8 @@ internal static class Tables
         {
             var line = new StringBuilder();
             foreach (var column in shown.SkipLast(1)) line.Append(Padded(row[column], column)).Append(' ', gap);
-            var (before, last) = (Screen.Cells(line.ToString()), Padded(row[shown[^1]], shown[^1]).TrimEnd());
+            var before = Screen.Cells(line.ToString());
+            var last = Padded(row[shown[^1]], shown[^1]).TrimEnd();
             return (space < FoldedLeast ? [last] : Screen.Wrap(last, space))
                 .Select((part, index) => ((index == 0 ? line.ToString() : new string(' ', before)) + part).TrimEnd());
         }

@@ -11,7 +11,11 @@ internal sealed class Uc2Statistics : SynchronousModule
     public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
     {
         if (!input.TryGetSeries("valueInW", out var values) || values.Rows == 0) return ModuleResult.Nothing;
-        var (count, mean, squares, least, most) = (0L, 0.0, 0.0, double.PositiveInfinity, double.NegativeInfinity);
+        var count = 0L;
+        var mean = 0.0;
+        var squares = 0.0;
+        var least = double.PositiveInfinity;
+        var most = double.NegativeInfinity;
         for (var row = 0; row < values.Rows; row++)
         {
             var value = values.Row(row)[0];
@@ -19,7 +23,8 @@ internal sealed class Uc2Statistics : SynchronousModule
             var delta = value - mean;
             mean += delta / count;
             squares += delta * (value - mean);
-            (least, most) = (Math.Min(least, value), Math.Max(most, value));
+            least = Math.Min(least, value);
+            most = Math.Max(most, value);
         }
 
         return ModuleResult.Write(writer =>

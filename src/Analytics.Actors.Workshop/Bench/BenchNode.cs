@@ -74,7 +74,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     public async Task<Stopwatch> StartProcessAsync(string? program, CancellationToken cancellation)
     {
         await process.KillAsync().ConfigureAwait(false);
-        var (time, killed) = (Stopwatch.StartNew(), process);
+        var time = Stopwatch.StartNew();
+        var killed = process;
         process = BenchProcess.StartOf(program, "node", "--config", file, SelfLauncher.UntilInputEnds);
         await killed.DisposeAsync().ConfigureAwait(false);
         await AwaitListeningAsync(null, cancellation).ConfigureAwait(false);
@@ -95,7 +96,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     /// <param name="uncounted">The number of initial station events to exclude from the measurement.</param>
     public async Task<NodeOutcome> ConsumeAllAsync(BenchLog log, CancellationToken cancellation, long uncounted = 0)
     {
-        var (begun, quiet) = (Stopwatch.StartNew(), Stopwatch.StartNew());
+        var begun = Stopwatch.StartNew();
+        var quiet = Stopwatch.StartNew();
         var startSeconds = 0.0;
         NodeProgress first = default, last = default;
         while (last.Applied < log.Events)

@@ -47,7 +47,8 @@ internal sealed class ExternalTopics : IBenchTopics
     public async Task CreateGroupAsync(string group, int shards, Func<Task> endNode, CancellationToken cancellation)
     {
         await EndGroupAsync().ConfigureAwait(false);
-        (ofGroup, this.endNode) = (new TemporaryTopics(Kafka, reportLeftover), endNode);
+        ofGroup = new TemporaryTopics(Kafka, reportLeftover);
+        this.endNode = endNode;
         foreach (var topic in (string[])["dead-letters", "replays"])
             await ofGroup.EnsureAsync($"{group}.{topic}", OutputPartitions, cancellation).ConfigureAwait(false);
         await ofGroup.RequireAclsAsync([group, $"{group}.router"], [$"{group}.replays"], $"{group}.dead-letters").ConfigureAwait(false);
@@ -64,6 +65,7 @@ internal sealed class ExternalTopics : IBenchTopics
     {
         if (endNode is not null) await endNode().ConfigureAwait(false);
         if (ofGroup is not null) await ofGroup.DisposeAsync().ConfigureAwait(false);
-        (ofGroup, endNode) = (null, null);
+        ofGroup = null;
+        endNode = null;
     }
 }

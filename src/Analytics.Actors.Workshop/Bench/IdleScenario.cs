@@ -44,7 +44,8 @@ internal sealed class IdleScenario : IBenchScenario
         List<double> shares = [], bytes = [];
         for (var run = 1; run <= options.Runs; run++)
         {
-            var (time, before) = (Stopwatch.StartNew(), node.Process.ProcessorSeconds());
+            var time = Stopwatch.StartNew();
+            var before = node.Process.ProcessorSeconds();
             await Task.Delay(TimeSpan.FromSeconds(options.Seconds ?? DefaultSeconds), cancellation).ConfigureAwait(false);
             shares.Add((node.Process.ProcessorSeconds() - before) / time.Elapsed.TotalSeconds * 100);
             bytes.Add(node.Process.ResidentBytes() / 1e6);
@@ -71,14 +72,17 @@ internal sealed class IdleScenario : IBenchScenario
     private static async Task AwaitShardsAsync(BenchNode node, int stations, CancellationToken cancellation)
     {
         var waited = Stopwatch.StartNew();
-        for (var (counted, running) = (0L, 0); counted < stations || running < node.Shards;)
+        var counted = 0L;
+        var running = 0;
+        while (counted < stations || running < node.Shards)
         {
             if (waited.Elapsed > StartTimeout)
                 throw new BenchFailedException($"The node did not start in time. It has {running} running shards and {counted} of {stations} stations.");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
             if (await node.GetAsync("shards?scope=node", cancellation).ConfigureAwait(false) is not JsonArray shards) continue;
             var own = shards.Where(shard => (string?)shard!["phase"] == "running").ToList();
-            (running, counted) = (own.Count, own.Sum(shard => (long)shard!["stations"]!));
+            running = own.Count;
+            counted = own.Sum(shard => (long)shard!["stations"]!);
         }
     }
 }

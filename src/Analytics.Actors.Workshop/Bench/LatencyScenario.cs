@@ -80,7 +80,10 @@ internal sealed class LatencyScenario : IBenchScenario
         CancellationToken cancellation)
     {
         await using var setup = await Setup.StartAsync(node, isKeyed, WarmRecords, options, progress, cancellation).ConfigureAwait(false);
-        var (broker, workload, log, arrivals) = (setup.Broker, setup.Workload, setup.Log, setup.Arrivals);
+        var broker = setup.Broker;
+        var workload = setup.Workload;
+        var log = setup.Log;
+        var arrivals = setup.Arrivals;
         var number = (long)WarmRecords;
         await node.ConsumeAllAsync(log, cancellation).ConfigureAwait(false);
         await arrivals.ReachAsync(node, number, MaxWait, cancellation).ConfigureAwait(false);

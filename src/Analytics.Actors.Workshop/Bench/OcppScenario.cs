@@ -21,7 +21,8 @@ internal sealed class OcppScenario : IBenchScenario
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
-        var (records, stations) = (options.Records ?? DefaultRecords, options.Stations ?? DefaultStations);
+        var records = options.Records ?? DefaultRecords;
+        var stations = options.Stations ?? DefaultStations;
         // The first frames are not measured, because the node is still taking over shards and creating stations.
         var uncounted = records / 5;
         var spanMs = new OcppWorkload(stations).TimeOf(records);
@@ -34,7 +35,8 @@ internal sealed class OcppScenario : IBenchScenario
         for (var run = options.FirstRun; run <= options.Runs; run++)
         {
             var raw = await Runs.RawAsync(() => broker.Raw.Consume(log.Partitions, records, cancellation, uncounted, ReadTokens)).ConfigureAwait(false);
-            var (baseline, withKey) = (Runs.Microseconds(raw), await MeasureAsync(isKeyed: true).ConfigureAwait(false));
+            var baseline = Runs.Microseconds(raw);
+            var withKey = await MeasureAsync(isKeyed: true).ConfigureAwait(false);
             var withoutKey = await MeasureAsync(isKeyed: false).ConfigureAwait(false);
             progress.Report(string.Create(CultureInfo.InvariantCulture,
                 $"{Runs.Label(run, options)}: baseline {baseline:0.00} us, keyed {withKey:0.00} us, not keyed {withoutKey:0.00} us per frame"));
@@ -76,7 +78,8 @@ internal sealed class OcppScenario : IBenchScenario
         var hour = station?["windows"]?[OcppWorkload.View]?["input"]?["outputPowerPerGunAvg"]?.AsArray()[^2];
         for (var gun = 0; gun < OcppWorkload.Guns; gun++)
         {
-            var (actual, expected) = ((double?)hour?[gun], OcppWorkload.AverageKw(0, gun));
+            var actual = (double?)hour?[gun];
+            var expected = OcppWorkload.AverageKw(0, gun);
             if (actual is not { } kw || Math.Abs(kw - expected) > OcppWorkload.NoiseWh / 1_000.0)
                 throw new BenchFailedException(
                     $"Gun {gun + 1} of charger {id} charged {expected} kW, but its grid has {hour?[gun]?.ToString() ?? "no value"}.");

@@ -33,7 +33,9 @@ internal static class BatteryEvaluation
         var stations = await Task.WhenAll(Enumerable.Range(0, data.Stations.Count).Select(station => Task.Run(
             () => EvaluateAsync(planner, data, station, batteries[data.Stations[station]]!, Planned, cancellation), cancellation))).ConfigureAwait(false);
 
-        var (without, byPlan, perfect) = (stations.Sum(one => one.Without), stations.Sum(one => one.ByPlan), stations.Sum(one => one.Perfect));
+        var without = stations.Sum(one => one.Without);
+        var byPlan = stations.Sum(one => one.ByPlan);
+        var perfect = stations.Sum(one => one.Perfect);
         static double[] Figures(double without, double saving, double perfect) => [without - saving, saving, saving / perfect];
         return new StudyTable(
             ModuleName, $"""
@@ -54,12 +56,14 @@ internal static class BatteryEvaluation
     private static async Task<(double Without, double ByPlan, double Perfect)> EvaluateAsync(
         StudiedModule planner, MelbourneLoad data, int station, JsonNode battery, Action planned, CancellationToken cancellation)
     {
-        var (capacity, power) = (battery["capacityKwh"]!.GetValue<double>(), battery["powerKw"]!.GetValue<double>());
+        var capacity = battery["capacityKwh"]!.GetValue<double>();
+        var power = battery["powerKw"]!.GetValue<double>();
         var load = data.Load[station];
         double stored = 0, without = 0, cost = 0;
         for (var hour = data.FirstTestHour; hour < load.Length; hour++)
         {
-            var (price, kwh) = (Price(data.Times[hour].Hour), load[hour]);
+            var price = Price(data.Times[hour].Hour);
+            var kwh = load[hour];
             without += price * kwh;
             var result = await planner.CallAsync(Input(data, station, hour, 100 * stored / capacity), cancellation).ConfigureAwait(false);
             // Apply the plan's own rules for its first hour.
@@ -95,7 +99,9 @@ internal static class BatteryEvaluation
     {
         fees["feeNo"] = new JsonArray(
             [.. Enumerable.Range(0, 48).Select(position => (JsonNode)(Price(position / 2) switch { Lowest => "03", Highest => "01", _ => "02" }))]);
-        (fees["ebbElectricFee"], fees["peakElectricFee"], fees["flatElectricFee"]) = (Lowest, Highest, Other);
+        fees["ebbElectricFee"] = Lowest;
+        fees["peakElectricFee"] = Highest;
+        fees["flatElectricFee"] = Other;
         return ColumnsFragment.OfJson("car_price", fees.ToJsonString());
     }
 }

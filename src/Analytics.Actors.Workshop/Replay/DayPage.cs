@@ -63,7 +63,8 @@ internal static class DayPage
         foreach (var (line, colour) in lines.Zip(Colours))
             page.Append(CultureInfo.InvariantCulture, $"<span style=\"color:{colour}\">{Text(line.Name)}</span>");
         var values = lines.SelectMany(line => line.Values.Values).ToList();
-        var (least, most) = (Math.Min(0, values.Min()), Math.Max(values.Max(), 1e-3));
+        var least = Math.Min(0, values.Min());
+        var most = Math.Max(values.Max(), 1e-3);
         double X(DateTime hour) => Left + ((hour - from).TotalHours * (Width - Left) / Hours);
         double Y(double value) => 5 + ((most - value) * (Height - 25) / (most - least));
         page.Append(CultureInfo.InvariantCulture, $"</h2><svg viewBox=\"0 0 {Width} {Height}\"><path stroke=\"#dfe3e8\" d=\"M{Left} {Y(0):0.0}H{Width}\"/>");

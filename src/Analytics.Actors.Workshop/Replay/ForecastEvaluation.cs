@@ -48,7 +48,9 @@ internal static class ForecastEvaluation
     // Returns a row and the forecast energy for each method, and the actual energy.
     private static (List<StudyRow> Rows, double[] ForecastKwh, double Kwh) Evaluate(MelbourneLoad data, int station)
     {
-        var (times, load, firstTestHour) = (data.Times, data.Load[station], data.FirstTestHour);
+        var times = data.Times;
+        var load = data.Load[station];
+        var firstTestHour = data.FirstTestHour;
         var errors = new double[Methods.Length];
         var forecastKwh = new double[Methods.Length];
         double energy = 0;

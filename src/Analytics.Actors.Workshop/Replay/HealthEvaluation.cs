@@ -33,7 +33,8 @@ internal static class HealthEvaluation
         var stations = Read(request.Data);
         await using var module = new StudiedModule(request.Pipeline, ModuleName);
         var random = new Random(1);
-        var (alarms, gunDays) = (new double[Methods.Length], 0.0);
+        var alarms = new double[Methods.Length];
+        var gunDays = 0.0;
         var memories = new Dictionary<Station, List<JsonObject>>();
         foreach (var station in stations)
         {
@@ -59,7 +60,8 @@ internal static class HealthEvaluation
             foreach (var gun in station.Guns)
             {
                 var (ofModule, ofThree) = await ErrorsAsync(module, gun, 0, HealthyErrors, random.Next(), cancellation).ConfigureAwait(false);
-                (alarms[0], alarms[3]) = (alarms[0] + ofModule.Count, alarms[3] + ofThree.Count);
+                alarms[0] += ofModule.Count;
+                alarms[3] += ofThree.Count;
             }
         }
 
@@ -108,7 +110,8 @@ internal static class HealthEvaluation
     private static bool IsFound(int method, double[] peaks, int gun, int push, JsonObject result)
     {
         if (method == 0) return (double?)result["guns"]![gun]!["health"] < 1;
-        var (last, before) = (Charged(peaks, push - 20, push), Charged(peaks, push - 20 - (DaysBefore * 4), push - 20));
+        var last = Charged(peaks, push - 20, push);
+        var before = Charged(peaks, push - 20 - (DaysBefore * 4), push - 20);
         return last.Count >= 5 && before.Count >= 20 && Simple[method - 1](last) < Weak * Simple[method - 1](before);
     }
 
@@ -170,7 +173,10 @@ internal static class HealthEvaluation
         StudiedModule module, Gun gun, double from, double share, int seed, CancellationToken cancellation)
     {
         var random = new Random(seed);
-        var (ofModule, ofThree, wasFound, wasThree) = (new List<double>(), new List<double>(), false, false);
+        var ofModule = new List<double>();
+        var ofThree = new List<double>();
+        var wasFound = false;
+        var wasThree = false;
         var errors = gun.Charges.Where(charge => random.NextDouble() < (charge.At < from ? HealthyErrors : share)).Select(charge => charge.At).ToList();
         JsonObject? last = null;
         for (var index = 0; index < errors.Count; index++)
@@ -184,7 +190,8 @@ internal static class HealthEvaluation
             var isThree = index >= 2 && errors[index] - errors[index - 2] < 7 * 24;
             if (errors[index] >= from && isFound && !wasFound) ofModule.Add(errors[index] / 24);
             if (errors[index] >= from && isThree && !wasThree) ofThree.Add(errors[index] / 24);
-            (wasFound, wasThree) = (isFound, isThree);
+            wasFound = isFound;
+            wasThree = isThree;
         }
 
         return (ofModule, ofThree);

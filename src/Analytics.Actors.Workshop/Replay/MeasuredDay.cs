@@ -40,8 +40,10 @@ internal static class MeasuredDay
             run.UploadsOf(module).Where(upload => upload.GetProperty("batch_id").GetString() == batch).Select(upload => upload.GetProperty("stations")[0])
                 .Cast<JsonElement?>().FirstOrDefault()
             ?? throw new BadArgumentsException($"Module {module} returned no result for batch {batch}. Check that it is enabled in {pipelineFile}.");
-        var (load, solar) = (ResultOf(LoadPrediction.ModuleName), ResultOf(SolarEvaluation.ModuleName));
-        var (plan, price) = (ResultOf(BatteryEvaluation.ModuleName), ResultOf(PriceEvaluation.ModuleName));
+        var load = ResultOf(LoadPrediction.ModuleName);
+        var solar = ResultOf(SolarEvaluation.ModuleName);
+        var plan = ResultOf(BatteryEvaluation.ModuleName);
+        var price = ResultOf(PriceEvaluation.ModuleName);
         var hours = Enumerable.Range(0, 24).Select(hour => Now.AddHours(hour)).ToList();
         return DayPage.Write(
             $"Day-ahead results for one station, {Now:d MMMM yyyy}, {Now:HH:mm}",

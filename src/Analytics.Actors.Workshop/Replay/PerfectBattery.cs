@@ -21,7 +21,8 @@ internal static class PerfectBattery
         List<(double Worth, double Kwh)> segments = [(leftValue, capacity)];
         for (var hour = load.Length - 1; hour >= 0; hour--)
         {
-            var (buy, bought) = (price[hour] / efficiency, power * efficiency);
+            var buy = price[hour] / efficiency;
+            var bought = power * efficiency;
             Insert(segments, (buy, bought));
             Insert(segments, (price[hour], Math.Min(power, load[hour])));
             // Energy that is bought during the hour need not be stored at its start. It is removed from the front, where kWh are worth most.

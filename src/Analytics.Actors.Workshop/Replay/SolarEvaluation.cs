@@ -24,8 +24,10 @@ internal static class SolarEvaluation
         foreach (var (plant, hours) in plants)
         {
             var times = hours.Keys.Order().ToList();
-            var (from, end) = (times[times.Count * 4 / 5], times[^1].AddHours(1));
-            var (sums, count) = (new double[Methods.Length], 0);
+            var from = times[times.Count * 4 / 5];
+            var end = times[^1].AddHours(1);
+            var sums = new double[Methods.Length];
+            var count = 0;
             for (var midnight = from.Date; midnight < end; midnight = midnight.AddDays(1))
             {
                 var result = await module.CallAsync(plant, midnight, Input(hours, midnight), cancellation).ConfigureAwait(false);

@@ -22,7 +22,8 @@ internal static class ThermalEvaluation
     {
         var data = MelbourneLoad.Read(request.Data, request.Melbourne);
         await using var module = new StudiedModule(request.Pipeline, ModuleName);
-        var (done, allHours) = (0, (double)data.Stations.Count * (data.Times.Count - data.FirstTestHour));
+        var done = 0;
+        var allHours = (double)data.Stations.Count * (data.Times.Count - data.FirstTestHour);
         var stations = await Task.WhenAll(Enumerable.Range(0, data.Stations.Count).Select(station => Task.Run(
             async () =>
             {

@@ -34,7 +34,8 @@ internal readonly struct ChargerClock(Charger charger)
     {
         // A reboot restarts a clock that was never set.
         if (Message.Action == OcppAction.BootNotification && State.ClockOffsetMs >= 365 * DayMs) State.ClockOffsetMs = 0;
-        var (mayBeReplay, presentMs) = (MayBeReplay, charger.PresentMs);
+        var mayBeReplay = MayBeReplay;
+        var presentMs = charger.PresentMs;
         // Chargers report their status before they have set their clock. That time must not make the record timestamp the charger's present.
         if (mayBeReplay && Message is { Action: OcppAction.StatusNotification, TimeMs: { } ownMs } && IsUnset(ownMs))
         {
@@ -82,7 +83,12 @@ internal readonly struct ChargerClock(Charger charger)
         if (lagMs - State.ClockOffsetMs > ToleranceMs && WasSetBack(timeMs)) State.ClockOffsetMs = Rounded(lagMs);
 
         TrackLag(lagMs - State.ClockOffsetMs);
-        if (Message.IsMetering) (State.MeteredMs, State.MeteredRecordMs) = (timeMs, RecordMs);
+        if (Message.IsMetering)
+        {
+            State.MeteredMs = timeMs;
+            State.MeteredRecordMs = RecordMs;
+        }
+
         return zoneMs + State.ClockOffsetMs;
     }
 
@@ -94,10 +100,20 @@ internal readonly struct ChargerClock(Charger charger)
         var zonedMs = secondMs <= RecordMs + ToleranceMs ? secondMs : firstMs;
         var (usedMs, otherMs) = State.IsLocal ? (zonedMs, writtenMs) : (writtenMs, zonedMs);
         var isOpen = !State.HasIsLocal || usedMs > RecordMs;
-        if (Math.Abs(RecordMs - usedMs) <= ToleranceMs) State.IsLocal = usedMs != writtenMs || State.IsLocal;
-        else if (isOpen && Math.Abs(RecordMs - otherMs) <= ToleranceMs) (State.IsLocal, State.ClockOffsetMs) = (!State.IsLocal, 0);
+        if (Math.Abs(RecordMs - usedMs) <= ToleranceMs)
+        {
+            State.IsLocal = usedMs != writtenMs || State.IsLocal;
+        }
+        else if (isOpen && Math.Abs(RecordMs - otherMs) <= ToleranceMs)
+        {
+            State.IsLocal = !State.IsLocal;
+            State.ClockOffsetMs = 0;
+        }
         else if (State is { HasIsLocal: false, MeteredMs: 0 } && Message.IsMetering && zonedMs != writtenMs)
+        {
             charger.Warn(ChargerWarningKind.WrongClock, "", "A time has no offset, and the Kafka timestamp does not show its zone. It was read as UTC.");
+        }
+
         return State.IsLocal ? zonedMs - writtenMs : 0;
     }
 
@@ -112,7 +128,8 @@ internal readonly struct ChargerClock(Charger charger)
     // A queued or repeated message cannot have both an earlier time and a higher register than a prompt message of its transaction.
     private bool WasSetBack(long timeMs)
     {
-        var (previousMs, stepMs) = (State.MeteredMs + State.ClockOffsetMs, RecordMs - State.MeteredRecordMs);
+        var previousMs = State.MeteredMs + State.ClockOffsetMs;
+        var stepMs = RecordMs - State.MeteredRecordMs;
         if (!Message.IsMetering || timeMs > State.MeteredMs || State.MeteredRecordMs - previousMs > ToleranceMs || stepMs < 0) return false;
         if (charger.Transactions.Find(Message.TransactionId, previousMs) is not { HasStopMs: false } running) return false;
         if (charger.NewestOf(running.Gun)?.Session is not { Warnings: 0, ImportMeter: { HasOffsetKwh: true, PeakRateKw: > 0 } meter }) return false;

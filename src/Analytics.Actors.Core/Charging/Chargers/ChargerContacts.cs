@@ -29,7 +29,8 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     /// <summary>Takes the current message. Returns true if it shows that the charger is online, or gives its heartbeat interval.</summary>
     public bool Receive()
     {
-        var (message, recordMs) = (charger.Message, charger.RecordMs);
+        var message = charger.Message;
+        var recordMs = charger.RecordMs;
         // A backend also logs its calls to a charger that is offline.
         if (message.Sender == OcppSender.Backend) views.Edit().BackendCall = message.IdHash;
         if (message.HeartbeatMs > 0 && recordMs >= State.LastMs)
@@ -100,7 +101,8 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     private void Insert(int index, long fromMs, long untilMs, long limitMs, bool wasOffline = false)
     {
         if (untilMs - fromMs <= limitMs || !charger.Items.HasAvailability) return;
-        var (output, protocol) = (charger.Output, charger.Context.Topic);
+        var output = charger.Output;
+        var protocol = charger.Context.Topic;
         var silence = new ChargerSilence { FromMs = fromMs, UntilMs = untilMs, LimitMs = limitMs, IsOffline = wasOffline };
         State.Silences.Insert(index, Silences.Judge(silence, ChargerSource.ActivityOf(protocol, output), output.SourceClockMs(protocol)));
     }

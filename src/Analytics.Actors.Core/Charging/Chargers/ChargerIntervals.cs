@@ -61,7 +61,8 @@ internal readonly struct ChargerIntervals(Charger charger)
     public void AddOfStop(TransactionState stopped)
     {
         if (!Message.Readings.Exists(static reading => reading.HasInterval)) return;
-        var (stopMs, hasPeriodic) = (charger.TimeMs, charger.Has(ChargerTraits.PeriodicIntervals));
+        var stopMs = charger.TimeMs;
+        var hasPeriodic = charger.Has(ChargerTraits.PeriodicIntervals);
         var readings = Message.Readings.FindAll(static reading => !(reading.EnergyKwh > 0));
         var aligned = readings.Where(reading => !double.IsNaN(reading.AlignedKwh)).DistinctBy(reading => reading.TimeMs).ToList();
         var periodic = readings.Where(reading => !double.IsNaN(reading.IntervalKwh)).DistinctBy(reading => reading.TimeMs).ToList();

@@ -57,7 +57,9 @@ internal readonly struct ChargerMetering(Charger charger)
     /// <summary>Takes <c>MeterValues</c> or <c>TransactionEvent</c>.</summary>
     public bool TryMeter(bool mayGuess)
     {
-        var (timeMs, gun, isEvent) = (charger.TimeMs, NamedGun, Message.Action == OcppAction.TransactionEvent);
+        var timeMs = charger.TimeMs;
+        var gun = NamedGun;
+        var isEvent = Message.Action == OcppAction.TransactionEvent;
         var transaction = Transactions.Find(Message.TransactionId, timeMs, gun);
         if (Message.Gun == 0 && !isEvent)
         {
@@ -102,7 +104,8 @@ internal readonly struct ChargerMetering(Charger charger)
 
     private void TransactionEvent(TransactionState transaction)
     {
-        var (timeMs, type) = (charger.TimeMs, Message.EventType);
+        var timeMs = charger.TimeMs;
+        var type = Message.EventType;
         var readings = CollectionsMarshal.AsSpan(Message.Readings);
         var edge = new MeterReading(timeMs);
         if (transaction.IdTagHash == 0) NoteIdTag(transaction);

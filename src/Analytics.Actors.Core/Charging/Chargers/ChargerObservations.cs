@@ -53,7 +53,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
 
     public void Start(TransactionState transaction)
     {
-        var (gun, timeMs) = (transaction.Gun, transaction.StartMs);
+        var gun = transaction.Gun;
+        var timeMs = transaction.StartMs;
         var isEnded = State.Events.Any(known => known.Kind == ChargerEventKind.Transaction && known.Gun == gun && known.UntilMs > timeMs
             && known.TimeMs - timeMs < Plausibility.DenseMs);
         if (transaction.IsReported || isEnded) return;
@@ -84,7 +85,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         var last = LastSampleOf(gun);
         if (!isStart && sample.TimeMs <= last.TimeMs) return;
 
-        var (stepMs, kwh) = (sample.TimeMs - last.TimeMs, double.IsNaN(sample.Kwh) ? sample.IntervalKwh : sample.Kwh - last.Kwh);
+        var stepMs = sample.TimeMs - last.TimeMs;
+        var kwh = double.IsNaN(sample.Kwh) ? sample.IntervalKwh : sample.Kwh - last.Kwh;
         // The samples of a queue can alternate with those of a newer session.
         var isSameSession = !isStart && last.TimeMs >= charger.Timelines.Find(gun, sample.TimeMs - 1)?.State.StartMs;
         var kw = isSameSession && last.TimeMs > 0 ? kwh * HourMs / stepMs : double.NaN;

@@ -68,7 +68,12 @@ internal sealed class ChargerReliability(Charger charger)
     public void Advance(long recordMs, long presentMs)
     {
         State.AsOfMs = recordMs;
-        if (OrNever(State.StableDueMs) <= recordMs) (State.StableDueMs, isStable) = (0, true);
+        if (OrNever(State.StableDueMs) <= recordMs)
+        {
+            State.StableDueMs = 0;
+            isStable = true;
+        }
+
         if (OrNever(State.IdsDueMs) > presentMs) return;
         BeginChange().IdsClockMs = presentMs;
     }
@@ -81,7 +86,8 @@ internal sealed class ChargerReliability(Charger charger)
         if (State.FirstMs == 0 || (before is null && !isNewDay && !isStable && gunCount == State.GunCount)) return;
         BeginChange().GunCount = gunCount;
         State.Sequence = Math.Max(State.Sequence + 1, State.LastMs);
-        var (old, after) = (before!, Derive());
+        var old = before!;
+        var after = Derive();
         var origin = cause with { Source = new SourcePartition(State.Source, cause.Source.Incarnation, State.Partition) };
         SendTimelines(old, after, sendsAll: isNewDay || isStable, origin);
         SendAttempts(old, after, origin);
@@ -89,7 +95,9 @@ internal sealed class ChargerReliability(Charger charger)
         var clock = charger.Context.Times.Clock;
         State.DayEndMs = clock.EndOfPeriod(clock.StartOfPeriod(State.AsOfMs, DayMs), DayMs);
         State.IdsDueMs = after.Attempts?.IdsDueMs ?? 0;
-        (before, latest, isStable) = (null, after, false);
+        before = null;
+        latest = after;
+        isStable = false;
         // Only a message moves the floor, so that it does not depend on timers. In a replayed log, the charger's present precedes the record timestamps.
         if (cause.Offset < 0 || charger.RecordMs < State.LastMs) return;
         var horizonMs = (charger.IsTimeUnknown ? 0 : charger.PresentMs) - charger.Context.Topic.LatenessMs;

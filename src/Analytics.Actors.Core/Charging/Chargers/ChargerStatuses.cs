@@ -20,7 +20,9 @@ internal readonly struct ChargerStatuses(Charger charger)
 
     public void NotifyEvent()
     {
-        var (isChanged, offsetMs, messageMs) = (false, charger.Message.OffsetMs, charger.TimeMs);
+        var isChanged = false;
+        var offsetMs = charger.Message.OffsetMs;
+        var messageMs = charger.TimeMs;
         foreach (var status in charger.Message.Statuses)
             isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", TimeOf(status.TimeMs));
         foreach (var fault in charger.Message.Events)
@@ -42,7 +44,10 @@ internal readonly struct ChargerStatuses(Charger charger)
     public void ForgetTimes()
     {
         foreach (var entry in charger.State.Faults.Concat(charger.State.Connectors))
-            (charger.State.StatusFloorMs, entry.TimeMs) = (Math.Max(charger.State.StatusFloorMs, entry.TimeMs), 0);
+        {
+            charger.State.StatusFloorMs = Math.Max(charger.State.StatusFloorMs, entry.TimeMs);
+            entry.TimeMs = 0;
+        }
     }
 
     private void ReportErrors() => charger.Items.Errors(charger.State.Faults, charger.Origin, charger.Output);

@@ -44,7 +44,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
 
     public override bool Receive(ReadOnlyMemory<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs)
     {
-        (charger.Output, charger.NowMs) = (output, nowMs);
+        charger.Output = output;
+        charger.NowMs = nowMs;
         if (State.Unsynchronized is [.., var last] && origin.TimestampMs > last.TimeMs) Synchronize();
         charger.Origin = origin;
         if (Items.Reader.Read(item.Span) is { } invalid)
@@ -67,7 +68,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
 
     public override void TimePassed(IDeviceOutput output, long nowMs)
     {
-        (charger.Output, charger.NowMs) = (output, nowMs);
+        charger.Output = output;
+        charger.NowMs = nowMs;
         if (State.LastRecord is { } record) charger.Origin = ItemOrigin.Of(record);
         if (State.Unsynchronized is [.., var last] && last.GuessMs <= nowMs) Synchronize();
         foreach (var held in State.Held.Where(held => DueOf(held) <= nowMs).OrderBy(held => held.TimeMs).ToList())
@@ -144,7 +146,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     {
         var origin = charger.Origin;
         ResolveBefore(Message.TimeMs - HoldMs ?? 0, frame.Span, offsetMs);
-        var (itemCount, problem) = (Items.Count, Message.Problem);
+        var itemCount = Items.Count;
+        var problem = Message.Problem;
         charger.Observations?.Authorization();
         var isProcessed = TryProcess(MayGuessAtOnce && Message.Action == OcppAction.StopTransaction);
         ReportIdleGuns();
@@ -216,7 +219,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     {
         if (State.Held.Any(held => held.Item.Span.SequenceEqual(frame.Span))) return;
         var added = charger.Origin.Hold(Topic.Views[0].Name, frame.Span, charger.NowMs);
-        (added.Transaction, added.IsStop) = (Message.TransactionId.ToString(), Message.Action == OcppAction.StopTransaction);
+        added.Transaction = Message.TransactionId.ToString();
+        added.IsStop = Message.Action == OcppAction.StopTransaction;
         added.ClockOffsetMs = offsetMs;
         added.TimeMs = charger.TimeMs;
         added.GuessMs = added.IsStop ? GuessMsOf(added) : charger.NowMs + Charger.ResultWaitMs;
@@ -230,7 +234,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
 
     private void RetryHeld()
     {
-        var (id, isStart) = (Message.TransactionId.ToString(), Message.Action == OcppAction.StartTransaction);
+        var id = Message.TransactionId.ToString();
+        var isStart = Message.Action == OcppAction.StartTransaction;
         foreach (var held in State.Held.Where(held => isStart || held.Transaction == id).OrderBy(held => held.TimeMs).ToList())
         {
             if (isStart && held is { IsStop: true, GuessMs: 0 }) State.Edit(held).GuessMs = GuessMsOf(held);

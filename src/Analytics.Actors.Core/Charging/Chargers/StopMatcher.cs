@@ -20,7 +20,9 @@ internal readonly struct StopMatcher(Charger charger)
     /// <param name="gun">The gun if the message names it.</param>
     public TransactionState? Find(string? gun, bool mayGuess)
     {
-        var (id, timeMs, kwh) = (charger.Message.TransactionId.ToString(), charger.TimeMs, charger.Message.MeterKwh);
+        var id = charger.Message.TransactionId.ToString();
+        var timeMs = charger.TimeMs;
+        var kwh = charger.Message.MeterKwh;
         var all = charger.State.Transactions;
         if (all.FirstOrDefault(known => known.StopMs == timeMs && known.StopKwh == kwh && (id.Length > 0 ? known.Id == id : kwh > 0)) is { } repeated)
             return repeated;
@@ -34,7 +36,12 @@ internal readonly struct StopMatcher(Charger charger)
         var isShared = gun is null && named is not null && all.Any(known => known.Id == id && known.Gun != named.Gun && !known.HasStopMs && !known.IsReported);
         if (named is not null && !isOver && !isShared && !(named is { HasStartMs: false } && Transactions.IsReused(named, timeMs)))
         {
-            if (id == named.FormerId && !named.IsReported) (named.Id, named.FormerId) = (id, named.Id);
+            if (id == named.FormerId && !named.IsReported)
+            {
+                named.FormerId = named.Id;
+                named.Id = id;
+            }
+
             return named;
         }
 

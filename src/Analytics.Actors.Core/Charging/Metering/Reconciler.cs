@@ -266,7 +266,12 @@ internal sealed class Reconciler(MeteringLimits limits)
         if (point.IdHash != 0) Session.IdHash = point.IdHash;
         Gun.HasTransactions |= point.IdHash != 0;
         Session.HasReadings |= point.Kind == PointKind.Reading && (point.HasKwh || point.HasKw);
-        if (point.Kind == PointKind.Reading) (Session.ReadMs, Session.IsOverdue) = (point.TimeMs, false);
+        if (point.Kind == PointKind.Reading)
+        {
+            Session.ReadMs = point.TimeMs;
+            Session.IsOverdue = false;
+        }
+
         if (point.HasSoc)
         {
             // Chargers report 0 while they have no connection to the vehicle.

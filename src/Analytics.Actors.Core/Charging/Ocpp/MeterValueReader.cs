@@ -26,13 +26,15 @@ internal sealed class MeterValueReader
         if (!isList && reader.TokenType != JsonTokenType.StartObject) throw new OcppFormatException("The meter values are not a list.");
         Array.Clear(merged);
         hasPhases = false;
-        var (mergedMs, isMergedFinal) = ((long?)null, false);
+        long? mergedMs = null;
+        var isMergedFinal = false;
         while (isList ? reader.NextObject() : reader.TokenType == JsonTokenType.StartObject)
         {
             if (ReadElement(ref reader, json, into) is not { } timeMs) continue;
             // Some chargers send each phase or measurand as its own element with the same time.
             if (timeMs != mergedMs && mergedMs is { } previousMs) Flush(previousMs, isMergedFinal, into);
-            (mergedMs, isMergedFinal) = (timeMs, isFinal || (isMergedFinal && timeMs == mergedMs));
+            isMergedFinal = isFinal || (isMergedFinal && timeMs == mergedMs);
+            mergedMs = timeMs;
             for (var slot = 0; slot < Slots; slot++)
                 if (element[slot].Rank > merged[slot].Rank) merged[slot] = element[slot];
         }
@@ -56,8 +58,15 @@ internal sealed class MeterValueReader
     private double Total(int first)
     {
         if (!hasPhases) return Single(first);
-        var (sum, rank, total) = (0.0, 0, merged[first]);
-        foreach (var phase in merged.AsSpan(first + 1, Phases)) (sum, rank) = (sum + phase.Value, Math.Max(rank, phase.Rank));
+        var sum = 0.0;
+        var rank = 0;
+        var total = merged[first];
+        foreach (var phase in merged.AsSpan(first + 1, Phases))
+        {
+            sum += phase.Value;
+            rank = Math.Max(rank, phase.Rank);
+        }
+
         var usesTotal = total.Rank > rank || (total.Rank == rank && total.Value != 0);
         return usesTotal ? total.Value : rank > 0 ? Math.Round(sum, 9) : double.NaN;
     }
@@ -67,7 +76,8 @@ internal sealed class MeterValueReader
     {
         Array.Clear(element);
         hasCurrentValue = hasBeginValue = isFinal = false;
-        var (timeMs, badTime) = ((long?)null, (string?)null);
+        long? timeMs = null;
+        string? badTime = null;
         while (reader.NextField(out var name))
         {
             if (name.SequenceEqual("timestamp"u8))
@@ -90,7 +100,9 @@ internal sealed class MeterValueReader
     private void ReadSampledValue(ref Utf8JsonReader reader, OcppMessage into)
     {
         ReadOnlySpan<byte> value = default, unit = default, context = default, location = default, measurand = default;
-        var (phase, multiplier, isSigned) = (0, 0, false);
+        var phase = 0;
+        var multiplier = 0;
+        var isSigned = false;
         while (reader.NextField(out var name))
         {
             if (name.SequenceEqual("value"u8)) value = reader.Scalar();
@@ -116,7 +128,8 @@ internal sealed class MeterValueReader
         // The location Upstream of OCPP 2.1 is the grid connection of the site.
         if (first < 0 || phase < 0 || isSigned || value.IsEmpty || location.SequenceEqual("Upstream"u8)) return;
         var isOutlet = location.IsEmpty || location.SequenceEqual("Outlet"u8);
-        var (number, exponent) = (OcppValues.Number(value), first == Soc ? 0 : ExponentOf(unit));
+        var number = OcppValues.Number(value);
+        var exponent = first == Soc ? 0 : ExponentOf(unit);
         if (double.IsNaN(number) || exponent is null)
         {
             var problem = first < ExportEnergy ? ProblemOf(value, exponent is null ? unit : default) : null;
@@ -125,7 +138,8 @@ internal sealed class MeterValueReader
             return;
         }
 
-        var (scaled, rank) = (OcppValues.Scale(number, multiplier + exponent.Value), (isBegin ? BeginRank : CurrentRank) + (isOutlet ? 1 : 0));
+        var scaled = OcppValues.Scale(number, multiplier + exponent.Value);
+        var rank = (isBegin ? BeginRank : CurrentRank) + (isOutlet ? 1 : 0);
         if (isBegin && first + phase == Energy && (isOutlet || double.IsNaN(into.BeginKwh))) into.BeginKwh = scaled;
         if (rank <= element[first + phase].Rank) return;
         element[first + phase] = (scaled, rank);

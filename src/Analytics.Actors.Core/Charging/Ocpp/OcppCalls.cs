@@ -43,7 +43,8 @@ internal static class OcppCalls
     {
         try
         {
-            var (isInterval, seconds) = (false, double.NaN);
+            var isInterval = false;
+            var seconds = double.NaN;
             while (reader.Read())
             {
                 var isValue = reader.TokenType == JsonTokenType.PropertyName && (reader.ValueSpan.EndsWith("value"u8) || reader.ValueSpan.EndsWith("Value"u8));

@@ -146,12 +146,22 @@ internal sealed class OcppMessage
 
     public void Clear()
     {
-        (Action, Gun, EventType, TimeMs, CurrentTimeMs, MeterKwh) = (OcppAction.Other, null, TransactionEventType.Updated, null, null, double.NaN);
-        (Connector, BeginKwh, Problem, transactionIdLength) = (null, double.NaN, null, 0);
+        Action = OcppAction.Other;
+        Gun = null;
+        EventType = TransactionEventType.Updated;
+        TimeMs = null;
+        CurrentTimeMs = null;
+        MeterKwh = double.NaN;
+        Connector = null;
+        BeginKwh = double.NaN;
+        Problem = null;
+        transactionIdLength = 0;
         MessageId = IdTag = Status = ErrorCode = StopReason = ChargingState = "";
         UnusedValue = null;
         HasLocalTime = IsAuthorization = RejectsId = false;
-        (IdHash, Sender, HeartbeatMs) = (0, OcppSender.Unknown, 0);
+        IdHash = 0;
+        Sender = OcppSender.Unknown;
+        HeartbeatMs = 0;
         Readings.Clear();
         Events.Clear();
         Statuses.Clear();

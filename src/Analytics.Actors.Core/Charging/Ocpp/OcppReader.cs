@@ -74,7 +74,12 @@ internal sealed class OcppReader
             throw new OcppFormatException("The value is not an OCPP-J frame such as [2, \"id\", \"MeterValues\", {...}].");
         var id = reader;
         Message.IdHash = Checksum.Of(id.ValueSpan) | 1;
-        if (type == CallError) (Message.Action, Message.MessageId) = (OcppAction.Error, id.Text());
+        if (type == CallError)
+        {
+            Message.Action = OcppAction.Error;
+            Message.MessageId = id.Text();
+        }
+
         if (type is not (Call or CallResult or Send)) return;
         Message.Action = type == CallResult ? OcppAction.Result : OcppAction.Other;
         if (type != CallResult && reader.Read()) ReadAction(ref reader);

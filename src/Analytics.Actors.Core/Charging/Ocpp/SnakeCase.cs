@@ -14,7 +14,9 @@ internal static class SnakeCase
     /// <summary>Returns the JSON with all field names in camel case. Values stay as they are.</summary>
     public static ReadOnlySpan<byte> ToCamelCase(ReadOnlySpan<byte> json)
     {
-        var (converted, length, copied) = (new byte[json.Length], 0, 0);
+        var converted = new byte[json.Length];
+        var length = 0;
+        var copied = 0;
         var reader = new Utf8JsonReader(json);
         while (reader.Read())
         {

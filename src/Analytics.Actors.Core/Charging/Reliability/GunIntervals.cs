@@ -21,7 +21,8 @@ internal static class GunIntervals
     {
         var fromMs = Math.Max(charger.FirstMs, charger.FloorMs);
         List<GunInterval> timeline = [new() { StartMs = fromMs, IsOnline = true }];
-        var (own, whole) = (GunStatus.Unknown, GunStatus.Unknown);
+        var own = GunStatus.Unknown;
+        var whole = GunStatus.Unknown;
         foreach (var happened in charger.Events)
         {
             if (happened.Kind != ChargerEventKind.Status || !Concerns(happened, gun)) continue;

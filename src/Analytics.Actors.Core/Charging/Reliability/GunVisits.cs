@@ -41,7 +41,10 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
 
     private void TakeStatus(ChargerEvent change)
     {
-        var (previous, lastUsable, timeMs, isOwn) = (status, usable, change.TimeMs, change.Gun.Length > 0);
+        var previous = status;
+        var lastUsable = usable;
+        var timeMs = change.TimeMs;
+        var isOwn = change.Gun.Length > 0;
         if (isOwn) status = change.Status;
         if (status is not (GunStatus.Faulted or GunStatus.Unavailable)) usable = status;
         ref var faultMs = ref isOwn ? ref gunFaultMs : ref chargerFaultMs;
@@ -138,12 +141,14 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
 
     private bool IsFaultedAtEnd(ChargerEvent transaction)
     {
-        var (isGunFaulted, isChargerFaulted) = (false, false);
+        var isGunFaulted = false;
+        var isChargerFaulted = false;
         foreach (var change in events)
         {
             if (change.Kind != ChargerEventKind.Status || change.TimeMs < transaction.TimeMs) continue;
             var afterMs = change.TimeMs - transaction.UntilMs;
-            var (isOwn, isFault) = (change.Gun.Length > 0, change.Status == GunStatus.Faulted);
+            var isOwn = change.Gun.Length > 0;
+            var isFault = change.Status == GunStatus.Faulted;
             if (afterMs > GunIntervals.ErrorSkewMs || (afterMs >= 0 && isOwn && !isFault && change.Status != GunStatus.Finishing)) break;
             if (isOwn) isGunFaulted = isFault || (isGunFaulted && change.Status is not (GunStatus.Charging or GunStatus.Occupied));
             else isChargerFaulted = isFault || (isChargerFaulted && afterMs >= -GunIntervals.ErrorSkewMs);

@@ -22,12 +22,14 @@ internal static class Silences
     /// <param name="clockMs">The time up to which the shard has read all partitions. An open silence is judged until this time.</param>
     public static ChargerSilence Judge(ChargerSilence silence, SourceActivity source, long clockMs)
     {
-        var (isOpen, limitMs) = (silence.UntilMs == 0, silence.LimitMs);
+        var isOpen = silence.UntilMs == 0;
+        var limitMs = silence.LimitMs;
         if (isOpen && !silence.IsOffline && source.MayBeSilent(clockMs, clockMs + limitMs)) return new ChargerSilence(silence) { DueMs = clockMs + RecheckMs };
 
         var untilMs = isOpen ? clockMs : silence.UntilMs;
         var judged = new ChargerSilence { FromMs = silence.FromMs, UntilMs = silence.UntilMs, LimitMs = limitMs };
-        var (activeFromMs, isFinal) = (silence.FromMs, true);
+        var activeFromMs = silence.FromMs;
+        var isFinal = true;
         foreach (var gap in source.GapsIn(silence.FromMs, untilMs, clockMs).Where(gap => gap.IsSilence || !gap.IsFinal))
         {
             judged.IsOffline |= gap.FromMs - activeFromMs > limitMs;

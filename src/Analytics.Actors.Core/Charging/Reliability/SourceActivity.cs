@@ -90,7 +90,9 @@ internal sealed class SourceActivity(SourceActivityState state)
     /// <param name="found">Receives each gap that is a silence, once.</param>
     public void Settle(long clockMs, Action<SourceGap> found)
     {
-        var (gaps, kept, unjudgedMs) = (state.Gaps, 0, state.NewestMs);
+        var gaps = state.Gaps;
+        var kept = 0;
+        var unjudgedMs = state.NewestMs;
         for (var index = 0; index < gaps.Count; index++)
         {
             var gap = gaps[index];

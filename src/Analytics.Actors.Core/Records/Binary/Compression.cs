@@ -54,7 +54,8 @@ internal static class Compression
             if (method == Wrapping.Snappy) CheckFrames(value.Span);
             using var compressed = new MemoryStream(value.ToArray(), writable: false);
             using var plain = Open(method, compressed, bytesMax);
-            var (decompressed, buffer) = (new MemoryStream(), new byte[16 * 1024]);
+            var decompressed = new MemoryStream();
+            var buffer = new byte[16 * 1024];
             for (var read = plain.Read(buffer); read > 0; read = plain.Read(buffer))
             {
                 decompressed.Write(buffer, 0, read);

@@ -115,7 +115,8 @@ internal sealed class FastItemReader
     private void Begin()
     {
         Array.Clear(found);
-        (station, stationRank) = (default, int.MaxValue);
+        station = default;
+        stationRank = int.MaxValue;
     }
 
     private bool Capture(int slot, ReadOnlySpan<byte> json, int start, int end)
@@ -125,7 +126,12 @@ internal sealed class FastItemReader
         if (use.IsEnvelope) return false;
         var slice = new JsonSlice(start, end - start, JsonScanner.Kind(json[start]));
         if (use.Slot >= 0) found[use.Slot] = slice;
-        if (use.Station < stationRank) (stationRank, station) = (use.Station, slice);
+        if (use.Station < stationRank)
+        {
+            stationRank = use.Station;
+            station = slice;
+        }
+
         return true;
     }
 

@@ -13,12 +13,14 @@ internal static class JsonFaults
     {
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = int.MaxValue });
         var isObject = new Stack<bool>();
-        var (last, end) = (JsonTokenType.None, 0);
+        var last = JsonTokenType.None;
+        var end = 0;
         try
         {
             while (reader.Read())
             {
-                (last, end) = (reader.TokenType, (int)reader.BytesConsumed);
+                last = reader.TokenType;
+                end = (int)reader.BytesConsumed;
                 if (last is JsonTokenType.StartObject or JsonTokenType.StartArray) isObject.Push(last == JsonTokenType.StartObject);
                 else if (last is JsonTokenType.EndObject or JsonTokenType.EndArray) isObject.Pop();
             }

@@ -162,7 +162,9 @@ internal sealed class FieldNameTable
         /// <param name="spelling">The name, including its quotes and the colon.</param>
         public Entry(byte[] spelling, byte[] name, int slot)
         {
-            (Spelling, Name, Slot) = (spelling, name, slot);
+            Spelling = spelling;
+            Name = name;
+            Slot = slot;
             Span<byte> head = stackalloc byte[Vector256<byte>.Count];
             var length = Math.Min(spelling.Length, head.Length);
             head.Clear();

@@ -42,7 +42,8 @@ internal static class StringRepair
         {
             rest = rest[start..];
             var length = rest.IndexOfAnyInRange((byte)0, (byte)0x7F) is >= 0 and var end ? end : rest.Length;
-            (areEven, areSingle) = (areEven && length % 2 == 0 && !rest[..length].ContainsAnyInRange((byte)0x80, (byte)0xA0), areSingle && length == 1);
+            areEven = areEven && length % 2 == 0 && !rest[..length].ContainsAnyInRange((byte)0x80, (byte)0xA0);
+            areSingle = areSingle && length == 1;
             rest = rest[length..];
         }
 

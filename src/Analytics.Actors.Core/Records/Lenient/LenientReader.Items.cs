@@ -32,9 +32,12 @@ internal ref partial struct LenientReader
                 continue;
             }
 
-            var (start, editCount) = (at, edits.Count);
+            var start = at;
+            var editCount = edits.Count;
             var outside = flaw;
-            (fault, faultAt, flaw) = ("", at, null);
+            fault = "";
+            faultAt = at;
+            flaw = null;
             var end = Value(at, schema.Element, levels);
             var next = end < 0 ? 0 : JsonScanner.SkipSpace(json, end);
             // If the list is truncated, an unclosed item may contain the following items.
@@ -62,7 +65,8 @@ internal ref partial struct LenientReader
                 next = JsonScanner.SkipSpace(json, end);
             }
 
-            (at, flaw) = (next, outside);
+            at = next;
+            flaw = outside;
             if (JsonScanner.At(json, at) != ',') continue;
             var comma = at;
             var after = at = JsonScanner.SkipSpace(json, at + 1);
@@ -83,8 +87,11 @@ internal ref partial struct LenientReader
         edits.Add((at, at, "["u8.ToArray()));
         while (true)
         {
-            var (start, editCount) = (at, edits.Count);
-            (fault, faultAt, flaw) = ("", at, null);
+            var start = at;
+            var editCount = edits.Count;
+            fault = "";
+            faultAt = at;
+            flaw = null;
             var end = JsonScanner.At(json, at) == '{' ? Value(at, list.Element, RecordSplitter.DepthMax - 1) : Failed;
             if (end < 0)
             {
@@ -181,11 +188,17 @@ internal ref partial struct LenientReader
             if (brace <= start || json[brace] != '{') continue;
             var comma = json[..brace].TrimEnd(" \t\r\n"u8).Length - 1;
             if (comma <= start || json[comma] != ',') continue;
-            var (editCount, first, firstAt, firstFlaw) = (edits.Count, fault, faultAt, flaw);
-            (fault, faultAt) = ("", brace);
+            var editCount = edits.Count;
+            var first = fault;
+            var firstAt = faultAt;
+            var firstFlaw = flaw;
+            fault = "";
+            faultAt = brace;
             var end = Value(brace, ValueSchema.Any, RecordSplitter.DepthMax);
             lookahead += (end < 0 ? faultAt : end) - brace;
-            (fault, faultAt, flaw) = (first, firstAt, firstFlaw);
+            fault = first;
+            faultAt = firstAt;
+            flaw = firstFlaw;
             UndoEdits(editCount);
             if (end >= 0 && JsonScanner.At(json, JsonScanner.SkipSpace(json, end)) is (byte)',' or (byte)']') return comma;
         }

@@ -75,7 +75,8 @@ internal ref partial struct LenientReader
             var reader = new LenientReader(text) { recovery = strategy, itemsMax = itemsMax };
             if (reader.ReadAll(schema) is { } repaired)
             {
-                (items, flaw) = (reader.found, reader.flaw);
+                items = reader.found;
+                flaw = reader.flaw;
                 return repaired;
             }
 
@@ -83,7 +84,8 @@ internal ref partial struct LenientReader
             if (!reader.hasTriedRecovery) break;
         }
 
-        (items, flaw) = (null, null);
+        items = null;
+        flaw = null;
         return null;
     }
 
@@ -367,7 +369,8 @@ internal ref partial struct LenientReader
             var end = TextEnd(at);
             if (end < 0) break;
             var name = JsonText.Unescape(StringRepair.Repair(json[at..end]) ?? json[at..end]);
-            var (same, first) = (-1, -1);
+            var same = -1;
+            var first = -1;
             for (var field = 0; field < chosen.Length && same < 0; field++)
             {
                 var match = LenientName.Compare(name, schema.Fields[field].Name);
@@ -375,8 +378,16 @@ internal ref partial struct LenientReader
                 else if (match == NameMatch.Variant && first < 0) first = field;
             }
 
-            if (same >= 0) (chosen[same], variantCounts[same]) = (number, int.MinValue);
-            else if (first >= 0 && variantCounts[first]++ == 0) chosen[first] = number;
+            if (same >= 0)
+            {
+                chosen[same] = number;
+                variantCounts[same] = int.MinValue;
+            }
+            else if (first >= 0 && variantCounts[first]++ == 0)
+            {
+                chosen[first] = number;
+            }
+
             end = Skip(JsonScanner.SkipSpace(json, end), isStrict: false);
             if (JsonScanner.At(json, end) != ',') break;
             at = JsonScanner.SkipSpace(json, end + 1);
@@ -448,7 +459,12 @@ internal ref partial struct LenientReader
 
     private int Fail(int at, string expected)
     {
-        if (fault.Length == 0) (fault, faultAt) = (expected, at);
+        if (fault.Length == 0)
+        {
+            fault = expected;
+            faultAt = at;
+        }
+
         return Failed;
     }
 }

@@ -138,8 +138,13 @@ internal static class EventTime
         time = default;
         var withT = json[11] == 'T';
         if (json[5] != '-' || json[8] != '-' || (json[11] != ' ' && !withT) || json[14] != ':' || json[17] != ':') return false;
-        var (century, year, month, day) = (TwoDigits(json, 1), TwoDigits(json, 3), TwoDigits(json, 6), TwoDigits(json, 9));
-        var (hour, minute, second) = (TwoDigits(json, 12), TwoDigits(json, 15), TwoDigits(json, 18));
+        var century = TwoDigits(json, 1);
+        var year = TwoDigits(json, 3);
+        var month = TwoDigits(json, 6);
+        var day = TwoDigits(json, 9);
+        var hour = TwoDigits(json, 12);
+        var minute = TwoDigits(json, 15);
+        var second = TwoDigits(json, 18);
         if ((century | year | month | day | hour | minute | second) < 0) return false;
         year += century * 100;
         if (year == 0 || month is < 1 or > 12 || day < 1 || day > DateTime.DaysInMonth(year, month) || hour > 23 || minute > 59 || second > 59) return false;
@@ -150,7 +155,8 @@ internal static class EventTime
 
     private static int TwoDigits(ReadOnlySpan<byte> text, int at)
     {
-        var (tens, ones) = ((uint)(text[at] - '0'), (uint)(text[at + 1] - '0'));
+        var tens = (uint)(text[at] - '0');
+        var ones = (uint)(text[at + 1] - '0');
         return tens <= 9 && ones <= 9 ? (int)(tens * 10 + ones) : -1;
     }
 

@@ -24,7 +24,12 @@ internal static class CarriedReadings
         var rateMax = layout.Columns[column].Series.Numbers?.Max ?? double.MaxValue;
         var isFinal = phase is SamplePhase.Start or SamplePhase.Stop;
         // A second implausible reading confirms a reset. A register can be zero for several readings and still return to its level.
-        if (!IsPlausible() && reading.Reading != 0 && carried.Suspect?.TimeMs < reading.TimeMs) (carried.Newest, carried.Suspect) = (carried.Suspect, null);
+        if (!IsPlausible() && reading.Reading != 0 && carried.Suspect?.TimeMs < reading.TimeMs)
+        {
+            carried.Newest = carried.Suspect;
+            carried.Suspect = null;
+        }
+
         if (IsPlausible())
         {
             if (phase != SamplePhase.Start && reading.TimeMs > carried.Newest!.TimeMs) carried.PeakRate = Math.Max(carried.PeakRate, Rate());
@@ -57,10 +62,12 @@ internal static class CarriedReadings
     // The keys of a list share one time. A key whose reading is missing or zero keeps its previous reading.
     private static CarriedItemState WithoutGaps(SampleLayout layout, int column, CarriedItemState sample, CarriedItemState known)
     {
-        var (list, knownList) = (Find(layout, sample, layout.ColumnSlots[column]), Find(layout, known, layout.ColumnSlots[column]));
+        var list = Find(layout, sample, layout.ColumnSlots[column]);
+        var knownList = Find(layout, known, layout.ColumnSlots[column]);
         var item = sample.Item.Span;
         if (list.Of(item) is not [(byte)'[', ..] || knownList.Of(known.Item.Span) is not [(byte)'[', ..]) return sample;
-        var (elements, previous) = (JsonList.Elements(list.Of(item)), JsonList.Elements(knownList.Of(known.Item.Span)));
+        var elements = JsonList.Elements(list.Of(item));
+        var previous = JsonList.Elements(knownList.Of(known.Item.Span));
         var filled = new ArrayBufferWriter<byte>(item.Length);
         var copied = 0;
         for (var index = 0; index < Math.Min(elements.Count, previous.Count); index++)

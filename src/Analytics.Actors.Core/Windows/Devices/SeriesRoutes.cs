@@ -53,14 +53,21 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
         }
 
         var isNewest = timeMs >= route.Steps[^1].UntilMs;
-        if (isNewest) (route.NewestItem, route.NewestTimestampMs, route.Steps[^1].UntilMs) = (sample.Item, origin.TimestampMs, timeMs);
+        if (isNewest)
+        {
+            route.NewestItem = sample.Item;
+            route.NewestTimestampMs = origin.TimestampMs;
+            route.Steps[^1].UntilMs = timeMs;
+        }
+
         Deliver(route, sample, found);
 
         var phase = layout.TracksTransactions && found[layout.PhaseSlot].Of(item) is [var digit] ? (SamplePhase)(digit - '0') : SamplePhase.None;
         for (var column = 0; column < layout.Columns.Length; column++)
         {
             if (CarriedOf(route, column) is not { } carried) continue;
-            var (definition, slice) = (layout.Columns[column], found[layout.ColumnSlots[column]]);
+            var definition = layout.Columns[column];
+            var slice = found[layout.ColumnSlots[column]];
             var value = slice.IsPresent ? slice.Of(item) : definition.Default;
             if (definition.Kind == SeriesKind.Counter) CarriedReadings.Add(carried, layout, column, sample, value, phase);
             else if (phase == SamplePhase.Stop && isNewest) carried.Newest = null;
@@ -94,7 +101,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
         for (var column = 0; column < layout.Columns.Length && suspended.Station == route.Steps[^1].Station; column++)
         {
             if (layout.Columns[column].Kind != SeriesKind.State) continue;
-            var (carried, step) = (CarriedOf(route, column)!, suspended.Clone());
+            var carried = CarriedOf(route, column)!;
+            var step = suspended.Clone();
             Append(carried.Steps, step);
             if (carried.Newest is { } level) BeginLevel(step, column, level);
         }

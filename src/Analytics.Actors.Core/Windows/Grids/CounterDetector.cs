@@ -32,7 +32,8 @@ internal struct CounterDetector
 
     private int FindCounter(GridColumns grid, GridColumns? before, SeriesHints hints)
     {
-        var (creeping, hasOtherStep) = (-1, false);
+        var creeping = -1;
+        var hasOtherStep = false;
         for (var series = 0; series < hints.Sources.Length; series++)
         {
             if (ColumnOf(grid, series) is not { } column) continue;
@@ -61,7 +62,8 @@ internal struct CounterDetector
     private static bool HasOnlyGrown(GridColumns grid, GridColumn column, int key, SeriesQuantity quantity)
     {
         var later = column[((grid.Count - 1) * column.Width) + key];
-        var (rises, creeps) = (0, quantity == SeriesQuantity.Energy);
+        var rises = 0;
+        var creeps = quantity == SeriesQuantity.Energy;
         for (var row = grid.Count - 2; row >= 0 && later > 0; row--)
         {
             var value = column[(row * column.Width) + key];

@@ -11,7 +11,8 @@ internal static class ExtraSamples
 
     public static void Warn(WindowContext context, GridRows rows, GridColumns? held)
     {
-        var (periodMs, hints) = (context.Axis.PeriodMs, context.Plan.Hints);
+        var periodMs = context.Axis.PeriodMs;
+        var hints = context.Plan.Hints;
         var beforeMs = held is null || !held.HasRow(held.Count - 1) ? 0 : held.RowTimeMs(held.Count - 1);
         for (var i = 0; i < rows.Rows.Length; i++)
         {
@@ -25,7 +26,8 @@ internal static class ExtraSamples
             if (!isExtra) continue;
             ref var warnings = ref context.Times.Warn();
             warnings.Finer++;
-            (warnings.KindAdvice, warnings.PeriodMs) = (hints.KindAdvice, periodMs);
+            warnings.KindAdvice = hints.KindAdvice;
+            warnings.PeriodMs = periodMs;
         }
     }
 

@@ -33,11 +33,13 @@ internal static class GridAdvice
         // A cabinet id repeats across keys, which rules out measurements.
         bool Distinguishes(string path)
         {
-            var (seen, parts) = (new HashSet<(string, string, string)>(), new List<string>());
+            var seen = new HashSet<(string, string, string)>();
+            var parts = new List<string>();
             foreach (var row in rows)
             {
                 if (At(row, keys) is not { ValueKind: JsonValueKind.Array } list || At(row, path) is not { } value) return false;
-                var (names, each) = (list.EnumerateArray().ToList(), value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().ToList() : null);
+                var names = list.EnumerateArray().ToList();
+                var each = value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().ToList() : null;
                 if (value.ValueKind is JsonValueKind.Object or JsonValueKind.Null || (each is not null && each.Count != names.Count)) return false;
                 parts.AddRange((each ?? [value]).Select(one => one.ToString()));
                 for (var i = 0; i < names.Count; i++)

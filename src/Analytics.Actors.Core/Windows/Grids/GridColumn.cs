@@ -228,7 +228,8 @@ internal sealed class GridColumn
             for (var i = 0; i < width; i += Numbers)
             {
                 if (json.Length - at < Capacity) Next(destination, ref json, ref at);
-                var (from, count) = (list * width + i, Math.Min(Numbers, width - i));
+                var from = list * width + i;
+                var count = Math.Min(Numbers, width - i);
                 at += text.Write(integers.AsSpan(from, count), Missing, filled is null ? default : filled.Values.AsSpan(from, count), json[at..]);
             }
 

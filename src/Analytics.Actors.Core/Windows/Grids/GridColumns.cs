@@ -175,7 +175,8 @@ internal sealed record GridColumns
     private long RecordMsOf(int row)
     {
         if (Ranks is null) return RecordMs;
-        var (slots, newest) = (Ranks.Length / Count, long.MinValue);
+        var slots = Ranks.Length / Count;
+        var newest = long.MinValue;
         foreach (var rank in Ranks.AsSpan(row * slots, slots))
             if (rank != GridRank.None) newest = Math.Max(newest, PeriodLocalMs(row) + GridRank.Times(rank).Record);
         return newest;
@@ -215,7 +216,8 @@ internal sealed record GridColumns
             while (first < Count && column.IsMissing(first)) first++;
             while (last > first && column.IsMissing(last)) last--;
             // A single missing period at the end is only a gap. Several mean that the series has ended.
-            var (before, behind) = (0, 0);
+            var before = 0;
+            var behind = 0;
             for (var row = 0; row < first; row++) before += HasPower(row) ? 1 : 0;
             for (var row = last + 1; row < Count; row++) behind += HasPower(row) ? 1 : 0;
             return before > 0 || behind > 1;
@@ -257,7 +259,8 @@ internal sealed record GridColumns
 
     private static long[]? Times(GridRows rows, in GridPlacement places, long period)
     {
-        var (all, newest) = (rows, places.Newest);
+        var all = rows;
+        var newest = places.Newest;
         var isUsual = true;
         for (var row = 0; row < newest.Length && isUsual; row++) isUsual = TimeOf(row) == places.EndLocalMs - (newest.Length - 1 - row) * period;
         return isUsual ? null : [.. Enumerable.Range(0, newest.Length).Select(TimeOf)];

@@ -190,7 +190,9 @@ internal sealed class GridFragment : InputFragment
     {
         const int Length = 22;
         Span<byte> text = stackalloc byte[Length];
-        (text[0], text[1], text[^1]) = ((byte)'[', (byte)'"', (byte)'"');
+        text[0] = (byte)'[';
+        text[1] = (byte)'"';
+        text[^1] = (byte)'"';
         var day = -1L;
         for (var row = 0; row < grid.Count; row++)
         {
@@ -212,7 +214,8 @@ internal sealed class GridFragment : InputFragment
 
     private byte[] ColumnJson(int index)
     {
-        var (width, isKeyed) = (Column(index).Width, index < FirstSingle);
+        var width = Column(index).Width;
+        var isKeyed = index < FirstSingle;
         var column = Filled(index);
         var list = new JsonBuilder(column.Values.Length * 4 + grid.Count * 2 + 2).StartList();
         for (var row = 0; row < grid.Count; row++)

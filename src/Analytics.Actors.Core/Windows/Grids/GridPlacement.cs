@@ -15,7 +15,12 @@ internal readonly struct GridPlacement
     // A row is early if it precedes the next period by less than 1/60 of a period. A per-minute sample therefore never moves to the next hour.
     private const long EarlyDivisor = 60;
 
-    private GridPlacement(long endLocalMs, int[] newest, List<(int Row, int Place)>? others) => (EndLocalMs, Newest, Others) = (endLocalMs, newest, others);
+    private GridPlacement(long endLocalMs, int[] newest, List<(int Row, int Place)>? others)
+    {
+        EndLocalMs = endLocalMs;
+        Newest = newest;
+        Others = others;
+    }
 
     /// <summary>The position of the newest period on the time axis.</summary>
     public long EndLocalMs { get; }
@@ -47,8 +52,13 @@ internal readonly struct GridPlacement
         }
 
         if (hasEarly) MoveEarly(rows, starts.ToArray(), period).CopyTo(starts);
-        var (first, end) = (long.MaxValue, long.MinValue);
-        foreach (var start in starts) (first, end) = (Math.Min(first, start), Math.Max(end, start));
+        var first = long.MaxValue;
+        var end = long.MinValue;
+        foreach (var start in starts)
+        {
+            first = Math.Min(first, start);
+            end = Math.Max(end, start);
+        }
 
         var newest = new int[isWhole ? window : (int)Math.Min(window, (end - first) / period + 1)];
         Array.Fill(newest, -1);

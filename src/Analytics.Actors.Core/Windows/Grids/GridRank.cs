@@ -48,7 +48,8 @@ internal static class GridRank
 
         void Rank(int row, int place)
         {
-            var (rank, keys) = (RankOf(row, place), rows.Rows[row].Keys);
+            var rank = RankOf(row, place);
+            var keys = rows.Rows[row].Keys;
             for (var i = 0; i < keys.Length; i++)
                 if (rows.HasNumber(row, i)) ranks[place * slots + columnOfKey[keys[i]]] = rank;
             if (rows.HasNumber(row, keys.Length)) ranks[place * slots + keyCount] = rank;

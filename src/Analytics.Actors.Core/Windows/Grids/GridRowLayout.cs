@@ -54,7 +54,9 @@ internal sealed class GridRowLayout(WindowPlan plan)
         {
             // The fast path does not support nested values, where one declared path leads into the value of another.
             if (pieces[i].Start < at) return;
-            (pieces[i], at) = (pieces[i] with { End = pieces[i].Start, Start = at }, pieces[i].Start + pieces[i].Length);
+            var piece = pieces[i];
+            pieces[i] = piece with { End = piece.Start, Start = at };
+            at = piece.Start + piece.Length;
         }
 
         end = at;
@@ -76,7 +78,8 @@ internal sealed class GridRowLayout(WindowPlan plan)
         written = default;
         if (!isKnown) return false;
         if (!HasKeys) keyCount = 0;
-        var (at, order) = (0, 0);
+        var at = 0;
+        var order = 0;
         foreach (ref readonly var piece in System.Runtime.InteropServices.CollectionsMarshal.AsSpan(pieces))
         {
             var before = text.AsSpan(piece.Start, piece.End - piece.Start);

@@ -93,9 +93,16 @@ internal sealed class GridRows(WindowPlan plan)
         Resize(ref rows, 0, 0);
         Resize(ref numbers, 0, 0);
         Resize(ref column, 0, 0);
-        (rowCount, numberCount, Exact, HasKeyLists, HasEndOfDay) = (0, 0, null, false, false);
-        (heldFrom, HeldKeys, Repeated) = (int.MaxValue, [], 0);
-        (lastKeyList, lastKeys) = ([], []);
+        rowCount = 0;
+        numberCount = 0;
+        Exact = null;
+        HasKeyLists = false;
+        HasEndOfDay = false;
+        heldFrom = int.MaxValue;
+        HeldKeys = [];
+        Repeated = 0;
+        lastKeyList = [];
+        lastKeys = [];
         Keys.Clear();
         layout.Reset();
     }
@@ -108,7 +115,11 @@ internal sealed class GridRows(WindowPlan plan)
     }
 
     /// <summary>Marks the rows that are added next as rows that the window already holds.</summary>
-    public void BeginExisting(int[] keys) => (heldFrom, HeldKeys) = (rowCount, keys);
+    public void BeginExisting(int[] keys)
+    {
+        heldFrom = rowCount;
+        HeldKeys = keys;
+    }
 
     /// <summary>Moves all rows back by one period, for rows that label their period by its end.</summary>
     public void MoveBack(long period)
@@ -310,7 +321,8 @@ internal sealed class GridRows(WindowPlan plan)
     [SkipLocalsInit]
     private Rejection? ReadAny(ReadOnlySpan<byte> item, out ParsedTime written, out int[] keys)
     {
-        (written, keys) = (default, []);
+        written = default;
+        keys = [];
         layout.Reset();
         var kind = ItemValidator.Kind(item);
         if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"The row is {JsonText.KindName(kind)}, but an object is expected.");
@@ -404,7 +416,8 @@ internal sealed class GridRows(WindowPlan plan)
                     $"The list {path} contains {JsonText.KindName(elements[i].Kind)}, but keys must be strings or integers of at most 256 bytes.");
         }
 
-        (lastKeyList, lastKeys) = (list.ToArray(), keys);
+        lastKeyList = list.ToArray();
+        lastKeys = keys;
         isKeyRepeated = keys.ToHashSet().Count < keys.Length;
         return null;
     }

@@ -18,13 +18,15 @@ internal static class GridSplice
             || IsSplit(held) || IsSplit(update) || !HaveSameKeys(held, update)) return null;
         var count = held.Count;
         var end = Math.Max(held.EndLocalMs, update.EndLocalMs);
-        var (isUpdateFull, isHeldFull) = (IsFull(update, held), IsFull(held, update));
+        var isUpdateFull = IsFull(update, held);
+        var isHeldFull = IsFull(held, update);
         var from = count <= RowsOnStack ? stackalloc int[count] : new int[count];
         from.Fill(GridColumn.NoRow);
         var behind = (int)Math.Min((end - held.EndLocalMs) / held.PeriodMs, count);
         for (var row = behind; row < count; row++)
             if (held.HasRow(row)) from[row - behind] = row;
-        var (taken, first) = (0, count - update.Count - (end - update.EndLocalMs) / held.PeriodMs);
+        var taken = 0;
+        var first = count - update.Count - (end - update.EndLocalMs) / held.PeriodMs;
         for (var row = (int)Math.Min(update.Count, Math.Max(0, -first)); row < update.Count; row++)
         {
             if (!update.HasRow(row)) continue;
@@ -64,13 +66,16 @@ internal static class GridSplice
         }
 
         var times = from.Length <= RowsOnStack ? stackalloc long[from.Length] : new long[from.Length];
-        var (ranks, oldest) = (GC.AllocateUninitializedArray<long>(from.Length), long.MaxValue);
+        var ranks = GC.AllocateUninitializedArray<long>(from.Length);
+        var oldest = long.MaxValue;
         for (var row = 0; row < from.Length; row++)
         {
-            (times[row], ranks[row]) = (GridColumns.NoRow, GridRank.None);
+            times[row] = GridColumns.NoRow;
+            ranks[row] = GridRank.None;
             if (from[row] == GridColumn.NoRow) continue;
             var (source, at) = from[row] < 0 ? (update, ~from[row]) : (held, from[row]);
-            (times[row], ranks[row]) = (source.RowTimeMs(at), source.RankOf(at, 0));
+            times[row] = source.RowTimeMs(at);
+            ranks[row] = source.RankOf(at, 0);
             oldest = Math.Min(oldest, times[row]);
         }
 

@@ -69,7 +69,9 @@ internal sealed class GridWindow : TopicWindow
     {
         var before = grid;
         List<RejectedItem>? rejected = null;
-        var (rows, times, axis) = (Context.Rows, Context.Times, Context.Axis);
+        var rows = Context.Rows;
+        var times = Context.Times;
+        var axis = Context.Axis;
         times.Begin(recordTimeMs, nowMs);
         rows.HasSeenMultiRow |= items.Length > 1;
         for (var i = 0; i < items.Length; i++)
@@ -86,7 +88,9 @@ internal sealed class GridWindow : TopicWindow
             var ends = EndsOf(rows);
             if (ends != PeriodEnds.Unnamed) rows.MoveBack(axis.PeriodMs);
             if (grid is not null && ends != grid.Ends) grid = grid.WithEnds(ends);
-            var (count, lastMs, hasNumbers) = (rows.Rows.Length, rows.Rows[^1].LocalMs, rows.HasNumbers);
+            var count = rows.Rows.Length;
+            var lastMs = rows.Rows[^1].LocalMs;
+            var hasNumbers = rows.HasNumbers;
             WarnUnitJump(rows, grid);
             if (Topic.Align != GridAlignment.Newest) ExtraSamples.Warn(Context, rows, grid);
             var next = Merge(rows, axis);
@@ -175,7 +179,8 @@ internal sealed class GridWindow : TopicWindow
             return;
         }
 
-        var (mark, slots) = (state.Length, ranks.Length / held.Count);
+        var mark = state.Length;
+        var slots = ranks.Length / held.Count;
         for (var at = ranks.Length - 1; at >= 0; at--)
         {
             if (!held.HasRow(at / slots)) continue;
@@ -209,7 +214,8 @@ internal sealed class GridWindow : TopicWindow
         var rows = state.Rows.Select(back => count - 1 - back).ToArray();
         for (var i = 0; i < rows.Length; i++) times[rows[i]] = state.RowTimesLocalMs[i];
         // State that was saved with a fixed UTC offset keeps its local times, whichever clock is configured at restore.
-        var (clock, periodMs) = (Context.Times.Clock, Math.Max(1, state.PeriodMs));
+        var clock = Context.Times.Clock;
+        var periodMs = Math.Max(1, state.PeriodMs);
         var axis = state.Zone.Length > 0 && LocalClock.TryParse(state.Zone, out var zone) ? new PeriodAxis(zone, periodMs)
             : clock.IsFixed ? new PeriodAxis(clock, periodMs) : PeriodAxis.InLocalTime(clock, periodMs);
         if (axis == Context.Axis) axis = Context.Axis;
@@ -287,7 +293,8 @@ internal sealed class GridWindow : TopicWindow
     // the other stations. Their maximum may be low, so this comparison applies only to values that hardly any station reaches.
     private void WarnUnitJump(GridRows rows, GridColumns? held)
     {
-        var (before, others) = (new double[Plan.Series.Length + Plan.RowSeries.Length], Context.Largest);
+        var before = new double[Plan.Series.Length + Plan.RowSeries.Length];
+        var others = Context.Largest;
         var newestMs = held?.NewestRowMs ?? long.MinValue;
         foreach (ref readonly var row in rows.Rows)
         {
@@ -411,7 +418,9 @@ internal sealed class GridWindow : TopicWindow
 
     private static void Save(GridColumns held, GridColumn column, string source, bool keyed, StateWriter state)
     {
-        var (mark, rows, width) = (state.Length, held.RowCount, column.Width);
+        var mark = state.Length;
+        var rows = held.RowCount;
+        var width = column.Width;
         var at = rows * width;
         for (var row = held.Count - 1; column.Exact is not null && row >= 0; row--)
         {

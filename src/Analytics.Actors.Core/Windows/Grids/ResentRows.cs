@@ -11,11 +11,13 @@ internal static class ResentRows
     {
         if (held.AlignNewest || held.RowTimes is not null || held.Ranks?.Length > held.Count || !AreRegular(rows, held.PeriodMs)) return held;
         var all = rows.Rows;
-        var (count, recordMs) = (held.Count, all[0].RecordMs);
+        var count = held.Count;
+        var recordMs = all[0].RecordMs;
         var first = count - 1 - (held.EndLocalMs - all[0].LocalMs) / held.PeriodMs;
         if (held.PeriodLocalMs(0) + first * held.PeriodMs != all[0].LocalMs) return held;
         var isSame = new bool[all.Length];
-        var (known, repeated) = (Array.Empty<int>(), 0);
+        var known = Array.Empty<int>();
+        var repeated = 0;
         for (var row = (int)Math.Max(0, Math.Min(-first, all.Length)); row < all.Length && first + row < count; row++)
         {
             if (!ReferenceEquals(all[row].Keys, known) && !HasSameKeys(held, rows, all[row].Keys)) continue;
@@ -29,14 +31,16 @@ internal static class ResentRows
         if (held.Ranks is null && recordMs <= held.RecordMs) return recordMs < held.RecordMs ? held : held with { };
         // All rows that remain in the window were resent.
         if (held.Ranks is null && count - evicted == repeated) return held with { RecordMs = recordMs };
-        var (ranks, isNewer) = (new long[count], false);
+        var ranks = new long[count];
+        var isNewer = false;
         for (var row = 0; row < count; row++)
         {
             ranks[row] = held.RankOf(row, 0);
             if (row < first || row >= first + isSame.Length || !isSame[row - first]) continue;
             var resentRank = GridRank.Of(held.RowTimeMs(row), recordMs, held.PeriodLocalMs(row));
             if (resentRank < ranks[row]) continue;
-            (ranks[row], isNewer) = (resentRank, true);
+            ranks[row] = resentRank;
+            isNewer = true;
         }
 
         return isNewer ? held with { RecordMs = 0, Ranks = ranks } : held;
@@ -61,7 +65,8 @@ internal static class ResentRows
 
     private static bool Matches(GridColumns held, int at, GridRows rows, in GridRows.Row row)
     {
-        var (start, width) = (row.Start, held.Keys.Length);
+        var start = row.Start;
+        var width = held.Keys.Length;
         foreach (var column in held.Keyed)
         {
             if (!column.Matches(at * width, rows.Numbers.Slice(start, width))) return false;

@@ -118,7 +118,8 @@ internal sealed class ItemMerger(WindowPlan plan)
     // Pushes the field's objects that are newer than its last value of another type. Returns true if there is such a value.
     private bool PushObjects(ReadOnlySpan<byte> name, int from, int end)
     {
-        var (start, isReplaced) = (stack.Count, false);
+        var start = stack.Count;
+        var isReplaced = false;
         for (var i = end - 1; i >= from && !isReplaced; i--)
         {
             var (item, update) = stack[i];

@@ -168,7 +168,8 @@ internal sealed class SecondsWindow : TopicWindow
     {
         if (Topic.TtlMs is not { } ttl || closed.IsEmpty || nowMs - closed.NewestTimeMs <= ttl) return false;
         closed.Orders.Release(Context.Pool);
-        (closed, delivered) = (default, null);
+        closed = default;
+        delivered = null;
         MarkChanged();
         return true;
     }
@@ -246,7 +247,8 @@ internal sealed class SecondsWindow : TopicWindow
     private void Deliver(in Second second, bool delivers, ref SmallList<ClosedSlot> closings)
     {
         closed.Orders.Release(Context.Pool);
-        (closed, delivered) = (second, null);
+        closed = second;
+        delivered = null;
         lastDelivered = second.Number;
         MarkChanged();
         if (second.IsWarm) return;

@@ -67,7 +67,9 @@ internal sealed class SpanWindow : TopicWindow
     {
         closedUntilMs = Math.Max(closedUntilMs, endMs);
         if (Find(startMs) is not { } span || span.StartMs != startMs) return null;
-        (span.ClosedMs, span.CorrectionDueMs, span.Revision) = (span.ClosedMs ?? nowMs, null, span.Revision + (isCalled ? 1 : 0));
+        span.ClosedMs = span.ClosedMs ?? nowMs;
+        span.CorrectionDueMs = null;
+        span.Revision = span.Revision + (isCalled ? 1 : 0);
         if (Configuration.CorrectionMs is null) Evict(span);
         FindNext();
         MarkChanged();
@@ -122,7 +124,8 @@ internal sealed class SpanWindow : TopicWindow
         }
 
         var times = Context.SpanEntries.Times;
-        (times.Clock, times.ResolvedMs) = (Context.Times.Clock, timeMs);
+        times.Clock = Context.Times.Clock;
+        times.ResolvedMs = timeMs;
         try
         {
             // History corrects no result. The topic's own window has the entry.
@@ -137,7 +140,12 @@ internal sealed class SpanWindow : TopicWindow
         }
 
         if (span.ClosedMs is not null) correctionDueMs = Math.Min(correctionDueMs, span.CorrectionDueMs ??= nowMs + CorrectionGatherMs);
-        if (timeMs > newestMs) (newestMs, arrivedMs) = (timeMs, nowMs);
+        if (timeMs > newestMs)
+        {
+            newestMs = timeMs;
+            arrivedMs = nowMs;
+        }
+
         return true;
     }
 
@@ -155,7 +163,13 @@ internal sealed class SpanWindow : TopicWindow
         var dropped = spans.FindAll(span => span.CorrectionDueMs is null && span.ClosedMs + (Configuration.CorrectionMs ?? 0) < nowMs);
         foreach (var span in dropped) Evict(span);
         var isForgotten = !IsEmpty && spans.Count == 0 && nowMs - arrivedMs > IdleRetentionMs + Configuration.LengthMs;
-        if (isForgotten) (newestMs, closedUntilMs, keptFromMs) = (long.MinValue, long.MinValue, long.MinValue);
+        if (isForgotten)
+        {
+            newestMs = long.MinValue;
+            closedUntilMs = long.MinValue;
+            keptFromMs = long.MinValue;
+        }
+
         if (dropped.Count == 0 && !isForgotten) return false;
         MarkChanged();
         return true;
@@ -167,7 +181,8 @@ internal sealed class SpanWindow : TopicWindow
         var saved = spans.ConvertAll(static span => span.Entries.Save());
         for (var index = spans.Count - 1; index >= 0; index--)
         {
-            var (mark, span) = (state.Length, spans[index]);
+            var mark = state.Length;
+            var span = spans[index];
             state.Number(SpanState.WarmFieldNumber, span.IsWarm ? 1 : 0);
             state.Number(SpanState.EndMsFieldNumber, span.EndMs);
             state.Bytes(SpanState.WindowFieldNumber, saved[index]);
@@ -187,15 +202,17 @@ internal sealed class SpanWindow : TopicWindow
 
     internal void Restore(SpansState state)
     {
-        (newestMs, arrivedMs) = (state.NewestMs, state.ArrivedMs);
+        newestMs = state.NewestMs;
+        arrivedMs = state.ArrivedMs;
         if (state.HasOverUntilMs) closedUntilMs = state.OverUntilMs;
         else if (state.HasOverBeforeMs) closedUntilMs = EndOf(state.OverBeforeMs - 1);
         keptFromMs = state.HasKeptFromMs ? state.KeptFromMs : state.HasOverBeforeMs ? closedUntilMs : long.MinValue;
         foreach (var saved in state.Spans)
         {
             var span = Add(saved.StartMs, saved.EndMs > 0 ? saved.EndMs : EndOf(saved.StartMs), saved.Window.Span);
-            (span.ClosedMs, span.CorrectionDueMs, span.Revision) =
-                (saved.OverMs > 0 ? saved.OverMs : null, saved.CorrectionDueMs > 0 ? saved.CorrectionDueMs : null, saved.Revision);
+            span.ClosedMs = saved.OverMs > 0 ? saved.OverMs : null;
+            span.CorrectionDueMs = saved.CorrectionDueMs > 0 ? saved.CorrectionDueMs : null;
+            span.Revision = saved.Revision;
             span.IsWarm = saved.Warm;
         }
 
@@ -275,7 +292,8 @@ internal sealed class SpanWindow : TopicWindow
 
     private void FindNext()
     {
-        (oldestEndMs, correctionDueMs) = (long.MaxValue, long.MaxValue);
+        oldestEndMs = long.MaxValue;
+        correctionDueMs = long.MaxValue;
         foreach (var span in spans)
         {
             if (span.ClosedMs is null) oldestEndMs = Math.Min(oldestEndMs, span.EndMs);

@@ -73,14 +73,19 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     public void TrimTo(Aggregator original, long timeMs, in Periods periods)
     {
         var from = original.FirstChangeable(timeMs, periods);
-        if (from > cellsFrom) (cells, cellsFrom) = (cells.From(from), from);
+        if (from > cellsFrom)
+        {
+            cells = cells.From(from);
+            cellsFrom = from;
+        }
     }
 
     /// <summary>Takes the next sample.</summary>
     /// <param name="isIdle">True if the sample was taken between two transactions.</param>
     public void Add(in Sample sample, ReadOnlySpan<double> values, bool isIdle, in Periods periods)
     {
-        var (timeMs, value) = (sample.TimeMs, values[definition.Column]);
+        var timeMs = sample.TimeMs;
+        var value = values[definition.Column];
         // A long span can begin before the settled samples. Its amount counts, but its other values are beyond the allowed lateness.
         var isOutdated = !double.IsNaN(previous) && timeMs < (double.IsNaN(suspect) ? previousMs : suspectMs);
         if (!double.IsNaN(value) && !isIdle && !isOutdated)
@@ -99,7 +104,8 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     {
         if (Kind == SeriesKind.Counter) ConfirmSuspect(periods);
         else HoldUntil(timeMs, periods);
-        (previous, beforeReset) = (double.NaN, double.NaN);
+        previous = double.NaN;
+        beforeReset = double.NaN;
     }
 
     /// <summary>Takes a sample that marks the arrival of the key from another station, or its departure.</summary>
@@ -157,8 +163,13 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     public void Restore(AggregationState state, in Periods periods)
     {
         cells = new PeriodCells(periods.NearestTo(state.FirstPeriodMs), [.. state.Cells]);
-        (previousMs, previous, suspectMs, suspect) = (state.PreviousMs, state.Previous, state.SuspectMs, state.Suspect);
-        (peakRate, beforeReset, coveredMs) = (state.PeakRate, state.BeforeReset, state.CoveredMs);
+        previousMs = state.PreviousMs;
+        previous = state.Previous;
+        suspectMs = state.SuspectMs;
+        suspect = state.Suspect;
+        peakRate = state.PeakRate;
+        beforeReset = state.BeforeReset;
+        coveredMs = state.CoveredMs;
         anomalies = state.Anomalies.Count == 0 ? [] : [.. state.Anomalies, state.StaleSteps];
         if (state.Unchanged > 0 || state.StepMs != 0) steps = new CounterSteps(state.Unchanged, state.StepMs, state.Step, state.IsolatedSteps);
     }
@@ -174,7 +185,8 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     private void AddLevel(long timeMs, double value, in Periods periods)
     {
         HoldUntil(timeMs, periods);
-        (previousMs, previous) = (timeMs, value);
+        previousMs = timeMs;
+        previous = value;
         Combine(periods.IndexOf(timeMs), value, 0, periods);
     }
 
@@ -200,11 +212,13 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         }
         else if (!double.IsNaN(previous) && !isStart)
         {
-            (suspectMs, suspect) = (timeMs, reading);
+            suspectMs = timeMs;
+            suspect = reading;
             return;
         }
 
-        (previousMs, previous) = (timeMs, reading);
+        previousMs = timeMs;
+        previous = reading;
     }
 
     // After a reset, the new reading is growth from zero if the counter has grown about that fast before. Otherwise another meter was installed.
@@ -215,7 +229,10 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         Count(isReset ? CounterAnomaly.Reset : CounterAnomaly.Jump);
         var isFromZero = suspect > 0 && suspect < previous / 2 && RateOf(suspect, suspectMs - previousMs) <= Math.Min(definition.RateMax, 2 * peakRate);
         Grow(previousMs, suspectMs, isFromZero ? suspect : 0, periods);
-        (beforeReset, previousMs, previous, suspect) = (isReset ? previous : double.NaN, suspectMs, suspect, double.NaN);
+        beforeReset = isReset ? previous : double.NaN;
+        previousMs = suspectMs;
+        previous = suspect;
+        suspect = double.NaN;
     }
 
     private bool IsPlausible(long fromMs, double from, long toMs, double to) => to >= from && RateOf(to - from, toMs - fromMs) <= definition.RateMax;

@@ -70,6 +70,7 @@ internal struct PeriodCells(long first, double[] values)
 
         var grown = new double[until - from];
         for (var index = 0; index < grown.Length; index++) grown[index] = this[from + index];
-        (first, values) = (from, grown);
+        first = from;
+        values = grown;
     }
 }

@@ -66,7 +66,8 @@ internal sealed class SampleChunks(SampleBuffers buffers)
         for (var column = 0; column < values.Length; column++)
         {
             if (double.IsNaN(values[column]) || values[column] == stored[column]) continue;
-            (stored[column], isChanged) = (values[column], true);
+            stored[column] = values[column];
+            isChanged = true;
         }
 
         if (!isChanged) return false;
@@ -164,7 +165,8 @@ internal sealed class SampleBuffers
     {
         Layout = layout;
         Width = layout.Columns.Length;
-        (Codec, Decoded) = (new SampleCodec(Width), new SampleList(Width));
+        Codec = new SampleCodec(Width);
+        Decoded = new SampleList(Width);
         Encoded = new byte[Codec.BytesMax];
         spans = [.. layout.Aggregations.Where(aggregation => aggregation.LengthColumn >= 0)];
     }

@@ -29,14 +29,17 @@ internal sealed class SampleCodec(int width)
     /// <summary>Starts a new sequence.</summary>
     public void Reset(long epochMs = 0)
     {
-        (timeMs, stepMs) = (epochMs, 0);
+        timeMs = epochMs;
+        stepMs = 0;
         Array.Clear(previous);
     }
 
     /// <summary>Returns the number of bytes written.</summary>
     public int Write(in Sample sample, ReadOnlySpan<double> values, Span<byte> bytes)
     {
-        var (at, header, step) = (1, sample.InheritedSeconds > 0 ? Inherits : (int)sample.Phase, sample.TimeMs - timeMs);
+        var at = 1;
+        var header = sample.InheritedSeconds > 0 ? Inherits : (int)sample.Phase;
+        var step = sample.TimeMs - timeMs;
         if (step != stepMs)
         {
             var isSeconds = (step - stepMs) % 1000 == 0;
@@ -44,7 +47,8 @@ internal sealed class SampleCodec(int width)
             WriteSigned(isSeconds ? (step - stepMs) / 1000 : step - stepMs, bytes, ref at);
         }
 
-        (timeMs, stepMs) = (sample.TimeMs, step);
+        timeMs = sample.TimeMs;
+        stepMs = step;
         if (sample.Id != 0)
         {
             header |= HasId;

@@ -44,8 +44,16 @@ internal sealed class SampleJournal
         levels[0] = [.. levels[0], .. prefix[..length], .. encoded];
         for (var level = 0; !NeedsSnapshot && levels[level].Length > Capacities[level] * Math.Pow(growth, level + 1); level++)
         {
-            if (level == LevelCount - 1) RequireSnapshot();
-            else (levels[level + 1], levels[level], changedLevels) = ([.. levels[level + 1], .. levels[level]], [], Math.Max(changedLevels, level + 2));
+            if (level == LevelCount - 1)
+            {
+                RequireSnapshot();
+            }
+            else
+            {
+                levels[level + 1] = [.. levels[level + 1], .. levels[level]];
+                levels[level] = [];
+                changedLevels = Math.Max(changedLevels, level + 2);
+            }
         }
     }
 
@@ -56,7 +64,12 @@ internal sealed class SampleJournal
     }
 
     /// <summary>Starts an empty journal after a snapshot.</summary>
-    public void Restart(long epochMs) => (NeedsSnapshot, EpochMs, changedLevels) = (false, epochMs, LevelCount);
+    public void Restart(long epochMs)
+    {
+        NeedsSnapshot = false;
+        EpochMs = epochMs;
+        changedLevels = LevelCount;
+    }
 
     /// <summary>Adapts the size limits of the levels to the size of the snapshot.</summary>
     public void ScaleTo(int snapshotBytes) => growth = Math.Pow(Math.Max(1, snapshotBytes / ReferenceSnapshotBytes), 1.0 / LevelCount);
@@ -64,14 +77,16 @@ internal sealed class SampleJournal
     /// <summary>Returns how many levels, counted from the first, have changed since the last call.</summary>
     public int TakeChangedLevels()
     {
-        (var changed, changedLevels) = (changedLevels, 0);
+        var changed = changedLevels;
+        changedLevels = 0;
         return changed;
     }
 
     /// <summary>Restores the levels, and returns the key of each entry, oldest first. The samples of the entries are appended to the list.</summary>
     public List<string> Restore(long epochMs, IEnumerable<byte[]> stored, SampleCodec codec, SampleList into)
     {
-        (NeedsSnapshot, EpochMs) = (false, epochMs);
+        NeedsSnapshot = false;
+        EpochMs = epochMs;
         stored.ToArray().CopyTo(levels, 0);
         List<string> keys = [];
         foreach (var level in Enumerable.Reverse(levels))

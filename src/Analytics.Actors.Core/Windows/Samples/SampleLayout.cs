@@ -48,7 +48,8 @@ internal sealed class SampleLayout
     {
         var grid = topic.Grid!;
         Series = [.. grid.KeyedSeries.Select(series => Add(series, true, topic.Fill)), .. grid.RowSeries.Select(series => Add(series, false, topic.Fill))];
-        (Columns, Aggregations) = ([.. columns], [.. aggregations]);
+        Columns = [.. columns];
+        Aggregations = [.. aggregations];
         HasCounter = columns.Exists(column => column.Kind == SeriesKind.Counter);
         HasState = columns.Exists(column => column.Kind == SeriesKind.State);
         SessionColumns = [.. aggregations.Where(aggregation => SessionSeries.Is(aggregation.Sampling)).Select(aggregation => aggregation.Column)];
@@ -66,8 +67,12 @@ internal sealed class SampleLayout
         Locator = new FieldLocator([PhaseField, HandoverField, topic.TimeField ?? PhaseField, topic.IdField ?? PhaseField, .. keys,
             .. columns.Select(column => column.Path)]);
         var slots = Locator.Slots;
-        (PhaseSlot, HandoverSlot, TimeSlot, IdSlot) = (slots[0], slots[1], topic.TimeField is null ? -1 : slots[2], topic.IdField is null ? -1 : slots[3]);
-        (KeySlots, ColumnSlots) = (slots[4..(4 + keys.Length)], slots[(4 + keys.Length)..]);
+        PhaseSlot = slots[0];
+        HandoverSlot = slots[1];
+        TimeSlot = topic.TimeField is null ? -1 : slots[2];
+        IdSlot = topic.IdField is null ? -1 : slots[3];
+        KeySlots = slots[4..(4 + keys.Length)];
+        ColumnSlots = slots[(4 + keys.Length)..];
     }
 
     public SampleColumn[] Columns { get; }

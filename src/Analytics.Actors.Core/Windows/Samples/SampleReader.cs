@@ -93,7 +93,8 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
 
     private Rejection? CheckHasFields(int keyCount)
     {
-        var (hasField, lacksKey) = (false, false);
+        var hasField = false;
+        var lacksKey = false;
         for (var column = 0; column < layout.Columns.Length; column++)
         {
             var value = found[layout.ColumnSlots[column]];
@@ -242,7 +243,12 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         var isBeyond = false;
         if (column.Numbers is { } rules) value = rules.Apply(value, out isBeyond);
         // Sums of larger numbers could overflow.
-        if (Math.Abs(value) > 1e100) (value, isBeyond) = (double.NaN, true);
+        if (Math.Abs(value) > 1e100)
+        {
+            value = double.NaN;
+            isBeyond = true;
+        }
+
         if (isBeyond) times.Warn().OutOfRange++;
         return null;
     }

@@ -67,9 +67,13 @@ internal sealed class SampleSet(SampleBuffers buffers)
     /// <summary>Restores a snapshot and its journal. Columns and aggregations that the pipeline no longer has are dropped.</summary>
     public void Restore(SampleSnapshot snapshot, IEnumerable<byte[]> levels, SampleJournal journal, in Periods periods)
     {
-        var (columns, aggregations) = (ColumnSignatures, AggregationSignatures(periods));
-        var (storedColumns, storedAggregations) = (IndexesIn(snapshot.Columns, columns), IndexesIn(snapshot.Aggregations, aggregations));
-        var (codec, stored, values) = (new SampleCodec(snapshot.Columns.Count), new SampleList(snapshot.Columns.Count), new double[buffers.Width]);
+        var columns = ColumnSignatures;
+        var aggregations = AggregationSignatures(periods);
+        var storedColumns = IndexesIn(snapshot.Columns, columns);
+        var storedAggregations = IndexesIn(snapshot.Aggregations, aggregations);
+        var codec = new SampleCodec(snapshot.Columns.Count);
+        var stored = new SampleList(snapshot.Columns.Count);
+        var values = new double[buffers.Width];
         foreach (var state in snapshot.Tracks)
         {
             TrackOf(state.Key).Restore(state, storedAggregations, periods);

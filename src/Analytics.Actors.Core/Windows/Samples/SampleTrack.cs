@@ -41,7 +41,8 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
     {
         while (Recent.Count > 0 && Recent.OldestMs < horizonMs)
         {
-            var (samples, count) = (Recent.Decode(0), 0);
+            var samples = Recent.Decode(0);
+            var count = 0;
             while (count < samples.Count && buffers.ReachOf(samples[count], samples.ValuesOf(count)) < horizonMs) count++;
             if (count < Math.Min(samples.Count, SettledAtOnceMin)) return;
             for (var index = 0; index < count; index++)
@@ -80,7 +81,8 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
 
         all ??= cached.CloneOnto(settled, periods.First);
         // A single chunk is aggregated quickly, so its cache would only take memory.
-        (cached, Recent.UnchangedThrough) = (Recent.Count > 1 ? cached : null, through);
+        cached = Recent.Count > 1 ? cached : null;
+        Recent.UnchangedThrough = through;
         foreach (var aggregator in all.All) aggregator?.HoldUntil(untilMs, periods);
         return all.All;
     }
@@ -120,7 +122,8 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
     public void Restore(TrackState state, int[] storedIndexes, in Periods periods)
     {
         if (!state.HasSettledMs) return;
-        (SettledMs, settled.Activity) = (state.SettledMs, (SamplePhase)state.Activity);
+        SettledMs = state.SettledMs;
+        settled.Activity = (SamplePhase)state.Activity;
         for (var index = 0; index < storedIndexes.Length; index++)
             if (storedIndexes[index] >= 0) settled.All[index]?.Restore(state.Aggregations[storedIndexes[index]], periods);
     }

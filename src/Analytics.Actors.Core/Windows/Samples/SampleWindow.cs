@@ -45,7 +45,11 @@ internal sealed class SampleWindow : TopicWindow
     // For a grid with a counter, the time between the newest sample and the previous sample of its key. It is at most one period.
     private int intervalSeconds;
 
-    public SampleWindow(WindowContext context) : base(context) => (samples, periods) = (new SampleSet(context.Samples.Buffers), new Periods(context.Axis));
+    public SampleWindow(WindowContext context) : base(context)
+    {
+        samples = new SampleSet(context.Samples.Buffers);
+        periods = new Periods(context.Axis);
+    }
 
     /// <summary>The number of rows that the window stores in addition to its first row: the older journal levels and the snapshot.</summary>
     public static int ExtraRowCount => SampleJournal.LevelCount;
@@ -337,7 +341,8 @@ internal sealed class SampleWindow : TopicWindow
         if (untilMs <= closedUntilMs) return;
         // The periods that become final now are read after this step, and may have left the window. Their sessions must stay until the next step.
         var finalUntilMs = FinalUntilMs;
-        (closedUntilMs, isCorrected) = (untilMs, false);
+        closedUntilMs = untilMs;
+        isCorrected = false;
         Settle(finalUntilMs);
         MarkChanged();
         if (Layout.HasCounter && HasInput) ReportAnomalies();
@@ -377,7 +382,8 @@ internal sealed class SampleWindow : TopicWindow
         if (Context.Axis.Clock == periods.Axis.Clock) return;
         var other = new Periods(Context.Axis);
         foreach (var track in samples.Tracks.Values) track.Rebase(periods, other);
-        (periods, closedUntilMs) = (other, IsEmpty ? Never : other.Floor(closedUntilMs));
+        periods = other;
+        closedUntilMs = IsEmpty ? Never : other.Floor(closedUntilMs);
         MarkChanged();
     }
 

@@ -67,7 +67,8 @@ internal static class AlignedShape
     private static (KeyTable Keys, Dictionary<int, ReadOnlyMemory<byte>>[][] Values, ReadOnlyMemory<byte>[] Times) Read(
         WindowPlan plan, ReadOnlySpan<Entry> entries)
     {
-        var (keys, times) = (new KeyTable(), new ReadOnlyMemory<byte>[entries.Length]);
+        var keys = new KeyTable();
+        var times = new ReadOnlyMemory<byte>[entries.Length];
         var values = new Dictionary<int, ReadOnlyMemory<byte>>[plan.Series.Length][];
         for (var series = 0; series < values.Length; series++) values[series] = new Dictionary<int, ReadOnlyMemory<byte>>[entries.Length];
         for (var i = 0; i < entries.Length; i++) times[i] = Read(plan, entries[i].Item, i, keys, values);

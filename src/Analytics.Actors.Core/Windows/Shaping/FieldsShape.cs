@@ -184,7 +184,8 @@ internal static class FieldsShape
         }
 
         if (ItemValidator.Kind(value.Span) != System.Text.Json.JsonTokenType.Number) return value;
-        var (number, adjusted) = (JsonText.ReadNumber(value.Span, out _), 0.0);
+        var number = JsonText.ReadNumber(value.Span, out _);
+        var adjusted = 0.0;
         adjusted = rules.Apply(number, out _);
         if (adjusted == number) return value;
         if (!double.IsFinite(adjusted)) return JsonText.Null;

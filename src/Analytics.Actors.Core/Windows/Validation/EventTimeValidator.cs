@@ -35,13 +35,19 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
     public string SkipReason => warnings.SkipReason;
 
     /// <summary>Starts a new station event.</summary>
-    public void Begin(long recordTimeMs, long clockMs) => (recordMs, nowMs, beforeMs) = (recordTimeMs, clockMs, null);
+    public void Begin(long recordTimeMs, long clockMs)
+    {
+        recordMs = recordTimeMs;
+        nowMs = clockMs;
+        beforeMs = null;
+    }
 
     /// <summary>Returns the warnings since the last call, and resets them.</summary>
     public WindowWarnings TakeWarnings()
     {
         var taken = warnings;
-        (warnings, HasWarnings) = (default, false);
+        warnings = default;
+        HasWarnings = false;
         return taken;
     }
 
@@ -104,7 +110,8 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
     {
         if (ttlMs is not { } ttl || nowMs - utcMs <= ttl) return false;
         Warn().TooOld++;
-        (warnings.TtlMs, warnings.OtherTimeMs) = (ttl, utcMs);
+        warnings.TtlMs = ttl;
+        warnings.OtherTimeMs = utcMs;
         return true;
     }
 

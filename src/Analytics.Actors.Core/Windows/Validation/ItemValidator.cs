@@ -59,7 +59,8 @@ internal static class ItemValidator
     public static Rejection? Check(
         WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device, out ParsedTime? time)
     {
-        var (written, before) = (item, rejected?.Count ?? 0);
+        var written = item;
+        var before = rejected?.Count ?? 0;
         var reason = CheckStrict(context, ref item, index, ref rejected, out device, out time);
         if (reason is null && (rejected?.Count ?? 0) == before && !MayHoldText(context.Plan, written.Span)) return null;
         if (LenientReader.Read(written, context.Plan.Schema) is not { } normalized || normalized.Equals(written)) return reason;
@@ -78,7 +79,8 @@ internal static class ItemValidator
     public static Rejection? CheckStrict(
         WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device, out ParsedTime? time)
     {
-        (device, time) = (default, null);
+        device = default;
+        time = null;
         var plan = context.Plan;
         var shape = plan.Topic.Shape;
         var kind = Kind(item.Span);
@@ -187,14 +189,16 @@ internal static class ItemValidator
         var found = new JsonSlice[plan.Elements.SlotCount];
         List<JsonSlice>? kept = null;
         var rejectedBefore = rejected?.Count ?? 0;
-        var (isDayFirst, hasLooked) = ((bool?)null, false);
+        bool? isDayFirst = null;
+        var hasLooked = false;
         for (var i = 0; i < elements.Count; i++)
         {
             var element = elements[i].Of(list.Of(item));
             var wrong = CheckElement(plan, element.Span, elements[i].Kind, found, isDayFirst);
             if (wrong?.Code == "bad-time" && !hasLooked)
             {
-                (isDayFirst, hasLooked) = (EventTime.IsDayFirst(TimesOf(plan, list.Of(item), elements)), true);
+                isDayFirst = EventTime.IsDayFirst(TimesOf(plan, list.Of(item), elements));
+                hasLooked = true;
                 wrong = CheckElement(plan, element.Span, elements[i].Kind, found, isDayFirst);
             }
 

@@ -29,7 +29,9 @@ internal static class PartialUpdateCheck
 
     private static List<string>? FindLostFields(TopicConfiguration topic, ReadOnlySpan<byte> newer, ReadOnlySpan<byte> older)
     {
-        var (lost, common, changed) = (new List<string>(), 0, 0);
+        var lost = new List<string>();
+        var common = 0;
+        var changed = 0;
         var fields = new ItemFields(older);
         while (fields.MoveNext())
         {

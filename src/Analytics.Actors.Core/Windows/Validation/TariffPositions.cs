@@ -24,10 +24,15 @@ internal readonly record struct TariffPositions(int Highest, int Count)
     public static TariffPositions Of(WindowPlan plan, ReadOnlySpan<byte> item)
     {
         if (!IsDivision(plan.TariffSlots.Length)) return default;
-        var (highest, count) = (0, 0);
+        var highest = 0;
+        var count = 0;
         for (var members = Members(plan, item); members.MoveNext();)
         {
-            if (members.HasValue && NumberOf(plan, members.Name) is > 0 and var number) (highest, count) = (Math.Max(highest, number), count + 1);
+            if (members.HasValue && NumberOf(plan, members.Name) is > 0 and var number)
+            {
+                highest = Math.Max(highest, number);
+                count++;
+            }
         }
 
         return new TariffPositions(highest, count);
@@ -60,7 +65,8 @@ internal readonly record struct TariffPositions(int Highest, int Count)
     /// <summary>Rejects an item whose positions cannot be placed in the day, and warns about one that differs from the declaration.</summary>
     public static Rejection? Check(WindowContext context, ReadOnlySpan<byte> item)
     {
-        var (positions, tariff) = (Of(context.Plan, item), context.Topic.Tariff!);
+        var positions = Of(context.Plan, item);
+        var tariff = context.Topic.Tariff!;
         if (positions.Highest == 0 || positions.Highest == tariff.Count) return null;
         if (positions.Highest > tariff.Count && !positions.IsWholeDay)
             return new Rejection("tariff-positions",

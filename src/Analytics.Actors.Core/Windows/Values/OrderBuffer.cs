@@ -30,7 +30,8 @@ internal struct OrderBuffer
             var larger = pool.Rent(Math.Max(needed, length * 3 / 2));
             Bytes.Span.CopyTo(larger);
             Release(pool);
-            (array, isShared) = (larger, false);
+            array = larger;
+            isShared = false;
         }
 
         array[length++] = Tag;
@@ -74,7 +75,8 @@ internal struct OrderBuffer
     public static ReadOnlyMemory<byte> TakeFirst(ref ReadOnlyMemory<byte> orders)
     {
         var span = orders.Span;
-        var (size, at) = (0, 1);
+        var size = 0;
+        var at = 1;
         for (var shift = 0; ; shift += 7)
         {
             var next = span[at++];

@@ -27,7 +27,10 @@ internal sealed class FeedStream : IAsyncDisposable
     public FeedStream(
         HistoryContext context, OutputReader reader, HistoryRegion region, FeedOffsets offsets, ActorSystem system, CancellationToken cancellation)
     {
-        (this.context, Reader, this.region, this.offsets) = (context, reader, region, offsets);
+        this.context = context;
+        Reader = reader;
+        this.region = region;
+        this.offsets = offsets;
         stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         token = stopping.Token;
         _ = ObserveAsync(system);

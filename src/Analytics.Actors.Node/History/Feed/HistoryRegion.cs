@@ -35,14 +35,16 @@ internal sealed class HistoryRegion(IActorRef region, TimeSpan minForgetTimeout 
 
     private static IEnumerable<List<StationResult>> Split(IEnumerable<StationResult> results)
     {
-        var (part, bytes) = (new List<StationResult>(), 0L);
+        var part = new List<StationResult>();
+        var bytes = 0L;
         foreach (var result in results)
         {
             var size = result.Json.Length + ResultOverheadBytes;
             if (part.Count > 0 && bytes + size > RequestBytesMax)
             {
                 yield return part;
-                (part, bytes) = ([], 0);
+                part = [];
+                bytes = 0;
             }
 
             part.Add(result);

@@ -34,7 +34,8 @@ internal sealed class OutputReader : IAsyncDisposable
     /// <param name="stored">The positions that the journal holds.</param>
     public OutputReader(HistoryContext context, PositionLookup lookup, IReadOnlyDictionary<TopicPartition, FeedPosition> stored)
     {
-        (this.context, this.lookup) = (context, lookup);
+        this.context = context;
+        this.lookup = lookup;
         positions = new(stored);
         // A low wait serves the latency of results. Here it would only cost CPU time on an idle node.
         var options = new Dictionary<string, string>(context.Kafka.Consumer) { ["fetch.wait.max.ms"] = "500", ["fetch.queue.backoff.ms"] = "100" };
@@ -104,7 +105,8 @@ internal sealed class OutputReader : IAsyncDisposable
 
     private UploadRun Parse(RecordRun run, string topicId)
     {
-        var (results, bytes) = (new List<StationResult>(), 0L);
+        var results = new List<StationResult>();
+        var bytes = 0L;
         foreach (var (index, record) in run.Records.Index())
         {
             bytes += record.Value.Length;

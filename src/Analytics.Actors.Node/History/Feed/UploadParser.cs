@@ -65,7 +65,8 @@ internal static class UploadParser
     {
         var items = Field(root, "stations") is { ValueKind: JsonValueKind.Array } current ? current : Field(root, "results");
         if (items.ValueKind != JsonValueKind.Array) return null;
-        var (versions, starts) = (ByStation(Field(root, "versions")), ByStation(Field(root, "forecast_starts")));
+        var versions = ByStation(Field(root, "versions"));
+        var starts = ByStation(Field(root, "forecast_starts"));
         var results = new List<StationResult>(items.GetArrayLength());
         foreach (var item in items.EnumerateArray())
         {

@@ -42,7 +42,8 @@ internal sealed class HistoryJournal
 
     public async Task<HistoryPage> ReadAsync(HistoryQuery query, CancellationToken cancellation)
     {
-        var (id, nowMs) = (HistoryExtractor.EntityOf(query.Station), settings.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var id = HistoryExtractor.EntityOf(query.Station);
+        var nowMs = settings.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var (_, forgottenMs) = await index.ReadLimitsAsync(id, EventTags.Forgotten, cancellation).ConfigureAwait(false);
         List<(StationResult Result, long Sequence)> found = [];
         var incompleteMs = -1L;
@@ -104,7 +105,8 @@ internal sealed class HistoryJournal
         public bool Add(StationResult result)
         {
             if (result.TimeMs != timeMs) times++;
-            (bytes, timeMs) = (bytes + result.Json.Length, result.TimeMs);
+            bytes += result.Json.Length;
+            timeMs = result.TimeMs;
             return IsFull;
         }
     }

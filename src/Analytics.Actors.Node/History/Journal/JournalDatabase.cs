@@ -32,8 +32,13 @@ internal sealed class JournalDatabase : IDisposable
     // SQLite calls block their thread, and PostgreSQL has few connections to spare.
     private readonly SemaphoreSlim queries = new(QueriesMax);
 
-    private JournalDatabase(string? path, string connectionString, string description, int timeoutSeconds) =>
-        (Path, this.connectionString, this.description, this.timeoutSeconds) = (path, connectionString, description, timeoutSeconds);
+    private JournalDatabase(string? path, string connectionString, string description, int timeoutSeconds)
+    {
+        Path = path;
+        this.connectionString = connectionString;
+        this.description = description;
+        this.timeoutSeconds = timeoutSeconds;
+    }
 
     /// <summary>The SQLite file, or null for PostgreSQL.</summary>
     public string? Path { get; }
@@ -230,7 +235,8 @@ internal sealed class JournalDatabase : IDisposable
         foreach (var (index, value) in values.Index())
         {
             var parameter = command.CreateParameter();
-            (parameter.ParameterName, parameter.Value) = ($"@p{index}", value);
+            parameter.ParameterName = $"@p{index}";
+            parameter.Value = value;
             command.Parameters.Add(parameter);
         }
 

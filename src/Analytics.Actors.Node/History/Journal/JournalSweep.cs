@@ -35,7 +35,8 @@ internal sealed class JournalSweep(JournalDatabase database)
     public async Task<long> RunAsync(IReadOnlyDictionary<string, long> retentionMs, DateTimeOffset now, CancellationToken cancellation)
     {
         var ranges = ExpiredRanges(retentionMs, now);
-        var (total, last) = (0L, "");
+        var total = 0L;
+        var last = "";
         while (await database.QueryAsync(NextStations, [last], row => row.GetString(0), cancellation).ConfigureAwait(false) is { Count: > 0 } stations)
         {
             var condition = $"persistence_id IN ({string.Join(',', stations.Select((_, index) => $"@p{index + 3}"))}) "

@@ -126,7 +126,8 @@ internal sealed class StationHistory : UntypedPersistentActor
 
     private async Task<List<StationResult>> AdmitAsync(IReadOnlyList<StationResult> results)
     {
-        var (retentionMs, nowMs) = (settings.RetentionMs(), settings.Time.GetUtcNow().ToUnixTimeMilliseconds());
+        var retentionMs = settings.RetentionMs();
+        var nowMs = settings.Time.GetUtcNow().ToUnixTimeMilliseconds();
         List<StationResult> events = [];
         Dictionary<(string Module, long TimeMs, string? Span), List<StationResult>> groups = [];
         foreach (var received in results)

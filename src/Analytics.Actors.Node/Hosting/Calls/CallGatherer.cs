@@ -23,7 +23,8 @@ internal sealed class CallGatherer : IDisposable
     /// <param name="start">Starts calls of one module. It runs under this object's lock, so that <see cref="Drop"/> cannot miss a call.</param>
     public CallGatherer(Action<IReadOnlyList<ModuleCall>> start, Func<bool> areExecutorsIdle, TimeProvider time)
     {
-        (this.start, this.areExecutorsIdle) = (start, areExecutorsIdle);
+        this.start = start;
+        this.areExecutorsIdle = areExecutorsIdle;
         timer = time.CreateTimer(_ => Flush(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 

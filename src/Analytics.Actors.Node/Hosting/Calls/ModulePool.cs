@@ -35,7 +35,11 @@ internal sealed class ModulePool : IDisposable
         IReadOnlyDictionary<string, IModule> modules, IReadOnlyDictionary<string, int> limits,
         Action<NodeMessage> report, Action<string, TimeSpan, CallOutcomeKind>? finished = null, TimeProvider? time = null, Func<bool>? areShardsIdle = null)
     {
-        (this.modules, this.limits, this.report, this.finished, this.time) = (modules, limits, report, finished, time ?? TimeProvider.System);
+        this.modules = modules;
+        this.limits = limits;
+        this.report = report;
+        this.finished = finished;
+        this.time = time ?? TimeProvider.System;
         onCompleted = OnCompleted;
         gatherer = areShardsIdle is null ? null : new CallGatherer(Start, areShardsIdle, this.time);
         executors = [.. ExecutorsOf(modules)];

@@ -30,7 +30,8 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
             .ToDictionary(entry => entry.Key, entry => ModuleVersions.WithVersion(entry.Value), StringComparer.Ordinal);
         foreach (var (name, problem) in Mismatches(next)) found[name] = new MissingModule(name, problem);
         foreach (var (name, module) in loader.Use(next)) found[name] = module;
-        (pipeline, all) = (next, found);
+        pipeline = next;
+        all = found;
         foreach (var name in WithoutCode(next))
             logger.ModuleWithoutCode(name, CallOutcome.NoCode);
         return found;

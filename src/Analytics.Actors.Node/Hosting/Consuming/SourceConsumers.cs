@@ -195,7 +195,8 @@ internal sealed class SourceConsumers(
     // Resumes reading, unless the assignment has been replaced or stopped in the meantime.
     private void Resume(PartitionFeed feed, long next, Role role, bool hasMore = false)
     {
-        var (partition, stream) = (feed.Request.Opening.Partition, feed.Request.Stream);
+        var partition = feed.Request.Opening.Partition;
+        var stream = feed.Request.Stream;
         if (assignments.GetValueOrDefault((partition, stream)) != feed) return;
         Begin(feed.Request with { From = next }, feed.Fetcher.Channel, role, hasMore);
         if (feed.IsPaused) Pause(new PauseSource(partition, stream, true));

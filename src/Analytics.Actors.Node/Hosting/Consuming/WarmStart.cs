@@ -25,7 +25,8 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
         if (start.Kind == StartKind.Group)
         {
             // The offset of a group may be at a transaction marker or at a compacted record. The record before it then gives the time.
-            var (first, previous) = (await ReadAsync(row.Partition, row.Next).ConfigureAwait(false), default(PartitionLogInfo));
+            var first = await ReadAsync(row.Partition, row.Next).ConfigureAwait(false);
+            var previous = default(PartitionLogInfo);
             if (row.Next > first.Log.High) return row;
             if (first.Found is null && row.Next < first.Log.High) previous = await ReadAsync(row.Partition, row.Next - 1).ConfigureAwait(false);
             if ((first.Found ?? previous?.Found) is { TimestampMs: > 0 } found) startMs = Math.Min(startMs, RecordTimestamp.Read(found.TimestampMs));
@@ -50,7 +51,8 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
     {
         var next = SourceIncarnation.LowestOffset(facts, row);
         if (next >= row.WarmUntil) return;
-        var (partition, low) = (row.Partition, facts.Log.Low);
+        var partition = row.Partition;
+        var low = facts.Log.Low;
         if (next < low)
             observer.Warn($"Retention removed offsets {next} to {low - 1} of {partition} before they were read as warm history. Windows lack that data.");
         else if (isFirst && next == low && low > 0)

@@ -102,7 +102,8 @@ internal sealed class NodeObserver : IDisposable
     public void OnEvents(IReadOnlyList<ShardEvent> events, long nowMs)
     {
         // Frequent counts are summed here, so that the executors update the shared totals only once per call of this method.
-        var (calls, outcomes) = (default(ActivityBucket), 0);
+        var calls = default(ActivityBucket);
+        var outcomes = 0;
         foreach (var shardEvent in events)
         {
             switch (shardEvent)
@@ -246,7 +247,8 @@ internal sealed class NodeObserver : IDisposable
 
     public void Fetched(FetchedRange range)
     {
-        var (partition, count) = (range.Partition, fetchedOffsets.CountNew(range));
+        var partition = range.Partition;
+        var count = fetchedOffsets.CountNew(range);
         if (count == 0) return;
         Sources.Fetched(partition, count, range.LastTimestampMs);
         LastHour.Fetched(time.GetUtcNow().ToUnixTimeMilliseconds(), count);
@@ -308,7 +310,8 @@ internal sealed class NodeObserver : IDisposable
     /// <param name="took">The time since the revocation, or null if the shard was not revoked.</param>
     public void ShardReleased(ReleaseShard release, bool wasRunning, TimeSpan? took)
     {
-        var (shard, isGraceful) = (release.Shard, release.IsGraceful);
+        var shard = release.Shard;
+        var isGraceful = release.IsGraceful;
         var isUnfinished = release.CallsUnfinished + release.OutputsUnsent > 0;
         if (isUnfinished) Warn(ShardMoveTracker.Explain(release));
         logger.ShardReleased(shard, isGraceful ? "gracefully" : "without a final checkpoint");

@@ -13,7 +13,8 @@ internal readonly record struct PendingCallStats(int Count, double? OldestSecond
 
     public static PendingCallStats Of(IReadOnlyList<(int Count, long? OldestMs)> shards, RecentActivity hour, long nowMs)
     {
-        var (count, pace) = (shards.Sum(shard => shard.Count), hour.OutcomesPerSecond(nowMs));
+        var count = shards.Sum(shard => shard.Count);
+        var pace = hour.OutcomesPerSecond(nowMs);
         return new PendingCallStats(count, (nowMs - shards.Min(shard => shard.OldestMs)) / 1000.0,
             count == 0 ? 0 : pace > 0 ? count / pace : null);
     }

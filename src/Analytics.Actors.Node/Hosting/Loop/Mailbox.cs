@@ -93,7 +93,8 @@ internal sealed class Mailbox<T>(long bytesMax)
         if (atMost > TimeSpan.Zero) hasItems.Wait(atMost);
         lock (gate)
         {
-            (control, taken, isReaderBusy) = (taken, control, true);
+            (control, taken) = (taken, control);
+            isReaderBusy = true;
             control.Clear();
             if (!isClosed) hasControl.Reset();
             for (var takenBytes = 0L; takenBytes < dataBytes && turns.TryDequeue(out var waiting);)

@@ -51,9 +51,22 @@ internal sealed class OutcomePriority(int executors = 1)
         var starts = !isOutcomesOnly && pendingNow - pending >= burstCalls;
         var resumes = isAwaitingFirstOutcome && !IsInBurst && pendingNow < pending && pendingNow > fewCalls;
         isAwaitingFirstOutcome = starts || (isAwaitingFirstOutcome && pendingNow >= pending);
-        if (!isOutcomesOnly || resumes) (recordsMs, DataBytes, IsInBurst) = (nowMs, Mailbox<object>.DataBytesPerTake, starts || resumes);
-        else if (IsInBurst) IsInBurst = !isEmpty && pendingNow > fewCalls && nowMs - recordsMs is >= 0 and < BurstMs;
-        else if (isEmpty) (recordsMs, DataBytes) = (null, 4 * Mailbox<object>.DataBytesPerTake);
+        if (!isOutcomesOnly || resumes)
+        {
+            recordsMs = nowMs;
+            DataBytes = Mailbox<object>.DataBytesPerTake;
+            IsInBurst = starts || resumes;
+        }
+        else if (IsInBurst)
+        {
+            IsInBurst = !isEmpty && pendingNow > fewCalls && nowMs - recordsMs is >= 0 and < BurstMs;
+        }
+        else if (isEmpty)
+        {
+            recordsMs = null;
+            DataBytes = 4 * Mailbox<object>.DataBytesPerTake;
+        }
+
         pending = pendingNow;
     }
 }

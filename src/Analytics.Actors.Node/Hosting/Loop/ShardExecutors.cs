@@ -24,7 +24,9 @@ internal sealed class ShardExecutors : IShardOwner, IDisposable
     public ShardExecutors(
         NodeSettings settings, ShardRouter router, EffectTargets targets, NodeObserver observer, string owner, TimeSpan rebalanceDelay, TimeProvider time)
     {
-        (this.router, this.targets, this.rebalanceDelay) = (router, targets, rebalanceDelay);
+        this.router = router;
+        this.targets = targets;
+        this.rebalanceDelay = rebalanceDelay;
         moves = new ShardMoveTracker(observer, time);
         loops =
         [

@@ -41,7 +41,9 @@ internal sealed class ShardPlacement(int shardCount, int executors)
     {
         var entry = entries[shard.Value];
         if (!entry.IsHeld) entry.Executor = IndexOfMin(Loads());
-        (entry.IsHeld, entry.IsAssigned, entry.IsMoving) = (true, true, false);
+        entry.IsHeld = true;
+        entry.IsAssigned = true;
+        entry.IsMoving = false;
         entry.QueuedAssignments++;
         return entry.Executor;
     }
@@ -52,7 +54,8 @@ internal sealed class ShardPlacement(int shardCount, int executors)
     public int Unassign(ShardId shard)
     {
         var entry = entries[shard.Value];
-        (entry.IsAssigned, entry.IsMoving) = (false, false);
+        entry.IsAssigned = false;
+        entry.IsMoving = false;
         return entry.Executor;
     }
 

@@ -229,7 +229,8 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         lock (gate)
         {
             if (isDisposed) return;
-            var (sends, nowMs) = (TakeList(), NowMs);
+            var sends = TakeList();
+            var nowMs = NowMs;
             if (end == SendStatus.Acknowledged && send.Mode == SendMode.Pipelined) failures = 0;
             if (outcome.IsForbidden && send.Mode == SendMode.Pipelined) Renew(send.Producer, outcome, nowMs, sends);
             var verdict = sender.Complete(send, end, nowMs, sends);
@@ -329,11 +330,13 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         isRenewing = true;
         _ = Task.Run(async () =>
         {
-            var (next, last) = (await CreateAsync().ConfigureAwait(false), batching);
+            var next = await CreateAsync().ConfigureAwait(false);
+            var last = batching;
             if (next is null) return;
             Decide((sends, nowMs) =>
             {
-                (batching, isRenewing) = (next, false);
+                batching = next;
+                isRenewing = false;
                 sender.ProducerReplaced(nowMs, sends);
             });
             last?.Flush(DrainTimeout);

@@ -151,7 +151,8 @@ internal sealed class RejectionLog(ILogger logger, TimeProvider time)
             }
 
             loggedAt = time.GetTimestamp();
-            (before, suppressed) = (suppressed, 0);
+            before = suppressed;
+            suppressed = 0;
         }
 
         logger.AccessRefused(status, from, caller.Length == 0 ? "" : $" ({caller})", before == 0 ? "" : $" {before} more were rejected since the last entry.");

@@ -46,7 +46,8 @@ internal sealed class FleetReader(StoredRows stored, TimeProvider time, int paus
 
     private async Task<FleetSnapshot> ReadStoreAsync(IReadOnlyList<SourceViews> views, IReadOnlyList<ShardId> shards)
     {
-        var (startedAt, nowMs) = (time.GetTimestamp(), time.GetUtcNow().ToUnixTimeMilliseconds());
+        var startedAt = time.GetTimestamp();
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         List<string> topics = [.. views.SelectMany(source => source.Names)];
         List<(SourceViews Views, FleetPeriod Period)> sources = [.. views.Select(source => (source, source.PeriodAt(nowMs)))];
         var stations = new List<FleetStation>[topics.Count == 0 ? 0 : shards.Count];

@@ -47,7 +47,8 @@ internal ref struct ProtobufFieldReader(ReadOnlySpan<byte> message)
     public long ReadVarint()
     {
         var bytes = rest;
-        var (value, length) = (0L, 0);
+        var value = 0L;
+        var length = 0;
         do value |= (long)(bytes[length] & 0x7f) << (7 * length);
         while (bytes[length++] >= 0x80);
         rest = bytes[length..];

@@ -31,7 +31,9 @@ internal static class StationReliability
         List<ChargeAttempt> failures = [];
         foreach (var source in views)
         {
-            var (period, availability, attempts) = (source.PeriodAt(nowMs), windowOf(source.Availability), windowOf(source.Attempts));
+            var period = source.PeriodAt(nowMs);
+            var availability = windowOf(source.Availability);
+            var attempts = windowOf(source.Attempts);
             found.AddRange(FleetGun.Of(source, period, availability.Timelines, attempts.Counts).Select(gun => (gun, source)));
             failures.AddRange(attempts.Failures.Where(attempt => attempt.StartMs >= period.FromMs));
         }

@@ -46,7 +46,8 @@ internal static class StoredGuns
         var gun = new GunAvailability();
         List<(long StartMs, Availability State, bool IsOnline)> past = [];
         ReadOnlySpan<byte> current = default;
-        var (hasCurrent, last) = (false, (StartMs: 0L, State: Availability.Unknown, IsOnline: false));
+        var hasCurrent = false;
+        var last = (StartMs: 0L, State: Availability.Unknown, IsOnline: false);
         for (var fields = new ProtobufFieldReader(message); fields.MoveNext();)
         {
             if (fields.Field == GunAvailability.GunFieldNumber) gun.Gun = Encoding.UTF8.GetString(fields.Bytes);
@@ -54,7 +55,8 @@ internal static class StoredGuns
             if (fields.Field != GunAvailability.IntervalsFieldNumber) continue;
             if (hasCurrent && (past.Count == 0 || past[^1].State != last.State || past[^1].IsOnline != last.IsOnline)) past.Add(last);
             current = fields.Bytes;
-            (hasCurrent, last) = (true, ReadInterval(current));
+            hasCurrent = true;
+            last = ReadInterval(current);
             if (last.StartMs <= fromMs && FleetGun.EndsOutage(last.State, last.IsOnline)) past.Clear();
         }
 
@@ -66,7 +68,9 @@ internal static class StoredGuns
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static (long StartMs, Availability State, bool IsOnline) ReadInterval(ReadOnlySpan<byte> message)
     {
-        var (startMs, state, isOnline) = (0L, Availability.Unknown, false);
+        var startMs = 0L;
+        var state = Availability.Unknown;
+        var isOnline = false;
         for (var fields = new ProtobufFieldReader(message); fields.MoveNext();)
         {
             if (fields.Field == GunInterval.StartMsFieldNumber) startMs = fields.Number;

@@ -11,7 +11,8 @@ internal static class HandlerView
 {
     public static JsonObject Of(IModuleAccess node, ModuleConfiguration handler, (int Running, int Waiting) load)
     {
-        var (ended, code) = (node.Observer.Metrics.Calls, node.Modules.All.GetValueOrDefault(handler.Name));
+        var ended = node.Observer.Metrics.Calls;
+        var code = node.Modules.All.GetValueOrDefault(handler.Name);
         var calls = new JsonObject();
         foreach (var outcome in (string[])["result", "nothing", "error", "timeout"]) calls[outcome] = ended.GetValueOrDefault((handler.Name, outcome));
         return new JsonObject

@@ -152,7 +152,9 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     public static JsonObject Merged(ClusterResponses responses)
     {
         var health = responses.Received[0].Body.AsObject();
-        var (nodes, stuck, problems) = (health["nodes"]!.AsArray(), health["stuck_calls"]!.AsArray(), health["problems"]!.AsArray());
+        var nodes = health["nodes"]!.AsArray();
+        var stuck = health["stuck_calls"]!.AsArray();
+        var problems = health["problems"]!.AsArray();
         var notes = health["notes"]!.AsArray();
         var stations = ClusterMerge.Number(health["station_count"]);
         foreach (var response in responses.Received.Skip(1))

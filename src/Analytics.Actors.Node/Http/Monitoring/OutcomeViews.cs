@@ -23,7 +23,8 @@ internal static class OutcomeViews
     public static void Map(ClusterRoutes cluster, IShardAccess node) => cluster.Get("/api/v1/answers", async request =>
     {
         var module = request.Query["module"].ToString() is { Length: > 0 } name ? NodeApi.ModuleOf(node, name).Name : null;
-        var (order, limit) = (OrderOf(request), JsonResponses.Limit(request, 50, MaxLimit));
+        var order = OrderOf(request);
+        var limit = JsonResponses.Limit(request, 50, MaxLimit);
         var found = await NodeApi.AskShardsAsync(node, shard => Capture(node.Pipeline, shard, module, order, limit));
         return new JsonArray([.. found.Select(one => (JsonNode)new JsonObject
         {

@@ -84,7 +84,10 @@ internal static class WorkViews
     public static JsonArray Modules(IModuleAccess node, Dictionary<string, int> openBatches, ILookup<string, VersionScores> scores)
     {
         var counts = node.Observer.Metrics;
-        var (ended, seconds, batches, uploads) = (counts.Calls, counts.CallSecondsByModule, counts.BatchesByModule, counts.UploadsByTopic);
+        var ended = counts.Calls;
+        var seconds = counts.CallSecondsByModule;
+        var batches = counts.BatchesByModule;
+        var uploads = counts.UploadsByTopic;
         var load = node.Pool?.Load;
         var failing = node.Observer.Issues.Recent()[StationIssue.Call].ToLookup(call => call.Origin, StringComparer.Ordinal);
         var stuck = (node.Pool?.Stuck ?? []).CountBy(call => call.Module).ToDictionary(StringComparer.Ordinal);

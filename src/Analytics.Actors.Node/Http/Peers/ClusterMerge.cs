@@ -86,7 +86,8 @@ internal static class ClusterMerge
         foreach (var line in responses.Received.SelectMany(Take))
         {
             line.Remove("node");
-            var (time, longest) = (Number(line["time"]), Number(line["longest_ms"]));
+            var time = Number(line["time"]);
+            var longest = Number(line["longest_ms"]);
             line.Remove("time");
             if (steps.TryGetValue(time, out var sum))
             {

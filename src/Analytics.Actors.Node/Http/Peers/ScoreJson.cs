@@ -34,15 +34,22 @@ internal static class ScoreJson
 
     private static JsonObject AddErrors(JsonObject json, ErrorSums errors)
     {
-        (json["count"], json["mae"], json["wape"], json["bias"]) = (errors.Count, errors.Mae, errors.Wape, errors.Bias);
+        json["count"] = errors.Count;
+        json["mae"] = errors.Mae;
+        json["wape"] = errors.Wape;
+        json["bias"] = errors.Bias;
         json["mean_actual"] = errors.Count == 0 ? null : errors.AbsoluteActual / errors.Count;
-        (json["mean_count"], json["rmse"], json["mean_bias"]) = (errors.Mean.Count, errors.Mean.Rmse, errors.Mean.Bias);
+        json["mean_count"] = errors.Mean.Count;
+        json["rmse"] = errors.Mean.Rmse;
+        json["mean_bias"] = errors.Mean.Bias;
         return json;
     }
 
     private static ErrorSums ReadErrors(JsonNode? json)
     {
-        var (count, means, rmse) = (Number(json?["count"]), Number(json?["mean_count"]), Number(json?["rmse"]));
+        var count = Number(json?["count"]);
+        var means = Number(json?["mean_count"]);
+        var rmse = Number(json?["rmse"]);
         return new ErrorSums(
             (long)count, Number(json?["mae"]) * count, Number(json?["bias"]) * count, Number(json?["mean_actual"]) * count,
             new MeanErrorSums((long)means, rmse * rmse * means, Number(json?["mean_bias"]) * means));

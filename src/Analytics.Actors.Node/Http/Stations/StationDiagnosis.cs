@@ -78,7 +78,11 @@ internal sealed class StationDiagnosis
 
     private StationDiagnosis(PipelineConfiguration pipeline, StationFacts facts, DateTimeOffset now)
     {
-        (this.pipeline, this.facts, this.now, station, id) = (pipeline, facts, now, facts.Captured, CommandText.Quote(facts.Captured.Id));
+        this.pipeline = pipeline;
+        this.facts = facts;
+        this.now = now;
+        station = facts.Captured;
+        id = CommandText.Quote(facts.Captured.Id);
         windows = station.Windows.Concat(station.Globals).ToDictionary(window => window.Topic, StringComparer.Ordinal);
         entries = DeviceViews.EntriesOf(pipeline, station);
         var consumed = pipeline.SourceTopics.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);
@@ -359,7 +363,8 @@ internal sealed class StationDiagnosis
 
     private TopicStatus StatusOf(TopicConfiguration topic)
     {
-        var (name, window) = (topic.Name, windows.GetValueOrDefault(topic.Name));
+        var name = topic.Name;
+        var window = windows.GetValueOrDefault(topic.Name);
         // The command "records" cannot resolve the devices of a lookup that comes from a topic.
         var only = topic.Scope == TopicScope.Global || topic.Lookup is { Entries: null } ? "" : $" --station {id}";
         var warnings = facts.Issues.Where(note => note.Origin == name && note is { Kind: not (StationIssue.DeadLetter or StationIssue.Call), Total: null })
@@ -367,7 +372,8 @@ internal sealed class StationDiagnosis
         var deadLetter = facts.DeadLetters.FirstOrDefault(stored => stored.DeadLetter.Source.Topic == name && stored.DeadLetter.Form != RejectedForm.Internal);
         if (deadLetter is not null && deadLetter.DeadLetter.TimeMs >= (window?.ArrivedMs ?? window?.NewestMs ?? 0))
         {
-            var (reason, show) = ($"{deadLetter.DeadLetter.Reason}", $"analytics dead-letters show {deadLetter.Id}");
+            var reason = $"{deadLetter.DeadLetter.Reason}";
+            var show = $"analytics dead-letters show {deadLetter.Id}";
             // If the window was updated at the same time, the rest of the record was accepted.
             return window is { IsSkipped: false } && window.ArrivedMs == deadLetter.DeadLetter.TimeMs
                 ? Of(Held, window.ArrivedMs, $"part of the latest record became a dead letter: {reason}", show)

@@ -303,7 +303,8 @@ internal static class StationViews
     // Returns the modules whose outputs the call waited for. A batch is named after the record that triggered the execution plan.
     private static IEnumerable<string> Before(PipelineConfiguration pipeline, in RecentOutcome outcome)
     {
-        var (topic, module) = (outcome.BatchId.Split(':')[0], outcome.Module);
+        var topic = outcome.BatchId.Split(':')[0];
+        var module = outcome.Module;
         // The batch of a derived declaration may be named after its source.
         var declarations = pipeline.Topics.Values.Where(declared => declared.IsDerived && declared.SourceName == topic).Select(declared => declared.Name);
         var plan = declarations.Select(name => pipeline.Plans.Of(name)).FirstOrDefault(candidate => candidate.Find(module) is not null)

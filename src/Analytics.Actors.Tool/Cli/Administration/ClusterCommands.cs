@@ -197,7 +197,8 @@ internal sealed class ClusterCommands(CliContext context)
     {
         var reasons = status["reasons"]!.AsArray();
         var stores = status["stores"]!.AsObject().Where(store => Text(store.Value) != "running").ToList();
-        var (nodes, members) = (status["nodes"]!.AsObject(), status["members"]!.AsObject());
+        var nodes = status["nodes"]!.AsObject();
+        var members = status["members"]!.AsObject();
         static string Counts(JsonObject states) => string.Join(", ", states.Select(state => $"{state.Value} {state.Key}"));
         List<string> lines =
         [

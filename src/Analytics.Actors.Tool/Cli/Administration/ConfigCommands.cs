@@ -132,7 +132,8 @@ internal sealed class ConfigCommands(CliContext context)
         else if (response["version"] is { } version)
         {
             var froms = response["from_offsets"]!.AsArray().ToLookup(from => Number(from!["from"]) > 0);
-            var (begun, empty) = (froms[true].ToList(), froms[false].Count());
+            var begun = froms[true].ToList();
+            var empty = froms[false].Count();
             foreach (var from in begun.Take(OffsetsShown))
                 lines.Add($"{from!["topic"]}[{from["partition"]}]: Version {version} applies from offset {from["from"]}.");
             if (begun.Count > OffsetsShown)

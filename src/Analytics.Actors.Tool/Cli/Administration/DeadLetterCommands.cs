@@ -96,7 +96,8 @@ internal sealed class DeadLetterCommands(CliContext context)
         command.SetAction((parse, cancellation) =>
         {
             var named = (parse.GetValue(ids) ?? []).Select(Id).ToList();
-            var (given, limit) = (filter.Given(parse), filter.Limit(parse));
+            var given = filter.Given(parse);
+            var limit = filter.Limit(parse);
             if (named.Count > 0 && (given.Count > 0 || parse.GetValue(all)))
                 throw new BadArgumentsException($"\"dead-letters {what}\" accepts either ids or filters, not both.");
             if (named.Count == 0 && given.Count == 0 && !parse.GetValue(all))

@@ -73,7 +73,8 @@ internal sealed class HistoryCommand(CliContext context)
 
         path += FormattableString.Invariant($"&since={range.SinceMs}&until={range.UntilMs}&limit={JsonResponses.MaxItems}");
         if (await ReadAsync(node, path, cancellation).ConfigureAwait(false) is not ({ } id, { } results)) return CommandRoot.Failed;
-        var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
+        var output = parse.InvocationConfiguration.Output;
+        var error = parse.InvocationConfiguration.Error;
         if (IsCsv(parse)) await HistoryCsv.WriteAsync(id, results, parse.GetValue(spreadsheet), output, error).ConfigureAwait(false);
         else if (view.AsJson(parse)) await output.WriteLineAsync(JsonSerializer.Serialize(new { station = id, results }, Readable)).ConfigureAwait(false);
         else await output.WriteLineAsync(results.Count > 0 ? Table(results) : view.Fit(Empty(id, range))).ConfigureAwait(false);

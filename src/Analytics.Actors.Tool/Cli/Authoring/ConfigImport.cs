@@ -49,7 +49,8 @@ internal static class ConfigImport
                 documentOptions: Lenient)!;
         var imported = PythonImport.Run(source, defaults);
         imported.Node["pipeline"] = Path.GetRelativePath(Path.GetDirectoryName(Path.GetFullPath(nodeFile))!, Path.GetFullPath(pipelineFile));
-        var (node, pipeline) = (imported.Node.ToJsonString(ReadableJson.Indented), imported.Pipeline.ToJsonString(ReadableJson.Indented));
+        var node = imported.Node.ToJsonString(ReadableJson.Indented);
+        var pipeline = imported.Pipeline.ToJsonString(ReadableJson.Indented);
         var hasBrokers = imported.Node["kafka"]?["bootstrapServers"] is not null;
         var remarks = ImportRemarks.Of(source, imported, nodeFile, pipelineFile);
         Write(file, nodeFile, node, pipelineFile, pipeline, hasBrokers, remarks);

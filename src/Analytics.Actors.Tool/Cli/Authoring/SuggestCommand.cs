@@ -60,7 +60,8 @@ internal sealed class SuggestCommand
             var sampled = isFile
                 ? OfFile(parse, kafka.PipelineFile(parse), given, target)
                 : await OfKafkaAsync(parse, kafka, given, cancellation).ConfigureAwait(false);
-            var (pipeline, name) = (sampled.Pipeline, sampled.Topic);
+            var pipeline = sampled.Pipeline;
+            var name = sampled.Topic;
             var inEffect = zone ?? (target is null ? pipeline.TimeZone : target.Zone);
             var (suggested, found, ownZone) = Suggest(parse, sampled, inEffect, target is null && zone is null, target?.TopicNames ?? []);
             var output = parse.InvocationConfiguration.Output;

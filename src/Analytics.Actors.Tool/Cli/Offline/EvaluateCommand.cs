@@ -98,7 +98,8 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
         var path = parse.GetValue(destination);
         var createWriter = path is null ? null : ForecastFile.FormatOf(path);
         using var pending = path is null ? null : OutputFile.Create(parse, path);
-        var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
+        var output = parse.InvocationConfiguration.Output;
+        var error = parse.InvocationConfiguration.Error;
         var past = await source.OpenAsync(parse, names, cancellation).ConfigureAwait(false);
         foreach (var name in names) CheckModule(past.Pipeline, name);
         await using var code = LocalModules.Load(past.Pipeline, past.Code, error);
@@ -175,7 +176,8 @@ internal sealed class EvaluateCommand(Func<DataSetEvaluation, InvocationConfigur
 
     private static string ExplainNoScore(ModuleEvaluation module)
     {
-        var (values, topic) = (module.Forecast.Values, module.Forecast.Topic);
+        var values = module.Forecast.Values;
+        var topic = module.Forecast.Topic;
         if (module.PeriodsWithoutForecast > 0) return $"The result field \"{values}\" contains no finite numbers. Return one number per future period.";
         if (module[CallFate.Scored] > 0) return $"No forecast period has a measured value of {module.Forecast.Of}. Pass records that continue after the calls.";
         if (module.FieldsWithoutValues is { } fields)

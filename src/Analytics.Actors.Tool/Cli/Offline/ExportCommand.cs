@@ -46,7 +46,9 @@ internal sealed class ExportCommand
 
     private async Task<int> RunAsync(ParseResult parse, PastRecordOptions source, CancellationToken cancellation)
     {
-        var (name, path, error) = (parse.GetValue(module)!, parse.GetValue(destination)!, parse.InvocationConfiguration.Error);
+        var name = parse.GetValue(module)!;
+        var path = parse.GetValue(destination)!;
+        var error = parse.InvocationConfiguration.Error;
         var isParquet = IsParquet(path);
         using var file = path == StandardOutput ? null : OutputFile.Create(parse, path);
         var past = await source.OpenAsync(parse, [name], cancellation).ConfigureAwait(false);
@@ -99,7 +101,8 @@ internal sealed class ExportCommand
         {
             writer?.Dispose();
             stream?.Dispose();
-            (writer, stream) = (null, null);
+            writer = null;
+            stream = null;
         }
     }
 

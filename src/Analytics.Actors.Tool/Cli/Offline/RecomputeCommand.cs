@@ -58,7 +58,8 @@ internal sealed class RecomputeCommand
     private async Task<int> RunAsync(ParseResult parse, CancellationToken cancellation)
     {
         CheckDestination(parse);
-        var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
+        var output = parse.InvocationConfiguration.Output;
+        var error = parse.InvocationConfiguration.Error;
         using var target = await kafka.FindAsync(parse, "analytics-recompute", cancellation).ConfigureAwait(false);
         var nowMs = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var range = times.Read(parse, target.Pipeline.TimeZone, nowMs);
@@ -126,7 +127,9 @@ internal sealed class RecomputeCommand
         ParseResult parse, RecomputeRequest request, RecomputePublisher publisher, RecomputeSpool<SpooledUpload> uploads, string computed,
         CancellationToken cancellation)
     {
-        var (output, error, topic) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error, request.Module.OutputTopic);
+        var output = parse.InvocationConfiguration.Output;
+        var error = parse.InvocationConfiguration.Error;
+        var topic = request.Module.OutputTopic;
         var plan = await publisher.PlanAsync(uploads, cancellation).ConfigureAwait(false);
         var version = RecomputedUpload.Read(uploads.Read().First().Json)!.Version;
         await output.WriteLineAsync($"Computed {computed}{(version is null ? "" : $" with version {version}")}, "

@@ -42,7 +42,9 @@ internal sealed class ReportCommand
 
     private async Task<int> RunAsync(ParseResult parse, ReportSource source, CancellationToken cancellation)
     {
-        var (path, output, error) = (parse.GetValue(destination), parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
+        var path = parse.GetValue(destination);
+        var output = parse.InvocationConfiguration.Output;
+        var error = parse.InvocationConfiguration.Error;
         var isFolder = path is not null && IsFolder(path);
         if (parse.GetValue(spreadsheet) && !isFolder) throw new BadArgumentsException("--spreadsheet applies only to CSV files. Add --out FOLDER/.");
         string[] written = path is null ? [] : isFolder ? ReportCsv.PathsIn(path) : [path];

@@ -151,7 +151,9 @@ internal sealed class ReportSource
 
     private async Task<FleetReport> ReadKafkaAsync(ParseResult parse, Action<ReportedSession>? takeSession, CancellationToken cancellation)
     {
-        var (error, nowMs, named) = (parse.InvocationConfiguration.Error, NowMs, parse.GetValue(topic));
+        var error = parse.InvocationConfiguration.Error;
+        var nowMs = NowMs;
+        var named = parse.GetValue(topic);
         using var target = await kafka.FindAsync(parse, "analytics-report", cancellation).ConfigureAwait(false);
         var views = ReportViews.Of(target.Pipeline, named);
         if (views is null && parse.GetValue(pipeline) is not null) throw NoViews(named);

@@ -31,7 +31,8 @@ internal static class SimulateCommand
             // Only the demo sends invalid records. Here they would distract users from their own errors.
             BadRecordEveryMs = 0,
         });
-        var (begun, sinceReport) = (Stopwatch.StartNew(), Stopwatch.StartNew());
+        var begun = Stopwatch.StartNew();
+        var sinceReport = Stopwatch.StartNew();
         long sent = 0, acknowledged = 0;
         string? refusal = null;
         try

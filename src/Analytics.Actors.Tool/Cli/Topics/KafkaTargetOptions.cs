@@ -39,7 +39,10 @@ internal sealed class KafkaTargetOptions
     /// <summary>Adds the options to the command. An option of the same name that the command already has is used instead.</summary>
     public KafkaTargetOptions(Command command)
     {
-        (bootstrap, config, pipeline, address) = (Shared(bootstrap), Shared(config), Shared(pipeline), Shared(address));
+        bootstrap = Shared(bootstrap);
+        config = Shared(config);
+        pipeline = Shared(pipeline);
+        address = Shared(address);
 
         Option<T> Shared<T>(Option<T> option)
         {

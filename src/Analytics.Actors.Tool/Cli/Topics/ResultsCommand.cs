@@ -71,8 +71,12 @@ internal sealed class ResultsCommand
 
     private async Task<int> ShowAsync(ParseResult parse, KafkaTarget target, ModuleConfiguration configured, CancellationToken cancellation)
     {
-        var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
-        var (only, isFollowed, isRecomputed, asJson) = (parse.GetValue(station), parse.GetValue(follow), parse.GetValue(recomputed), parse.GetValue(json));
+        var output = parse.InvocationConfiguration.Output;
+        var error = parse.InvocationConfiguration.Error;
+        var only = parse.GetValue(station);
+        var isFollowed = parse.GetValue(follow);
+        var isRecomputed = parse.GetValue(recomputed);
+        var asJson = parse.GetValue(json);
         var range = times.Read(parse, target.Pipeline.TimeZone, TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds());
         var most = limit.Read(parse) ?? (range.SinceMs is null ? DefaultLimit : LimitMax);
         await using var reader = new TopicTail<ModuleUpload>(

@@ -70,7 +70,8 @@ internal sealed class SendCommand
             using var input = await Task
                 .Run(() => new SendInput(file, parse.GetValue(encoding), request.Form == RecordedForm.ByForm, settings.Separator), cancellation)
                 .WaitAsync(cancellation).ConfigureAwait(false);
-            var (output, error) = (parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error);
+            var output = parse.InvocationConfiguration.Output;
+            var error = parse.InvocationConfiguration.Error;
             var values = () => new RecordedLines(request.Name, topic, request.Form, isSent: true).Read(input.Open());
             // Validate the whole file first, so that an error on the last line is found before the first record is sent.
             var topics = file == "-" || !input.IsJson ? [] : Check(request, values());
@@ -192,7 +193,10 @@ internal sealed class SendCommand
 
         public SendSession(KafkaTarget target, SendRequest request, TextWriter output, TextWriter error)
         {
-            (this.target, this.request, this.output, this.error) = (target, request, output, error);
+            this.target = target;
+            this.request = request;
+            this.output = output;
+            this.error = error;
             // Allow one request at a time, so that a retry cannot reorder records.
             var kafka = target.Kafka with
             {
@@ -385,7 +389,8 @@ internal sealed class SendCommand
             lock (gate)
             {
                 summaries.AddRange(sent.Select(topic => $"{topic.Value} {(topic.Value == 1 ? "record" : "records")} sent to {topic.Key}"));
-                (failed, more) = ([.. refused], refusedCount - refused.Count);
+                failed = [.. refused];
+                more = refusedCount - refused.Count;
             }
 
             foreach (var line in summaries.DefaultIfEmpty("No records were sent.")) await output.WriteLineAsync(line).ConfigureAwait(false);

@@ -109,7 +109,8 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteStartArray("gunNo"u8);
         for (var gun = 0; gun < station.Guns.Count; gun++) json.WriteStringValue(station.Guns[gun].Number);
         json.WriteEndArray();
-        var (average, peak) = (0.0, 0.0);
+        var average = 0.0;
+        var peak = 0.0;
         Span<double> peaks = stackalloc double[station.Guns.Count];
         json.WriteStartArray("outputPowerPerGunAvg"u8);
         for (var gun = 0; gun < peaks.Length; gun++)

@@ -89,7 +89,12 @@ internal sealed class SimulatedStation
             6 => (0L, string.Create(CultureInfo.InvariantCulture, $"深圳-{index:0000}")),
             _ => (0L, string.Create(CultureInfo.InvariantCulture, $"ST{index:00000}")),
         };
-        if (plan?.Id is { } id) (IntegerId, Id) = (0, id);
+        if (plan?.Id is { } id)
+        {
+            IntegerId = 0;
+            Id = id;
+        }
+
         if (IntegerId != 0) Id = IntegerId.ToString(CultureInfo.InvariantCulture);
         SingleEvent = Expectation.Of(Id);
 
@@ -152,7 +157,11 @@ internal sealed class SimulatedStation
     /// <summary>
     /// Turns this instance into another station with the same equipment, so that a caller can simulate a million stations without storing them.
     /// </summary>
-    public void Reassign(string id, ulong newSeed) => (Id, seed) = (id, newSeed);
+    public void Reassign(string id, ulong newSeed)
+    {
+        Id = id;
+        seed = newSeed;
+    }
 
     public bool IsActiveAt(long nowMs) => !IsSilent && nowMs >= ActiveFromMs && nowMs < SilentFromMs;
 

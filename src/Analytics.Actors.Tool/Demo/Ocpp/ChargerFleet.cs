@@ -29,7 +29,8 @@ internal sealed class ChargerFleet
         LiveFromMs = LocalClock.Floor(nowMs, 1_000);
         StartMs = timeZone.StartOfPeriod(nowMs, HourMs) - PastDays * 24 * HourMs;
         Ledger = new EnergyLedger(StartMs, timeZone);
-        var (options, random) = (new FleetOptions { StartMs = nowMs, Seed = seed, TimeZone = timeZone }, new Random(seed));
+        var options = new FleetOptions { StartMs = nowMs, Seed = seed, TimeZone = timeZone };
+        var random = new Random(seed);
         Chargers = [.. Enumerable.Range(0, chargers).Select(index =>
         {
             var id = FormattableString.Invariant($"CP{index + 1:0000}");

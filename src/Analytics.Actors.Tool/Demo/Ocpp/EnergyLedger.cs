@@ -62,12 +62,17 @@ internal sealed class EnergyLedger(long startMs, LocalClock timeZone)
         var hours = Hours(startMs, endMs).Where(hourMs => hourMs + HourMs < endMs).ToList();
         var expected = guns.SelectMany(gun => hours.Select(hourMs => new GunHour(gun.Charger, gun.Gun, hourMs))).ToList();
         List<EnergyDifference> differences = [];
-        var (offline, chargedSum, inputSum, largest) = (0, 0.0, 0.0, 0.0);
+        var offline = 0;
+        var chargedSum = 0.0;
+        var inputSum = 0.0;
+        var largest = 0.0;
         foreach (var key in expected)
         {
             var charged = chargedKwh.GetValueOrDefault(key);
             var hasValue = inputKwh.TryGetValue(key, out var input);
-            (chargedSum, inputSum, largest) = (chargedSum + charged, inputSum + input, Math.Max(largest, Math.Abs(input - charged)));
+            chargedSum += charged;
+            inputSum += input;
+            largest = Math.Max(largest, Math.Abs(input - charged));
             if (!hasValue && charged == 0 && outages.Contains((key.Charger, key.StartMs))) offline++;
             else if (!hasValue || Math.Abs(input - charged) > ToleranceKwh) differences.Add(Difference(key, charged, hasValue ? input : null));
         }

@@ -30,7 +30,8 @@ internal sealed class PlantedOutage(GunKey gun, string cause, long fromMs)
     /// <param name="endMs">The end of an outage that still lasts.</param>
     public IEnumerable<(long FromMs, long UntilMs)> DownParts(long endMs)
     {
-        var (startMs, untilMs) = (fromMs, UntilMs ?? endMs);
+        var startMs = fromMs;
+        var untilMs = UntilMs ?? endMs;
         foreach (var delivery in Deliveries)
         {
             if (delivery.FromMs > startMs) yield return (startMs, delivery.FromMs);

@@ -29,7 +29,8 @@ internal sealed class InputRecorder(LocalClock timeZone)
             for (var column = 0; column < power.Columns; column++)
             {
                 // The average power of an hour in kW is its energy in kWh.
-                var (key, kwh) = (new GunHour(input.Station, guns[column], startMs), power.Values.Span[row * power.Columns + column]);
+                var key = new GunHour(input.Station, guns[column], startMs);
+                var kwh = power.Values.Span[row * power.Columns + column];
                 if (double.IsNaN(kwh)) energyKwh.TryRemove(key, out _);
                 else energyKwh[key] = kwh;
             }

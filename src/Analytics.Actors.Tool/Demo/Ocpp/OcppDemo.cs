@@ -81,13 +81,15 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
     // Ctrl-C during the past days ends the demo without a report, because the modules cannot have results yet. Afterwards it only ends the live phase.
     private async Task SimulateAsync(Run run, CancellationToken cancellation)
     {
-        var (fleet, feed) = (run.Fleet, run.Feed);
+        var fleet = run.Fleet;
+        var feed = run.Feed;
         run.View.Phase = "sending past days";
         await feed.SendAsync(fleet.FramesUntil(fleet.LiveFromMs), cancellation).ConfigureAwait(false);
         await DrainAsync(run, cancellation).ConfigureAwait(false);
 
         run.View.StartRunning();
-        var (live, sitesDue) = (Stopwatch.StartNew(), TimeSpan.Zero);
+        var live = Stopwatch.StartNew();
+        var sitesDue = TimeSpan.Zero;
         do
         {
             await feed.SendAsync(fleet.FramesUntil(DemoFeed.NowMs), CancellationToken.None).ConfigureAwait(false);
@@ -130,7 +132,8 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
         {
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
             var activity = await run.Cluster.ReadAsync().ConfigureAwait(false);
-            var (fetched, uploads) = (activity.FetchedByTopic.Values.Sum(), run.Outputs.Progress().UploadsRead);
+            var fetched = activity.FetchedByTopic.Values.Sum();
+            var uploads = run.Outputs.Progress().UploadsRead;
             var pending = fetched < run.Feed.Records ? $"the node fetched only {fetched} of {run.Feed.Records} records"
                 : uploads < activity.UploadsByTopic.Values.Sum() && run.Outputs.Failures.Count == 0 ? "the demo has not consumed all uploads"
                 : await run.Cluster.PendingWorkAsync().ConfigureAwait(false);

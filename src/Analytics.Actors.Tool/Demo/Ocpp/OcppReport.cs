@@ -42,7 +42,8 @@ internal sealed record OcppReport
         Line($"records       {RecordsIn:N0} in {Seconds:N1} s, including {Frames:N0} OCPP frames");
         Line($"energy        {Energy.ChargedKwh:N2} kWh charged, {Energy.InputKwh:N2} kWh in module inputs");
         Line($"              {Energy.GunHours:N0} gun-hours compared, largest error {Energy.LargestErrorKwh:0.0000} kWh");
-        var (outages, failures) = (Reliability.PlantedOutages, Reliability.PlantedFailures);
+        var outages = Reliability.PlantedOutages;
+        var failures = Reliability.PlantedFailures;
         Line($"outages       {outages.Values.Sum():N0} planted: {Counts(outages)}");
         Line($"              {Reliability.ReportedOutages:N0} reported, largest error {Reliability.LargestErrorMinutes:0.0} min");
         Line($"attempts      {Reliability.PlantedAttempts:N0} planted, {failures.Values.Sum():N0} failed: {Counts(failures)}");

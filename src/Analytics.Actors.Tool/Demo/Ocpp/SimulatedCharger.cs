@@ -32,7 +32,11 @@ internal sealed class SimulatedCharger
     /// <param name="liveIncident">The outage that the charger has when the live phase begins, or null.</param>
     public SimulatedCharger(ChargerFleet fleet, SimulatedStation site, ChargerModel model, Incident? liveIncident, Random random)
     {
-        (this.fleet, timeline, this.random, Site, Model) = (fleet, fleet.Timeline, random, site, model);
+        this.fleet = fleet;
+        timeline = fleet.Timeline;
+        this.random = random;
+        Site = site;
+        Model = model;
         // A clock that starts on a quarter of an hour could be mistaken for one in a wrong time zone.
         var clockErrorMs = model.Has(ChargerQuirks.ClockAhead) ? 2 * HourMs : model.Has(ChargerQuirks.ClockNotSet) ? Year2000Ms - fleet.StartMs + 433_000 : 0;
         payloads = new ChargerPayloads(model, clockErrorMs);

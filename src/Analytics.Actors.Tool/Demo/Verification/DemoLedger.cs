@@ -386,7 +386,8 @@ internal sealed class DemoLedger
 
     private ModuleReport Share(LedgerModule module)
     {
-        var (ready, called) = (0, 0);
+        var ready = 0;
+        var called = 0;
         foreach (var station in stations.Values)
         {
             if (station.ReadyAtMs[module.Index] is not { } readyMs) continue;
@@ -571,7 +572,8 @@ internal sealed class DemoLedger
 
     private void Measure(Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, AcknowledgedRecord record, long readMs, bool isChained)
     {
-        var (startMs, isBurst) = (record.AckMs, record.Expectation.IsBurst);
+        var startMs = record.AckMs;
+        var isBurst = record.Expectation.IsBurst;
         // Stations without a result may also be listed as missing. Only a batch that lasted until its deadline has timed out.
         if (upload.Revision > 1 || (upload.Missing!.Count > 0 && readMs - startMs >= module.Configuration.Batch.DeadlineMs))
         {

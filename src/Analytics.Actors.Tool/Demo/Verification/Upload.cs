@@ -69,7 +69,8 @@ internal sealed record Upload
     private static IReadOnlyList<string>? StationsOf(JsonElement list)
     {
         if (list.ValueKind != JsonValueKind.Array) return null;
-        var (stations, count) = (new string[list.GetArrayLength()], 0);
+        var stations = new string[list.GetArrayLength()];
+        var count = 0;
         foreach (var entry in list.EnumerateArray())
         {
             if (Text(entry.ValueKind == JsonValueKind.Object && entry.TryGetProperty("station_id", out var id) ? id : entry) is not { } station) return null;

@@ -71,7 +71,9 @@ internal sealed class FrameRecords : IFileRecords
         var forms = new FrameForms(pipeline, Topic);
         var hasTransform = forms.HasTransform;
         using var buffer = new FrameBuffer(keepsPrefixes: hasTransform);
-        var (count, timedCount, needsDateOrder) = (0L, 0L, false);
+        var count = 0L;
+        var timedCount = 0L;
+        var needsDateOrder = false;
         foreach (var frame in WithProgress(source.Frames(), "read"))
         {
             count++;
@@ -79,8 +81,15 @@ internal sealed class FrameRecords : IFileRecords
             var isParsed = TimeColumn.Parse(frame.Time, null, out var time);
             buffer.Add(frame, isParsed ? time : null);
             if (isParsed) ObserveZone(time, frame.Json);
-            if (isParsed || times.Observe(frame.Time, frame.Line)) (timedCount, needsDateOrder) = (timedCount + 1, needsDateOrder || !isParsed);
-            else if (TimeColumn.LooksLikeTime(frame.Time)) throw Invalid(frame.Line, $"\"{frame.Time}\" is not a valid time. {TimeColumn.Advice(frame.Time)}");
+            if (isParsed || times.Observe(frame.Time, frame.Line))
+            {
+                timedCount++;
+                needsDateOrder = needsDateOrder || !isParsed;
+            }
+            else if (TimeColumn.LooksLikeTime(frame.Time))
+            {
+                throw Invalid(frame.Line, $"\"{frame.Time}\" is not a valid time. {TimeColumn.Advice(frame.Time)}");
+            }
         }
 
         if (times.Problem is var (line, problem)) throw Invalid(line, problem);

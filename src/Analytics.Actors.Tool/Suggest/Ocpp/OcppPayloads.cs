@@ -102,7 +102,8 @@ internal static class OcppPayloads
     private static DocumentField? FindMessageId(RecordSample sample, Dictionary<int, string> actions)
     {
         List<int> Where(string action) => [.. actions.Where(pair => pair.Value == action).Select(pair => pair.Key)];
-        var (starts, results) = (Where(Start), Where(Result));
+        var starts = Where(Start);
+        var results = Where(Result);
         return sample.Fields.Where(field => field.IsScalar && !FieldNameHints.IsTime(field.Name))
             .Where(field => starts.Select(field.TextAt).OfType<string>().ToHashSet(StringComparer.Ordinal) is var ids
                 && results.Count(result => field.TextAt(result) is { } id && ids.Contains(id)) * 2 > results.Count)

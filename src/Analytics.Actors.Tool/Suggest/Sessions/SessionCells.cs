@@ -22,7 +22,8 @@ internal sealed record SessionCells(long Line, string? Station, string? Gun, str
 
     public static SessionCells Of(SessionLayout layout, JsonElement item, long line)
     {
-        var (span, place) = (layout.Span, layout.Place);
+        var span = layout.Span;
+        var place = layout.Place;
         var end = span.End.Read(item);
         return new SessionCells(
             line, place.Station is null ? SessionLayout.OnlyStation : place.Station.TextOf(item),

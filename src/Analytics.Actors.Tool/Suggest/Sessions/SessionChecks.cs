@@ -48,7 +48,8 @@ internal static class SessionChecks
     /// <summary>Returns sentences about times that may mean something else than they seem to.</summary>
     public static IEnumerable<string> TimeDoubts(SessionLayout layout)
     {
-        var (rows, start) = (layout.Rows, layout.Span.Start);
+        var rows = layout.Rows;
+        var start = layout.Span.Start;
         var zones = rows.Columns.Find(column => ChargingHints.Has(column.Path, "zone", "timezone", "tz") && SessionLayout.IsAbbreviation(column));
         if (zones is not null && rows.Items.Select(start.Read).FirstOrDefault(time => time is not null) is { IsUtc: true }
             && PipelineZone.OfOffsets(start.Columns.SelectMany(column => column.Values.Take(100))) is null)

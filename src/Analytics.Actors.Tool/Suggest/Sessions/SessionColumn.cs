@@ -14,7 +14,8 @@ internal sealed class SessionColumn
     /// <param name="name">The part of the path that describes the values.</param>
     public SessionColumn(string path, string name, IEnumerable<JsonElement> items)
     {
-        (Path, Name) = (path, name);
+        Path = path;
+        Name = name;
         // The id of a nested object, such as location.id, identifies that object.
         hints = SessionWords.Of(name) is var own && own == Hint.Id ? SessionWords.Of(path) : own;
         Cells = [.. items.Select(TextOf)];

@@ -88,13 +88,15 @@ internal sealed class SessionFile : IDisposable
     public FoundSessions? Find(SessionChoices choices, int? limit, TextWriter error)
     {
         Queue<RecordedLine> last = [];
-        var (bytes, count) = (0L, 0L);
+        var bytes = 0L;
+        var count = 0L;
         // Totals, remarks and formulas below the data have no time. They may outnumber the sessions, so they must not decide the columns.
         var timed = Records.Where(record => HasTime(RowOf(record)));
         foreach (var record in timed.Any() ? timed : Records)
         {
             last.Enqueue(record);
-            (bytes, count) = (bytes + record.Value!.Length, count + 1);
+            bytes = bytes + record.Value!.Length;
+            count++;
             while (last.Count > (limit ?? RowsMax) || (bytes > BytesMax && last.Count > 1)) bytes -= last.Dequeue().Value!.Length;
         }
 

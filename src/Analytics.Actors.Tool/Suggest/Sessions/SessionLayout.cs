@@ -17,7 +17,10 @@ internal sealed class SessionLayout
 
     private SessionLayout(SessionRows rows, SessionSpan span, SessionEnergy energy, SessionPlace place)
     {
-        (Rows, Span, Energy, Place) = (rows, span, energy, place);
+        Rows = rows;
+        Span = span;
+        Energy = energy;
+        Place = place;
         Id = rows.Columns.Except([.. span.Columns, .. energy.Columns, .. place.Keys]).Where(column => column != place.Station && MayBeId(column))
             .OrderByDescending(column => column.Has(Hint.Session)).ThenBy(column => column.Path == "id").FirstOrDefault();
         Identity = new RowIdentity([.. rows.Header ?? FieldProfile.Of(rows.Items).Select(found => found.Path)]);

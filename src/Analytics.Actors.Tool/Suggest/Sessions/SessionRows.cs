@@ -31,7 +31,10 @@ internal sealed class SessionRows
     /// <param name="isTable">True for the rows of a file. A Kafka topic is less likely to hold sessions, and may send a session several times.</param>
     public SessionRows(string name, IReadOnlyList<JsonElement> items, SessionChoices choices, bool isTable)
     {
-        (Name, Items, Choices, IsTable) = (name, items, choices, isTable);
+        Name = name;
+        Items = items;
+        Choices = choices;
+        IsTable = isTable;
         All = items.Select((item, index) => (item, index + 1L));
         Columns = [.. FieldProfile.Of(items).Where(found => found.IsScalar && found.Booleans == 0).Take(ColumnsMax)
             .Select(found => new SessionColumn(found.Path, isTable ? found.Path.Replace('.', '_') : FieldNameHints.Last(found.Path), items))

@@ -20,8 +20,13 @@ internal sealed class SessionSuggestion
     /// <param name="sent">The path of the time at which an item was sent, or null.</param>
     private SessionSuggestion(string topic, SessionLayout layout, RecordSample sample, Selection items, ZoneSuggestion? zone, string? sent)
     {
-        (this.topic, this.layout, this.sample, this.zone) = (topic, layout, sample, zone);
-        var (span, place, energy) = (layout.Span, layout.Place, layout.Energy);
+        this.topic = topic;
+        this.layout = layout;
+        this.sample = sample;
+        this.zone = zone;
+        var span = layout.Span;
+        var place = layout.Place;
+        var energy = layout.Energy;
         parts.Add(StationPart(layout));
         var lacksGuns = layout.Sessions.Exists(session => session.Gun?.Split('/').Contains(TableSession.UnknownGun) == true);
         foreach (var (name, key) in KeyNames.Zip(place.Keys))
@@ -140,7 +145,8 @@ internal sealed class SessionSuggestion
         var declaration = new Declaration(topic) { Name = name, Purpose = purpose };
         sample.DeclareUnwrap(declaration);
         selection.Declare(declaration);
-        var (station, others) = (layout.Place.Station, layout.Place.Others);
+        var station = layout.Place.Station;
+        var others = layout.Place.Others;
         declaration.Set("station", PathOf("station")!, station is null ? "No field names a station, so all sessions belong to one station."
             : FormattableString.Invariant($"{layout.Stations.Count:N0} {(layout.Stations.Count == 1 ? "station" : "stations")}.")
                 + (others.Count > 0 ? $" Uncertain: the station id could also be {SessionRows.List(others)}." : ""));

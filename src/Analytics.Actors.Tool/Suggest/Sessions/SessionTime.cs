@@ -10,8 +10,14 @@ internal sealed class SessionTime
     private readonly Func<JsonElement, string?> textOf;
     private readonly SessionRows rows;
 
-    private SessionTime(SessionRows rows, string label, string expression, SessionColumn[] columns, Func<JsonElement, string?> textOf) =>
-        (this.rows, Label, Expression, Columns, this.textOf) = (rows, label, expression, columns, textOf);
+    private SessionTime(SessionRows rows, string label, string expression, SessionColumn[] columns, Func<JsonElement, string?> textOf)
+    {
+        this.rows = rows;
+        Label = label;
+        Expression = expression;
+        Columns = columns;
+        this.textOf = textOf;
+    }
 
     public string Label { get; }
 

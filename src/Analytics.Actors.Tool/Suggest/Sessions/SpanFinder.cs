@@ -180,9 +180,11 @@ internal sealed class SpanFinder
     // A cell such as 01:30 is a time of day or a duration. The wrong reading gives far longer sessions.
     private SessionTime ClockOrDuration(SessionTime start, SessionColumn column)
     {
-        var (asClock, asDuration) = (start.Next(column), Shifted(start, column, isForward: true));
+        var asClock = start.Next(column);
+        var asDuration = Shifted(start, column, isForward: true);
         if (!column.Mostly(TimeParts.IsTimeOfDay)) return asDuration;
-        var (clockMs, durationMs) = (MedianMs(start, asClock), MedianMs(start, asDuration));
+        var clockMs = MedianMs(start, asClock);
+        var durationMs = MedianMs(start, asDuration);
         if (clockMs * 2 < durationMs) return asClock;
         if (durationMs * 2 < clockMs) return asDuration;
         return rows.Columns.Exists(other => other.Has(Hint.Energy))

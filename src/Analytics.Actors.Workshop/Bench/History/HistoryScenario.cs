@@ -79,7 +79,8 @@ internal sealed class HistoryScenario : IBenchScenario
         {
             // The queried station has its own partition, so that its long backlog does not hold up the results of the other stations.
             var index = number < Hours ? 0 : 1 + (number % (Partitions - 1));
-            var (partition, origin) = (partitions[index], new Origin("bench", new ShardId(0), index, number).ToString());
+            var partition = partitions[index];
+            var origin = new Origin("bench", new ShardId(0), index, number).ToString();
             producer.Send(partition, null, Upload(number, timeMs, ids), [new(Header.Origin, Encoding.UTF8.GetBytes(origin))], nowMs, outcome =>
             {
                 if (outcome.Result != SendResult.Sent) Volatile.Write(ref refused, outcome.Error);
@@ -104,9 +105,11 @@ internal sealed class HistoryScenario : IBenchScenario
     {
         await node.StartAsync(broker, pipeline, cancellation, new JsonObject { ["store"] = database.StoreSettings }).ConfigureAwait(false);
         var first = await AwaitStoredAsync(node, database, 1, cancellation).ConfigureAwait(false);
-        var (time, processorSeconds) = (Stopwatch.StartNew(), node.Process.ProcessorSeconds());
+        var time = Stopwatch.StartNew();
+        var processorSeconds = node.Process.ProcessorSeconds();
         var measured = await AwaitStoredAsync(node, database, results, cancellation).ConfigureAwait(false) - first;
-        var (seconds, used) = (time.Elapsed.TotalSeconds, node.Process.ProcessorSeconds() - processorSeconds);
+        var seconds = time.Elapsed.TotalSeconds;
+        var used = node.Process.ProcessorSeconds() - processorSeconds;
 
         List<double> queriesMs = [];
         for (var query = 0; query < Queries; query++)
@@ -127,7 +130,8 @@ internal sealed class HistoryScenario : IBenchScenario
 
     private static async Task<long> AwaitStoredAsync(BenchNode node, BenchDatabase database, long results, CancellationToken cancellation)
     {
-        var (stored, quiet) = (0L, Stopwatch.StartNew());
+        var stored = 0L;
+        var quiet = Stopwatch.StartNew();
         while (stored < results)
         {
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);

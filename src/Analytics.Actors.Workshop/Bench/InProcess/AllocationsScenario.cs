@@ -16,7 +16,8 @@ internal sealed class AllocationsScenario : InProcessScenario
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
-        var (stations, records) = (options.Stations ?? 1_000, options.Records ?? 200_000);
+        var stations = options.Stations ?? 1_000;
+        var records = options.Records ?? 200_000;
         var workload = new MixWorkload(stations);
         var ring = new RecordRing(workload, 0, 100_000, 16);
         var clock = new SteppedClock(workload.TimeOf((options.Runs + 3L) * records), recordsPerMs: 1_000);
@@ -72,7 +73,12 @@ internal sealed class UnkeyedFeed
             ends[partition] = offset + 1;
             if (!fetched.TryGetValue(partition, out var together)) fetched.Add(partition, together = []);
             together.Add(new LogRecord(partition, offset, record.TimestampMs + laterMs, record.Value));
-            if (++next == records.Count) (next, laterMs) = (0, laterMs + roundMs);
+            if (++next == records.Count)
+            {
+                next = 0;
+                laterMs += roundMs;
+            }
+
             clock.Count++;
             if (read % FetchRecords == FetchRecords - 1 || read == count - 1) Flush();
         }

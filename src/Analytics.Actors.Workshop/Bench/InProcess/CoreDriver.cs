@@ -54,7 +54,8 @@ internal sealed class CoreDriver : IAsyncDisposable
     public CoreDriver(PipelineConfiguration pipeline, long nowMs, CoreDriverOptions options)
     {
         store = options.Store;
-        (called, outcome) = (options.Called, options.Outcome);
+        called = options.Called;
+        outcome = options.Outcome;
         var identity = store?.OpenAsync(Group, options.Shards, default).AsTask().GetAwaiter().GetResult();
         // The caller's clock advances with the record count, so record timestamps may be far ahead of it.
         Settings = options.Adjust(new ShardSettings

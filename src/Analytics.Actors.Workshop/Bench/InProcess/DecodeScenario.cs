@@ -21,7 +21,8 @@ internal sealed class DecodeScenario : InProcessScenario
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
-        var (stations, records) = (options.Stations ?? 1_000, options.Records ?? 1_000_000);
+        var stations = options.Stations ?? 1_000;
+        var records = options.Records ?? 1_000_000;
         var workload = new MixWorkload(stations);
         var orders = Orders(workload, 50_000);
         progress.Report($"mixed workload: {stations} stations, {records} records per run");

@@ -12,7 +12,8 @@ internal sealed class GridScenario : InProcessScenario
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
-        var (stations, pushes) = (options.Stations ?? 100, options.Records ?? 2_000);
+        var stations = options.Stations ?? 100;
+        var pushes = options.Records ?? 2_000;
         var workload = new GridWorkload(stations);
         // Two hours of pushes, which follow the calendar and the parameters.
         var ring = new RecordRing(workload, 1 + stations, 2 * stations, 16, perRun: 10);

@@ -148,7 +148,8 @@ internal sealed class InputFeed
     /// <summary>Requests this many inputs for every station and returns the total number.</summary>
     public int Request(int times)
     {
-        (inputs, power) = (0, 0);
+        inputs = 0;
+        power = 0;
         for (var time = 0; time < times; time++)
         {
             foreach (var record in parameters) Read(record);

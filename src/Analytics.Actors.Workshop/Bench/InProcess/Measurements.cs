@@ -34,7 +34,8 @@ internal static class Measurements
         for (var run = -1; run < runs; run++)
         {
             cancellation.ThrowIfCancellationRequested();
-            var (measured, baseline) = (value(), limit());
+            var measured = value();
+            var baseline = limit();
             if (run < 0) continue;
             values.Add(measured);
             limits.Add(baseline);

@@ -28,7 +28,8 @@ internal sealed partial class DefaultNode : IAsyncDisposable
         var started = await process.RequestAsync(
             null, line => line.Contains("\"HttpStarted\"", StringComparison.Ordinal), StartLimit, cancellation).ConfigureAwait(false);
         var addresses = Address().Matches(started);
-        (http.BaseAddress, metrics) = (new Uri(addresses[0].Value), new Uri($"{addresses[1].Value}metrics"));
+        http.BaseAddress = new Uri(addresses[0].Value);
+        metrics = new Uri($"{addresses[1].Value}metrics");
         for (var waited = Stopwatch.StartNew(); ; await Task.Delay(PollInterval, cancellation).ConfigureAwait(false))
         {
             if (process.HasExited || waited.Elapsed > StartLimit)

@@ -107,7 +107,8 @@ internal sealed class BenchCluster : IAsyncDisposable
     // Fails if the reported state does not change for the stall timeout.
     private async Task AwaitAsync(string goal, Func<Task<(bool IsDone, string State)>> poll, CancellationToken cancellation)
     {
-        var (unchanged, last) = (Stopwatch.StartNew(), "");
+        var unchanged = Stopwatch.StartNew();
+        var last = "";
         while (await poll().ConfigureAwait(false) is (false, var state))
         {
             if (state != last) unchanged.Restart();

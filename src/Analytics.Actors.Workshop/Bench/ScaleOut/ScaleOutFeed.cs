@@ -15,7 +15,9 @@ internal sealed class ScaleOutFeed
 
     private ScaleOutFeed(BenchBroker broker, ScaleOutWorkload workload, Dictionary<string, IReadOnlyList<TopicPartition>> topics, bool isKeyed)
     {
-        (this.broker, this.workload, this.topics) = (broker, workload, topics);
+        this.broker = broker;
+        this.workload = workload;
+        this.topics = topics;
         Log = new BenchLog(
             [.. topics.Values.SelectMany(partitions => partitions)],
             record => topics[record.Topic][isKeyed ? broker.PartitionOf(record.Key) : NextTurn(record.Topic)]);
@@ -48,7 +50,8 @@ internal sealed class ScaleOutFeed
         for (var isFull = false; !isFull && Log.Records < until;)
         {
             var record = workload.At(Log.Records);
-            var (partition, size) = (Log.Add(record), record.Key.Length + record.Value.Length);
+            var partition = Log.Add(record);
+            var size = record.Key.Length + record.Value.Length;
             if (gate?.TryClose(partition, record) != true) await feed.SendAsync(partition, record, null, cancellation).ConfigureAwait(false);
             Bytes += size;
             isFull = broker.IsEmbedded && (sizes[partition] = sizes.GetValueOrDefault(partition) + size) >= EmbeddedPartitionBytes;

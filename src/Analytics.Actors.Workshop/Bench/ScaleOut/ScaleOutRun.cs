@@ -33,7 +33,8 @@ internal sealed record ScaleOutRun(long Records, long Bytes, IReadOnlyList<Proce
         await cluster.FormAsync(broker, workload.Pipeline(measured.IsKeyed), database.StoreSettings, cancellation).ConfigureAwait(false);
         for (var round = 1; round <= WarmUpRounds; round++) await ProcessAsync(WarmUpRecordsOf(options) * round / WarmUpRounds).ConfigureAwait(false);
 
-        var (records, bytes) = (feed.Log.Records, feed.Bytes);
+        var records = feed.Log.Records;
+        var bytes = feed.Bytes;
         // The embedded broker has no transactions.
         using var gate = measured.IsCatchUp || broker.IsEmbedded ? null : new BacklogGate(broker.Kafka, $"{broker.GroupPrefix}-gate");
         if (measured.IsCatchUp) await cluster.StopAsync(cancellation).ConfigureAwait(false);

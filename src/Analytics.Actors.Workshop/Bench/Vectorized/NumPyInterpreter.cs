@@ -32,7 +32,8 @@ internal static class NumPyInterpreter
     {
         using var process = Process.Start(
             new ProcessStartInfo(python, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var (output, errors) = (process.StandardOutput.ReadToEndAsync(cancellation), process.StandardError.ReadToEndAsync(cancellation));
+        var output = process.StandardOutput.ReadToEndAsync(cancellation);
+        var errors = process.StandardError.ReadToEndAsync(cancellation);
         await process.StandardInput.BaseStream.WriteAsync(input, cancellation).ConfigureAwait(false);
         process.StandardInput.Close();
         await process.WaitForExitAsync(cancellation).ConfigureAwait(false);

@@ -26,7 +26,8 @@ internal sealed class UploadReader : IDisposable
             if (consumer.Consume(100) is not { } record) continue;
             var arrivedAt = Stopwatch.GetTimestamp();
             using var upload = JsonDocument.Parse(record.Message.Value);
-            var (sender, count) = (upload.RootElement.GetProperty("module").GetString(), upload.RootElement.GetProperty("station_count").GetInt32());
+            var sender = upload.RootElement.GetProperty("module").GetString();
+            var count = upload.RootElement.GetProperty("station_count").GetInt32();
             return sender == module && count == stations
                 ? arrivedAt
                 : throw new BenchFailedException($"Expected {stations} results of module {module}, but the upload has {count} results of module {sender}.");

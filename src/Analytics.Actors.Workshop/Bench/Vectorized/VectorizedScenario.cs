@@ -89,7 +89,8 @@ internal sealed class VectorizedScenario : IBenchScenario
 
         async Task<Round> RoundAsync(CallVariant variant, byte[] record, bool isMeasured)
         {
-            var (nodeBefore, pythonBefore) = (node.Process.ProcessorSeconds(), node.Process.ChildProcessorSeconds());
+            var nodeBefore = node.Process.ProcessorSeconds();
+            var pythonBefore = node.Process.ChildProcessorSeconds();
             var sentAt = Stopwatch.GetTimestamp();
             feed.Send(sources[variant], [], record);
             feed.Finish();

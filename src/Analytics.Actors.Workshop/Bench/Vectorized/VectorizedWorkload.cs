@@ -73,7 +73,11 @@ internal static class VectorizedWorkload
                 ["code"] = $"python:{Path.GetFileNameWithoutExtension(CodeFile)}:{variant.Function}",
                 ["batch"] = new JsonObject { ["deadline"] = "60s" },
             };
-            if (variant.IsVectorized) (module["vectorized"], module["arrays"]) = (true, "numpy");
+            if (variant.IsVectorized)
+            {
+                module["vectorized"] = true;
+                module["arrays"] = "numpy";
+            }
         }
 
         return new JsonObject { ["topics"] = topics, ["modules"] = modules }.ToJsonString();

@@ -36,7 +36,8 @@ internal sealed class WalScenario : IBenchScenario
             return [];
         }
 
-        var (stations, seconds) = (options.Stations ?? DefaultStations, options.Seconds ?? DefaultSeconds);
+        var stations = options.Stations ?? DefaultStations;
+        var seconds = options.Seconds ?? DefaultSeconds;
         var pipeline = InputFiles.Pipeline(InputFiles.ShippedPipeline);
         var fleet = new FleetOptions
         {
@@ -76,11 +77,14 @@ internal sealed class WalScenario : IBenchScenario
             progress.Report($"Measuring only the total, because the extension pg_walinspect is not available: {refusal}");
         var before = await node.CommitDurationsAsync(cancellation).ConfigureAwait(false);
         var first = await node.CountAsync(cancellation).ConfigureAwait(false);
-        var (last, time, seconds) = (first, Stopwatch.StartNew(), 0.0);
+        var last = first;
+        var time = Stopwatch.StartNew();
+        var seconds = 0.0;
         while (time.Elapsed < duration)
         {
             await Task.Delay(duration < ReadInterval ? duration : ReadInterval, cancellation).ConfigureAwait(false);
-            (last, seconds) = (await node.CountAsync(cancellation).ConfigureAwait(false), time.Elapsed.TotalSeconds);
+            last = await node.CountAsync(cancellation).ConfigureAwait(false);
+            seconds = time.Elapsed.TotalSeconds;
             await meter.ReadAsync(cancellation).ConfigureAwait(false);
         }
 

@@ -22,7 +22,8 @@ internal sealed class FullWorkload(int stations, WorkloadOptions? options = null
 
     public override WorkloadRecord At(long number)
     {
-        var (station, record) = ((int)(number / RecordsEach), (int)(number % RecordsEach));
+        var station = (int)(number / RecordsEach);
+        var record = (int)(number % RecordsEach);
         return record switch
         {
             0 => Hours(station, Options.StartMs),

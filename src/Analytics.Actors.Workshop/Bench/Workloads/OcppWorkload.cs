@@ -29,10 +29,13 @@ internal sealed class OcppWorkload(int stations = 200, WorkloadOptions? options 
 
     public override WorkloadRecord At(long number)
     {
-        var (station, gun, minute) = ((int)(number % Stations), (int)(number / Stations % Guns), number / FramesPerMinute);
+        var station = (int)(number % Stations);
+        var gun = (int)(number / Stations % Guns);
+        var minute = number / FramesPerMinute;
         var timeMs = Options.StartMs + TimeOf(number);
         var wh = 1_000_000 + minute * AverageKw(station, gun) * 1_000 / 60 + (long)(Draw(number, 1) % NoiseWh);
-        var (watts, volts) = (AverageKw(station, gun) * 1_000 - 500 + (int)(Draw(number, 2) % 1_000), 380 + (int)(Draw(number, 3) % 40));
+        var watts = AverageKw(station, gun) * 1_000 - 500 + (int)(Draw(number, 2) % 1_000);
+        var volts = 380 + (int)(Draw(number, 3) % 40);
         Utf8.TryWrite(Text, CultureInfo.InvariantCulture,
             $$"""[2,"{{Draw(number, 4):x16}}","MeterValues",{"connectorId":{{gun + 1}},"transactionId":{{station * Guns + gun + 1}},"meterValue":["""
             + $$"""{"timestamp":"{{DateTime.UnixEpoch.AddMilliseconds(timeMs):s}}Z","sampledValue":["""
