@@ -11,8 +11,8 @@ using Analytics.Actors.Core.Windows.Devices;
 namespace Analytics.Actors.Core;
 
 /// <summary>
-/// The boundary between the engine and the protocol of its devices. The engine delivers each device's frames to a <see cref="DeviceWindow"/>,
-/// which emits the items of the declared <see cref="ProtocolView"/>s.
+/// The boundary between the engine and the protocol of its devices. The engine delivers each device's frames to a
+/// <see cref="DeviceWindow"/>, which emits the items of the declared <see cref="ProtocolView"/>s.
 /// </summary>
 internal interface IDeviceProtocol
 {

@@ -5,8 +5,8 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Kafka;
 
 /// <summary>
-/// The poll thread of one consumer. It executes the commands that other threads post, lets its owner work in steps, and groups the client's messages
-/// into runs (consecutive records of one partition).
+/// The poll thread of one consumer. It executes the commands that other threads post, lets its owner work in steps, and groups the client's
+/// messages into runs (consecutive records of one partition).
 /// </summary>
 internal sealed class ConsumerLoop
 {
@@ -36,8 +36,8 @@ internal sealed class ConsumerLoop
     public void Start() => thread.Start();
 
     /// <summary>
-    /// Runs a command on the poll thread, after all commands that were posted earlier. The task reports success or failure. A failure is also logged, so
-    /// callers need not await the task.
+    /// Runs a command on the poll thread, after all commands that were posted earlier. The task reports success or failure. A failure is
+    /// also logged, so callers need not await the task.
     /// </summary>
     public Task Post(string what, Action command)
     {

@@ -4,7 +4,8 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Kafka;
 
 /// <summary>
-/// Receives the records that a <see cref="DataConsumer"/> reads. The methods run on the poll thread, so pause partitions instead of blocking.
+/// Receives the records that a <see cref="DataConsumer"/> reads. The methods run on the poll thread, so pause partitions instead of
+/// blocking.
 /// </summary>
 internal interface IRecordSink
 {
@@ -17,12 +18,16 @@ internal interface IRecordSink
     /// <summary>True if the sink needs the trace contexts of records.</summary>
     bool WantsTraces => false;
 
-    /// <summary>The partition has been read up to this offset, and no record exists between the last delivered record and this offset.</summary>
+    /// <summary>
+    /// The partition has been read up to this offset, and no record exists between the last delivered record and this offset.
+    /// </summary>
     void OnSkipped(TopicPartition partition, long next)
     {
     }
 
-    /// <summary>Reports that the position is outside the partition's log, which was trimmed or re-created. The partition is unassigned.</summary>
+    /// <summary>
+    /// Reports that the position is outside the partition's log, which was trimmed or re-created. The partition is unassigned.
+    /// </summary>
     void OnOutOfRange(TopicPartition partition, long position);
 
     /// <summary>Whether the sink can move the partition between an eager and a paced consumer. See <see cref="OnHandover"/>.</summary>
@@ -41,7 +46,9 @@ internal interface IRecordSink
 /// <summary>How a <see cref="DataConsumer"/> fetches.</summary>
 internal enum FetchMode
 {
-    /// <summary>Fetches all partitions all the time, for the lowest latency. Suits partitions that are near the end of their logs.</summary>
+    /// <summary>
+    /// Fetches all partitions all the time, for the lowest latency. Suits partitions that are near the end of their logs.
+    /// </summary>
     Eager,
 
     /// <summary>Fetches a partition only when its records can be delivered soon. Suits partitions with a backlog.</summary>
@@ -49,9 +56,10 @@ internal enum FetchMode
 }
 
 /// <summary>
-/// A consumer with manual partition assignment. It joins no group and commits no offsets. Partitions can be added and removed without pausing the
-/// others. Any thread may call its methods, and the poll thread executes them in order. The returned task signals completion and need not be awaited.
-/// After <see cref="Unassign"/> or <see cref="Pause"/> has completed, no record of that partition is delivered until it is assigned or resumed.
+/// A consumer with manual partition assignment. It joins no group and commits no offsets. Partitions can be added and removed without
+/// pausing the others. Any thread may call its methods, and the poll thread executes them in order. The returned task signals completion
+/// and need not be awaited. After <see cref="Unassign"/> or <see cref="Pause"/> has completed, no record of that partition is delivered
+/// until it is assigned or resumed.
 /// </summary>
 internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 {
@@ -106,7 +114,8 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     /// <param name="aclErrors">Collects ACL denials. A partition that may not be read is reported to its sink as out of range.</param>
     /// <param name="received">Is called with the size of the received keys and values, including those that are never delivered.</param>
     public DataConsumer(
-        KafkaClientOptions options, string group, IRecordSink sink, ClientLog? log = null, string role = "data", AclErrors? aclErrors = null,
+        KafkaClientOptions options, string group, IRecordSink sink, ClientLog? log = null, string role = "data",
+        AclErrors? aclErrors = null,
         FetchMode mode = FetchMode.Eager, Action<long>? received = null)
     {
         this.sink = sink;
@@ -127,7 +136,9 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
     /// <summary>Completes when the poll thread ends. It faults if the thread has failed.</summary>
     public Task Completion => loop.Completion;
 
-    /// <summary>The size of the fetched records that wait for delivery. Only a sink may read it, because it belongs to the poll thread.</summary>
+    /// <summary>
+    /// The size of the fetched records that wait for delivery. Only a sink may read it, because it belongs to the poll thread.
+    /// </summary>
     public long BufferedBytes => buffer.Bytes;
 
     // The records of paused partitions are discarded above this size, however short their pause has been.
@@ -145,11 +156,14 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         {
             Remove(partition);
             if (known.Add(partition.Topic)) known.UnionWith(MetadataPrefetch.Refresh(consumer.Handle, MetadataTimeout, logger));
-            Begin(assigned[partition] = new AssignedPartition(partition, partitionSink ?? sink) { Next = offset, BusyMs = NowMs }, skipsRecordBefore: hasMore);
+            Begin(assigned[partition] = new AssignedPartition(partition, partitionSink ?? sink) { Next = offset, BusyMs = NowMs },
+                skipsRecordBefore: hasMore);
         });
     }
 
-    /// <summary>Delays subsequent commands until the task completes or the limit expires. The poll thread then executes them together.</summary>
+    /// <summary>
+    /// Delays subsequent commands until the task completes or the limit expires. The poll thread then executes them together.
+    /// </summary>
     public Task HoldCommands(Task until, TimeSpan limit) => loop.Post("batch consumer commands", () => until.Wait(limit));
 
     public Task Unassign(TopicPartition partition) => loop.Post($"unassign {partition}", () => Remove(partition));
@@ -183,15 +197,16 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await loop.StopAsync().ConfigureAwait(false);
 
-    // Fetching starts at the record before the position, which is not delivered again. That record shows whether the log was truncated since it was
-    // read. It also gives librdkafka the leader epoch of the position, which librdkafka needs to detect a later truncation.
+    // Fetching starts at the record before the position, which is not delivered again. That record shows whether the log was truncated
+    // since it was read. It also gives librdkafka the leader epoch of the position, which librdkafka needs to detect a later truncation.
     private void Begin(AssignedPartition reading, bool skipsRecordBefore = false)
     {
         if (beginning.Count == 0) _ = loop.Post("assign partitions", BeginAll);
         beginning[reading] = Math.Max(0, reading.Next - (skipsRecordBefore ? 0 : 1));
     }
 
-    // Runs after all waiting commands. A broker serves one fetch at a time, and a fetch for only the first partitions could wait for half a second.
+    // Runs after all waiting commands. A broker serves one fetch at a time, and a fetch for only the first partitions could wait for half a
+    // second.
     private void BeginAll()
     {
         var all = beginning.Where(one => !one.Key.IsPaused).ToList();
@@ -267,7 +282,8 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
 
     private void PollPaced(FetchGate gate)
     {
-        if (!Collect(gate, TimeSpan.Zero) && !buffer.MayHaveReady) Collect(gate, assigned.Count > 0 ? TimeSpan.FromMilliseconds(SweepMs) : PollWait);
+        if (!Collect(gate, TimeSpan.Zero) && !buffer.MayHaveReady)
+            Collect(gate, assigned.Count > 0 ? TimeSpan.FromMilliseconds(SweepMs) : PollWait);
         var nowMs = NowMs;
         if (nowMs - sweptMs < SweepMs) return;
         sweptMs = nowMs;
@@ -378,7 +394,8 @@ internal sealed class DataConsumer : IConsumerLoopOwner, IAsyncDisposable
         else mustShed |= reading.IsPaused && buffer.Bytes > bytesMax / 2;
     }
 
-    void IConsumerLoopOwner.OnReplaced(AssignedPartition reading) => End(reading, PrefetchedKind.OutOfRange, "the log was truncated and has grown again.");
+    void IConsumerLoopOwner.OnReplaced(AssignedPartition reading) =>
+        End(reading, PrefetchedKind.OutOfRange, "the log was truncated and has grown again.");
 
     void IConsumerLoopOwner.OnConsumeError(TopicPartition partition, long offset, Error error)
     {

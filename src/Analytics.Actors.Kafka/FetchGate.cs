@@ -8,10 +8,10 @@ namespace Analytics.Actors.Kafka;
 /// </summary>
 /// <remarks>
 /// librdkafka's own pause discards prefetched records and the response in flight. The gate uses the queue limit instead: with
-/// <c>queued.min.messages=1</c>, librdkafka does not fetch a partition that is forwarded to a non-empty queue. A held partition is therefore forwarded
-/// to a queue that always contains one event, the plug. A response that was already in flight arrives behind the plug.
-/// <para>Invariant: records keep their order only if the caller repeats these steps. It empties the consumer queue, calls <see cref="Admit"/>, and
-/// then empties the queue of <see cref="TakeLateQueue"/>.</para>
+/// <c>queued.min.messages=1</c>, librdkafka does not fetch a partition that is forwarded to a non-empty queue. A held partition is
+/// therefore forwarded to a queue that always contains one event, the plug. A response that was already in flight arrives behind the plug.
+/// <para>Invariant: records keep their order only if the caller repeats these steps. It empties the consumer queue, calls
+/// <see cref="Admit"/>, and then empties the queue of <see cref="TakeLateQueue"/>.</para>
 /// </remarks>
 internal sealed unsafe class FetchGate : IDisposable
 {
@@ -69,7 +69,9 @@ internal sealed unsafe class FetchGate : IDisposable
 
     public void Unassigned(AssignedPartition partition) => turns.Remove(partition);
 
-    /// <summary>Ends a partition's turn after a response. A partition at the end of its log stays open, so that new records arrive at once.</summary>
+    /// <summary>
+    /// Ends a partition's turn after a response. A partition at the end of its log stays open, so that new records arrive at once.
+    /// </summary>
     public void Fetched(AssignedPartition partition, long nowMs)
     {
         if (turns.Remove(partition, out var sinceMs) && nowMs - sinceMs > TurnMs) overdueServedMs = nowMs;
@@ -110,7 +112,9 @@ internal sealed unsafe class FetchGate : IDisposable
         StarvedSinceMs = null;
     }
 
-    /// <summary>Returns a queue with messages that arrived for held partitions, or zero if there are none. The caller must empty it.</summary>
+    /// <summary>
+    /// Returns a queue with messages that arrived for held partitions, or zero if there are none. The caller must empty it.
+    /// </summary>
     public IntPtr TakeLateQueue()
     {
         // librdkafka can add an error to a queue shortly after the forwarding has changed, so the previous queue is kept.
@@ -138,10 +142,11 @@ internal sealed unsafe class FetchGate : IDisposable
         foreach (var queue in (ReadOnlySpan<IntPtr>)[held, plugged, retired, open]) rd_kafka_queue_destroy(queue);
     }
 
-    private static bool HasCapacity(AssignedPartition partition) => partition is { IsFetching: true, IsPaused: false, BufferedBytes: < PartitionBytesMax };
+    private static bool HasCapacity(AssignedPartition partition) =>
+        partition is { IsFetching: true, IsPaused: false, BufferedBytes: < PartitionBytesMax };
 
-    // A broker returns a batch above max.partition.fetch.bytes only if no earlier partition of the request has records. Overdue partitions are
-    // therefore fetched alone. If that does not help either, their broker is not responding, and they stay open without a turn.
+    // A broker returns a batch above max.partition.fetch.bytes only if no earlier partition of the request has records. Overdue partitions
+    // are therefore fetched alone. If that does not help either, their broker is not responding, and they stay open without a turn.
     private bool AwaitsOverdue(long nowMs)
     {
         var awaits = false;
@@ -169,7 +174,8 @@ internal sealed unsafe class FetchGate : IDisposable
         rd_kafka_queue_destroy(queue);
     }
 
-    // librdkafka has no call that adds an event to a queue. It rejects a request for no groups locally, and adds that result before it returns.
+    // librdkafka has no call that adds an event to a queue. It rejects a request for no groups locally, and adds that result before it
+    // returns.
     private void Plug()
     {
         plugged = rd_kafka_queue_new(client);

@@ -10,9 +10,9 @@ using static Analytics.Actors.Kafka.KafkaNative;
 namespace Analytics.Actors.Kafka;
 
 /// <summary>
-/// Consumes messages in batches directly from librdkafka, because Confluent.Kafka allocates a dozen objects per message and copies each message
-/// twice. Rebalance and error callbacks run inside <see cref="Take"/>, so a batch may contain messages of a partition that the same call revoked. The
-/// caller must check the assignment afterwards. Only <see cref="Wake"/> is thread-safe.
+/// Consumes messages in batches directly from librdkafka, because Confluent.Kafka allocates a dozen objects per message and copies each
+/// message twice. Rebalance and error callbacks run inside <see cref="Take"/>, so a batch may contain messages of a partition that the same
+/// call revoked. The caller must check the assignment afterwards. Only <see cref="Wake"/> is thread-safe.
 /// </summary>
 internal sealed unsafe class MessageBatch : IDisposable
 {
@@ -89,7 +89,9 @@ internal sealed unsafe class MessageBatch : IDisposable
         return new TopicPartition(message->Topic == IntPtr.Zero ? "" : TopicName(message->Topic), message->Partition);
     }
 
-    /// <summary>Returns the offset of a message, or the offset that an error refers to. The result is negative for an error without an offset.</summary>
+    /// <summary>
+    /// Returns the offset of a message, or the offset that an error refers to. The result is negative for an error without an offset.
+    /// </summary>
     public long OffsetOf(int index) => messages[index]->Offset;
 
     /// <summary>Returns the error at this index, or null if the message is a record.</summary>
@@ -114,12 +116,15 @@ internal sealed unsafe class MessageBatch : IDisposable
         return to;
     }
 
-    /// <summary>Returns true if the record at the last consumed offset has a different leader epoch. The log was then truncated and has grown again.</summary>
+    /// <summary>
+    /// Returns true if the record at the last consumed offset has a different leader epoch. The log was then truncated and has grown again.
+    /// </summary>
     public bool IsReplaced(int from, int to, AssignedPartition reading)
     {
         for (; from < to && messages[from]->Offset < reading.Next; from++)
         {
-            if (messages[from]->Offset == reading.Next - 1 && reading.LeaderEpoch is { } read && rd_kafka_message_leader_epoch(messages[from]) != read)
+            if (messages[from]->Offset == reading.Next - 1 && reading.LeaderEpoch is { } read
+                && rd_kafka_message_leader_epoch(messages[from]) != read)
                 return true;
         }
 
@@ -127,8 +132,8 @@ internal sealed unsafe class MessageBatch : IDisposable
     }
 
     /// <summary>
-    /// Copies the records at or after the partition's position into one chunk, as many as fit but at least one, and advances the position. Advances
-    /// <paramref name="from"/> to the first remaining message. Returns null if no record is left.
+    /// Copies the records at or after the partition's position into one chunk, as many as fit but at least one, and advances the position.
+    /// Advances <paramref name="from"/> to the first remaining message. Returns null if no record is left.
     /// </summary>
     public RecordRun? Read(ref int from, int to, AssignedPartition reading)
     {
@@ -228,7 +233,8 @@ internal sealed unsafe class MessageBatch : IDisposable
         nuint length;
         fixed (byte* name = header)
         {
-            return rd_kafka_header_get_last(headers, name, &value, &length) == 0 && value != null ? new ReadOnlySpan<byte>(value, (int)length) : default;
+            return rd_kafka_header_get_last(headers, name, &value, &length) == 0 && value != null
+                ? new ReadOnlySpan<byte>(value, (int)length) : default;
         }
     }
 

@@ -9,8 +9,8 @@ using static Analytics.Actors.Kafka.KafkaNative;
 namespace Analytics.Actors.Kafka;
 
 /// <summary>
-/// A producer that calls librdkafka directly. It accepts spans, which Confluent.Kafka would first copy into arrays, and it receives delivery reports
-/// in batches. Every accepted message gets exactly one delivery report, even if the producer is disposed.
+/// A producer that calls librdkafka directly. It accepts spans, which Confluent.Kafka would first copy into arrays, and it receives
+/// delivery reports in batches. Every accepted message gets exactly one delivery report, even if the producer is disposed.
 /// </summary>
 internal sealed unsafe class NativeProducer : IDisposable
 {
@@ -33,8 +33,10 @@ internal sealed unsafe class NativeProducer : IDisposable
     private int isDisposed;
     private volatile bool isEnding;
 
-    /// <param name="report">Is called once per accepted message on the producer's thread, with the error, the offset and the sender.</param>
-    public NativeProducer(IReadOnlyDictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger, Action<ErrorCode, long, object> report)
+    /// <param name="report">Is called once per accepted message on the producer's thread, with the error, the offset and the
+    /// sender.</param>
+    public NativeProducer(IReadOnlyDictionary<string, string> configuration, BrokerTokens? tokens, ClientLogger logger,
+        Action<ErrorCode, long, object> report)
     {
         KafkaNative.Initialize();
         this.logger = logger;
@@ -53,7 +55,8 @@ internal sealed unsafe class NativeProducer : IDisposable
     /// <param name="sender">An object that is passed back with the delivery report.</param>
     /// <returns>The reason for the rejection, or <see cref="ErrorCode.NoError"/> if the message was accepted.</returns>
     public ErrorCode Produce(
-        TopicPartition destination, ReadOnlySpan<byte> key, bool hasKey, ReadOnlySpan<byte> value, bool hasValue, ReadOnlySpan<RecordHeader> headers,
+        TopicPartition destination, ReadOnlySpan<byte> key, bool hasKey, ReadOnlySpan<byte> value, bool hasValue,
+        ReadOnlySpan<RecordHeader> headers,
         long timestampMs, object sender)
     {
         var bytes = 0;
@@ -116,7 +119,9 @@ internal sealed unsafe class NativeProducer : IDisposable
         }
     }
 
-    /// <summary>Prefetches a topic's partition leaders. Otherwise, the first message for the topic waits for librdkafka's metadata timer.</summary>
+    /// <summary>
+    /// Prefetches a topic's partition leaders. Otherwise, the first message for the topic waits for librdkafka's metadata timer.
+    /// </summary>
     public void FetchMetadata(string topic, TimeSpan limit)
     {
         using var used = Use();
@@ -243,13 +248,16 @@ internal sealed unsafe class NativeProducer : IDisposable
         _ = rd_kafka_purge(client.Pointer, PurgeAll);
     }
 
-    /// <summary>The reference-counted handle of the native client. The client is destroyed when its last user releases the handle.</summary>
+    /// <summary>
+    /// The reference-counted handle of the native client. The client is destroyed when its last user releases the handle.
+    /// </summary>
     private sealed class Client : SafeHandle
     {
         private readonly ConcurrentDictionary<string, IntPtr> topics;
         private GCHandle log;
 
-        public Client(IReadOnlyDictionary<string, string> configuration, ClientLogger logger, ConcurrentDictionary<string, IntPtr> topics) : base(IntPtr.Zero,
+        public Client(IReadOnlyDictionary<string, string> configuration, ClientLogger logger,
+            ConcurrentDictionary<string, IntPtr> topics) : base(IntPtr.Zero,
             true)
         {
             this.topics = topics;

@@ -19,7 +19,8 @@ internal enum PrefetchedKind
 /// <param name="FromEpoch">The leader epoch of the record before <paramref name="From"/>.</param>
 /// <param name="To">The partition's fetch position after the item.</param>
 /// <param name="Reason">Why the position is out of range.</param>
-internal readonly record struct Prefetched(PrefetchedKind Kind, long From, int? FromEpoch, long To, RecordRun? Run = null, string? Reason = null)
+internal readonly record struct Prefetched(
+    PrefetchedKind Kind, long From, int? FromEpoch, long To, RecordRun? Run = null, string? Reason = null)
 {
     // The approximate size of an item, and of a record's entry in its run.
     private const long EntryBytes = 128;
@@ -33,8 +34,8 @@ internal readonly record struct Prefetched(PrefetchedKind Kind, long From, int? 
 }
 
 /// <summary>
-/// Holds the fetched records of a consumer until they are delivered, so a pause discards nothing. Partitions take turns, and a partition that had
-/// nothing waiting goes before those with a backlog. Only the poll thread uses the buffer.
+/// Holds the fetched records of a consumer until they are delivered, so a pause discards nothing. Partitions take turns, and a partition
+/// that had nothing waiting goes before those with a backlog. Only the poll thread uses the buffer.
 /// </summary>
 /// <remarks>The records are copies. A message left in a librdkafka queue would keep its whole fetch response in memory.</remarks>
 internal sealed class PrefetchBuffer
@@ -120,7 +121,9 @@ internal sealed class AssignedPartition(Core.TopicPartition partition, IRecordSi
     /// <summary>The leader epoch of the record before <see cref="Next"/>, or null if that record was not fetched.</summary>
     public int? LeaderEpoch { get; set; }
 
-    /// <summary>The number of offsets between <see cref="Next"/> and the log end at the last fetch, or null before the first fetch.</summary>
+    /// <summary>
+    /// The number of offsets between <see cref="Next"/> and the log end at the last fetch, or null before the first fetch.
+    /// </summary>
     public long? Lag { get; set; }
 
     /// <summary>Whether the partition is assigned in librdkafka. Messages that arrive while it is not are ignored.</summary>
@@ -143,8 +146,9 @@ internal sealed class AssignedPartition(Core.TopicPartition partition, IRecordSi
     public bool IsInLine { get; set; }
 
     /// <summary>
-    /// Whether an offset that could not be read is the current position. librdkafka reports such an error late, so the partition may have been moved
-    /// since. A higher offset also counts, because librdkafka skips offsets that hold no record. A negative offset means that the log was truncated.
+    /// Whether an offset that could not be read is the current position. librdkafka reports such an error late, so the partition may have
+    /// been moved since. A higher offset also counts, because librdkafka skips offsets that hold no record. A negative offset means that
+    /// the log was truncated.
     /// </summary>
     public bool IsAt(long offset) => offset < 0 || offset >= (LeaderEpoch is null ? Next : Next - 1);
 }

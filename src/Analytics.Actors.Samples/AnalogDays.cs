@@ -7,12 +7,12 @@ namespace Analytics.Actors.Samples;
 internal sealed record LoadDistribution(double[] Low, double[] Median, double[] High, double[] Mean, int HistoryHours);
 
 /// <summary>
-/// Forecasts the distribution of a load in each of the next 24 hours. The distribution consists of past values with weights: the same hour and its two
-/// neighbours on earlier days, the latest value, and the last 24 hours. Days that resemble the coming day have more weight.
+/// Forecasts the distribution of a load in each of the next 24 hours. The distribution consists of past values with weights: the same hour
+/// and its two neighbours on earlier days, the latest value, and the last 24 hours. Days that resemble the coming day have more weight.
 /// </summary>
-/// <remarks>The logarithm of each weight is linear in the features below. All differences are relative to the station's mean load, so the same
-/// coefficients apply to every station. They minimize the continuous ranked probability score on the first 80% of the Melbourne, Boulder and EPFL data.
-/// Hour 0 is the first hour of the forecast, and past hours are negative.</remarks>
+/// <remarks>The logarithm of each weight is linear in the features below. All differences are relative to the station's mean load, so the
+/// same coefficients apply to every station. They minimize the continuous ranked probability score on the first 80% of the Melbourne,
+/// Boulder and EPFL data. Hour 0 is the first hour of the forecast, and past hours are negative.</remarks>
 internal sealed class AnalogDays
 {
     public const int Horizon = 24, DaysMax = 28;
@@ -29,7 +29,8 @@ internal sealed class AnalogDays
     private const double Neighbour = -0.67, NeighbourIdle = 0.68, Recent = -3.16, RecentIdle = 1.63;
 
     // The weight of the latest value.
-    private const double Latest = 0.72, LatestIdle = -2.04, LatestZero = 1.07, LatestLogLead = -0.71, LatestLogRun = 2.72 / 3, LatestLogError = -1.39;
+    private const double Latest = 0.72, LatestIdle = -2.04, LatestZero = 1.07, LatestLogLead = -0.71, LatestLogRun = 2.72 / 3,
+        LatestLogError = -1.39;
 
     // Differences below this share of the mean load are noise.
     private const double Tolerance = 0.1;
@@ -70,7 +71,8 @@ internal sealed class AnalogDays
         var run = kw.Length - 1 - Array.FindLastIndex(kw, value => Math.Abs(value - At(latest)) > Tolerance * scale);
         var latestLogWeight = Latest + LatestIdle * idleShare + (At(latest) == 0 ? LatestZero : 0) + LatestLogRun * Math.Log(1 + run);
 
-        var forecast = new LoadDistribution(new double[Horizon], new double[Horizon], new double[Horizon], new double[Horizon], known.Length);
+        var forecast = new LoadDistribution(
+            new double[Horizon], new double[Horizon], new double[Horizon], new double[Horizon], known.Length);
         var samples = new WeightedSamples(3 * DaysMax + 1 + Day);
         for (var hour = 0; hour < Horizon; hour++)
         {
@@ -82,13 +84,15 @@ internal sealed class AnalogDays
             {
                 var past = hour - age * Day;
                 var weight = Math.Exp((LogAge + LogAgeIdle * idleShare) * Math.Log(age) + (age % 7 == 0 ? SameWeekday : 0)
-                    + (isFree(past) == isFreeDay ? 0 : OtherDayType) + perStartDistance * startDistances[age - 1] + EveDistance * eveDistances[age - 1]);
+                    + (isFree(past) == isFreeDay ? 0 : OtherDayType) + perStartDistance * startDistances[age - 1]
+                    + EveDistance * eveDistances[age - 1]);
                 samples.Add(At(past), weight);
                 samples.Add(At(past - 1), weight * neighbour);
                 samples.Add(At(past + 1), weight * neighbour);
             }
 
-            samples.Add(At(latest), Math.Exp(latestLogWeight + LatestLogLead * Math.Log(lead) + LatestLogError * LogPersistenceError(hour)));
+            samples.Add(At(latest),
+                Math.Exp(latestLogWeight + LatestLogLead * Math.Log(lead) + LatestLogError * LogPersistenceError(hour)));
             for (var past = -Day; past < 0; past++) samples.Add(At(past), recent);
             forecast.Low[hour] = samples.Quantile(0.1);
             forecast.Median[hour] = samples.Quantile(0.5);
@@ -100,17 +104,19 @@ internal sealed class AnalogDays
         return forecast;
     }
 
-    // Compares two errors for this hour on earlier days: that of repeating the value at the time of the forecast, and that of the hour's mean.
+    // Compares two errors for this hour on earlier days: that of repeating the value at the time of the forecast, and that of the hour's
+    // mean.
     private double LogPersistenceError(int hour)
     {
         var mean = OverDays(hour, At);
         var persistence = OverDays(hour, past => Math.Abs(At(past) - At(past - hour + latest)));
         var spread = OverDays(hour, past => Math.Abs(At(past) - mean));
-        return Math.Log((persistence + Tolerance * scale) / (spread + Tolerance * scale)) is var error && double.IsFinite(error) ? error : 0;
+        return Math.Log((persistence + Tolerance * scale) / (spread + Tolerance * scale)) is var error
+            && double.IsFinite(error) ? error : 0;
     }
 
-    // Weights that depend on the values bias the energy of a rarely used charger by up to 20%. The energy therefore moves, by the share of idle
-    // hours, to an unbiased estimate: the mean of the last week, adjusted for the day type.
+    // Weights that depend on the values bias the energy of a rarely used charger by up to 20%. The energy therefore moves, by the share of
+    // idle hours, to an unbiased estimate: the mean of the last week, adjusted for the day type.
     private void CorrectEnergy(double[] mean)
     {
         var sameType = 0.0;
@@ -134,7 +140,8 @@ internal sealed class AnalogDays
         foreach (ref var value in mean.AsSpan()) value = Math.Clamp(value + correction * Math.Abs(value), lowest, highest);
     }
 
-    // Returns a distance for each age in days, on a logarithmic scale and minus its mean. A day whose distance is unknown counts as an average day.
+    // Returns a distance for each age in days, on a logarithmic scale and minus its mean. A day whose distance is unknown counts as an
+    // average day.
     private double[] Distances(Func<int, double> distance)
     {
         double[] values = [.. Enumerable.Range(1, DaysMax).Select(age => Math.Log(1 + distance(age) / scale))];
@@ -145,7 +152,8 @@ internal sealed class AnalogDays
     private double At(int hour) => hour < 0 && hour >= -kw.Length ? kw[kw.Length + hour] : double.NaN;
 
     // Averages a function of the same hour on all earlier days.
-    private static double OverDays(int hour, Func<int, double> ofPastHour) => Average(DaysMax, index => ofPastHour(hour - (index + 1) * Day));
+    private static double OverDays(int hour, Func<int, double> ofPastHour) =>
+        Average(DaysMax, index => ofPastHour(hour - (index + 1) * Day));
 
     // Skips NaN, and returns NaN if no term remains.
     private static double Average(int count, Func<int, double> term)

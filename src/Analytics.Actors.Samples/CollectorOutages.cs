@@ -12,8 +12,8 @@ internal static class CollectorOutages
     private const double LogProbabilityMax = -20, LogProbabilityPerHourMax = -0.3;
 
     /// <summary>
-    /// Replaces improbable runs of zeros by NaN. The probability of a run is estimated from how often the same hours are zero on other days. A run
-    /// that has not ended or that lasts for more than <paramref name="hoursMax"/> is kept.
+    /// Replaces improbable runs of zeros by NaN. The probability of a run is estimated from how often the same hours are zero on other
+    /// days. A run that has not ended or that lasts for more than <paramref name="hoursMax"/> is kept.
     /// </summary>
     /// <param name="kw">Hourly values, oldest first.</param>
     public static void Remove(Span<double> kw, int hoursMax = HoursMax)

@@ -5,11 +5,15 @@ using Analytics.Actors.Samples.Outages;
 
 namespace Analytics.Actors.Samples;
 
-/// <summary>Defines the meaning of the codes in a station's records. The values come from the pipeline's code tables of the same names.</summary>
+/// <summary>
+/// Defines the meaning of the codes in a station's records. The values come from the pipeline's code tables of the same names.
+/// </summary>
 /// <param name="TariffKinds">Maps the code of a tariff position to the kind's name in the fee fields. The default is
 /// <see cref="AssumedCodes.TariffKinds"/>.</param>
-/// <param name="WorkStates">Maps the work state code of a power module to its meaning. The default is <see cref="AssumedCodes.WorkStates"/>.</param>
-public sealed record EvaluationSettings(IReadOnlyDictionary<string, string>? TariffKinds = null, IReadOnlyDictionary<string, string>? WorkStates = null);
+/// <param name="WorkStates">Maps the work state code of a power module to its meaning. The default is
+/// <see cref="AssumedCodes.WorkStates"/>.</param>
+public sealed record EvaluationSettings(
+    IReadOnlyDictionary<string, string>? TariffKinds = null, IReadOnlyDictionary<string, string>? WorkStates = null);
 
 /// <summary>The evaluation_model module. It computes a station's key figures over the window of its <see cref="StationGrid"/>.</summary>
 /// <remarks>docs/shipped-modules.md describes the inputs and the fields of the result.</remarks>
@@ -128,7 +132,8 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
             {
                 var power = TolerantInput.Number(TolerantInput.Item(powers, module));
                 var state = TolerantInput.Code(TolerantInput.Item(states, module)) is { } code ? workStates.GetValueOrDefault(code) : null;
-                found = found.With(state is null ? power > 0 : state == AssumedCodes.Working, state is not null || power is not null, power);
+                found = found.With(
+                    state is null ? power > 0 : state == AssumedCodes.Working, state is not null || power is not null, power);
             }
         }
 

@@ -19,12 +19,15 @@ internal sealed record LiveGuns(int Free, int Occupied, int Down, int Unknown)
 
     public int Total => Free + Occupied + Down + Unknown;
 
-    /// <summary>Reads the view <c>availability</c>, or else the newest row of <c>status</c>. Returns null if no gun has a known state.</summary>
+    /// <summary>
+    /// Reads the view <c>availability</c>, or else the newest row of <c>status</c>. Returns null if no gun has a known state.
+    /// </summary>
     /// <param name="gunStates">Maps a platform's own status codes to states.</param>
     public static LiveGuns? Read(ModuleInput input, IReadOnlyDictionary<string, string>? gunStates) =>
         Count(AvailabilityInput.Read(input)?.Guns.Select(StateOf) ?? StatusesOf(input).Select(status => StateOf(status, gunStates)));
 
-    private static GunState Parse(string word) => Array.Find(Statuses, status => status.Words.Contains(word, StringComparer.OrdinalIgnoreCase)).State;
+    private static GunState Parse(string word) =>
+        Array.Find(Statuses, status => status.Words.Contains(word, StringComparer.OrdinalIgnoreCase)).State;
 
     private static LiveGuns? Count(IEnumerable<GunState> states)
     {

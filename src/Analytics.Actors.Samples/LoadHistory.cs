@@ -7,7 +7,8 @@ namespace Analytics.Actors.Samples;
 /// <summary>The hourly load of a station for more days than its window holds. load_prediction keeps it in its private state.</summary>
 /// <param name="Newest">The number of the newest hour, counted in local time from the year 1.</param>
 /// <param name="Kw">One value per hour, oldest first. A missing value is NaN.</param>
-/// <param name="DelayedKwh">The energy that later records added to known hours, multiplied by the age of those hours. It decays over time.</param>
+/// <param name="DelayedKwh">The energy that later records added to known hours, multiplied by the age of those hours. It decays over
+/// time.</param>
 /// <param name="TotalKwh">All energy that records added. It decays in the same way.</param>
 internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh = 0, double TotalKwh = 0)
 {
@@ -16,14 +17,15 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
     private const int Day = 24, IncompleteHoursMax = 12;
 
     /// <summary>
-    /// The number of newest hours whose load is probably still incomplete. A table reports a session only when it has ended, so a busy charger looks
-    /// idle in those hours. The number is twice the mean delay with which energy has been reported.
+    /// The number of newest hours whose load is probably still incomplete. A table reports a session only when it has ended, so a busy
+    /// charger looks idle in those hours. The number is twice the mean delay with which energy has been reported.
     /// </summary>
     public int IncompleteHours =>
         TotalKwh > 0 && DelayedKwh / TotalKwh is var delay and > 0.05 ? (int)Math.Min(Math.Ceiling(2 * delay), IncompleteHoursMax) : 0;
 
     /// <summary>Adds an hourly grid to the stored history. The grid's values replace the stored values of the same hours.</summary>
-    /// <param name="newest">The start of the grid's newest hour, or null if the grid's times are unknown. The stored history is then not used.</param>
+    /// <param name="newest">The start of the grid's newest hour, or null if the grid's times are unknown. The stored history is then not
+    /// used.</param>
     public static LoadHistory Of(StationGrid grid, DateTime? newest, ReadOnlyMemory<byte> state)
     {
         var window = ByLocalHour(grid, newest);
@@ -31,7 +33,8 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
         var firstLoad = Array.FindIndex(window, kw => kw != 0 && !double.IsNaN(kw));
         if (newest is null || Read(state) is not { } stored || Math.Abs(newestHour - stored.Newest) >= stored.Kw.Length + HoursMax)
         {
-            // "fill" supplies zeros for the time before a station's first record. If that record is 0 too, the history begins with the newest zero.
+            // "fill" supplies zeros for the time before a station's first record. If that record is 0 too, the history begins with the
+            // newest zero.
             var start = firstLoad >= 0 ? firstLoad : Array.FindLastIndex(window, value => value == 0);
             return new LoadHistory(newestHour, window[(start >= Day ? start : 0)..]);
         }
@@ -60,7 +63,8 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
     public ReadOnlyMemory<byte> ToState() => ModuleResult.Write(writer =>
     {
         var bytes = new byte[Kw.Length * sizeof(float)];
-        for (var hour = 0; hour < Kw.Length; hour++) BinaryPrimitives.WriteSingleLittleEndian(bytes.AsSpan(hour * sizeof(float)), (float)Kw[hour]);
+        for (var hour = 0; hour < Kw.Length; hour++)
+            BinaryPrimitives.WriteSingleLittleEndian(bytes.AsSpan(hour * sizeof(float)), (float)Kw[hour]);
         writer.WriteNumber("newestHour", Newest);
         writer.WriteBase64String("hourlyKw", bytes);
         ResultWriting.WriteNumber(writer, "delayedKwh", DelayedKwh);
@@ -77,8 +81,10 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
         if (Field("hourlyKw") is not { ValueKind: JsonValueKind.String } text || !text.TryGetBytesFromBase64(out var bytes)) return null;
         var kw = new double[bytes.Length / sizeof(float)];
         for (var hour = 0; hour < kw.Length; hour++)
-            kw[hour] = BinaryPrimitives.ReadSingleLittleEndian(bytes.AsSpan(hour * sizeof(float))) is var value && float.IsFinite(value) ? value : double.NaN;
-        return new LoadHistory((long)newest, kw, TolerantInput.Number(Field("delayedKwh")) ?? 0, TolerantInput.Number(Field("totalKwh")) ?? 0);
+            kw[hour] = BinaryPrimitives.ReadSingleLittleEndian(bytes.AsSpan(hour * sizeof(float))) is var value && float.IsFinite(value)
+                ? value : double.NaN;
+        return new LoadHistory(
+            (long)newest, kw, TolerantInput.Number(Field("delayedKwh")) ?? 0, TolerantInput.Number(Field("totalKwh")) ?? 0);
     }
 
     // Drivers follow the clock, so the rows before a daylight saving time change move by an hour. The hour that the clock skips is missing.
@@ -91,7 +97,8 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
         for (var row = 0; row < rows.Length; row++)
         {
             var age = rows.Length - 1 - row;
-            if (newest is { } time && HourOf(time) - HourOf(grid.Starts.Span[row]) is >= 0 and var local && Math.Abs(local - age) <= 1) age = (int)local;
+            if (newest is { } time && HourOf(time) - HourOf(grid.Starts.Span[row]) is >= 0 and var local && Math.Abs(local - age) <= 1)
+                age = (int)local;
             if (age < HoursMax)
             {
                 hours[^(age + 1)] = rows[row];

@@ -3,8 +3,8 @@ using Analytics.Actors.Core.Modules;
 namespace Analytics.Actors.Samples;
 
 /// <summary>
-/// The SCHEDULE-STATION-REALTIME-DATA grid as the sample modules use it: the station's average power per period, oldest first, and the start time of
-/// each period if the input has it.
+/// The SCHEDULE-STATION-REALTIME-DATA grid as the sample modules use it: the station's average power per period, oldest first, and the
+/// start time of each period if the input has it.
 /// </summary>
 internal sealed class StationGrid
 {
@@ -19,16 +19,19 @@ internal sealed class StationGrid
     public double[] AverageKw { get; }
 
     /// <summary>
-    /// The start of each period as written in the input, or the year 1 if it cannot be parsed. Empty unless the input has a time for every period.
+    /// The start of each period as written in the input, or the year 1 if it cannot be parsed. Empty unless the input has a time for every
+    /// period.
     /// </summary>
     public ReadOnlyMemory<DateTime> Starts { get; }
 
-    /// <summary>The length of a period in hours, derived from the latest times. It is 1 if they do not determine it or give more than a month.</summary>
+    /// <summary>
+    /// The length of a period in hours, derived from the latest times. It is 1 if they do not determine it or give more than a month.
+    /// </summary>
     public double PeriodHours { get; }
 
     /// <summary>
-    /// Reads <c>outputPowerPerStationAvg[]</c>. If that has no known value, sums <c>outputPowerPerGunAvg[][]</c> over the guns and ignores missing guns.
-    /// Returns null if neither contains a number.
+    /// Reads <c>outputPowerPerStationAvg[]</c>. If that has no known value, sums <c>outputPowerPerGunAvg[][]</c> over the guns and ignores
+    /// missing guns. Returns null if neither contains a number.
     /// </summary>
     public static StationGrid? Read(ModuleInput input)
     {
@@ -39,8 +42,8 @@ internal sealed class StationGrid
     }
 
     /// <summary>
-    /// Returns the grid with one row per hour, or null if the period does not divide an hour. An hour gets the mean of its known periods. An incomplete
-    /// first or last hour is dropped.
+    /// Returns the grid with one row per hour, or null if the period does not divide an hour. An hour gets the mean of its known periods.
+    /// An incomplete first or last hour is dropped.
     /// </summary>
     public StationGrid? ToHourly()
     {
@@ -112,7 +115,8 @@ internal sealed class StationGrid
         if (starts is not [.., var before, var newest]) return 1;
         var hours = (newest - before).TotalHours;
         // A daylight saving time change distorts at most one of the last two intervals.
-        if (starts is [.., var third, _, _] && (before - third).TotalHours is > 0 and var earlier && (hours <= 0 || earlier < hours)) hours = earlier;
+        if (starts is [.., var third, _, _] && (before - third).TotalHours is > 0 and var earlier && (hours <= 0 || earlier < hours))
+            hours = earlier;
         return hours is > 0 and <= 24 * 31 ? hours : 1;
     }
 

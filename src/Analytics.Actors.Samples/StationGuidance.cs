@@ -5,7 +5,8 @@ using Analytics.Actors.Core.Modules;
 namespace Analytics.Actors.Samples;
 
 /// <summary>The settings of the module <see cref="StationGuidance"/>.</summary>
-/// <param name="GunStates">Maps the status codes of the gun topic to states. The values come from the pipeline's code table of the same name.</param>
+/// <param name="GunStates">Maps the status codes of the gun topic to states. The values come from the pipeline's code table of the same
+/// name.</param>
 public sealed record GuidanceSettings(IReadOnlyDictionary<string, string>? GunStates = null);
 
 /// <summary>The station_guidance module. It scores how well the station can serve a driver who leaves now.</summary>
@@ -47,7 +48,8 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
         return ModuleResult.Write(writer =>
         {
             ResultWriting.WriteNumber(writer, "score", isFull ? 0 : points);
-            ResultWriting.WriteNumber(writer, "shareKnown", isFull ? 1 : reasons.Where(reason => reason.Known).Sum(reason => reason.AtStake) / 100);
+            ResultWriting.WriteNumber(
+                writer, "shareKnown", isFull ? 1 : reasons.Where(reason => reason.Known).Sum(reason => reason.AtStake) / 100);
             ResultWriting.WriteNumber(writer, "freeGuns", guns?.Free);
             writer.WriteStartArray("reasons");
             foreach (var reason in reasons)
@@ -68,7 +70,8 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
         var capacity = Positive(TolerantInput.Number(input, "gridCapacityKw")) ?? Positive(TolerantInput.Number(input, "peakPowerKw"));
         double? spare = load is { } kw && capacity is { } full ? 1 - Math.Clamp(kw / full, 0, 1) : null;
         return Reason.Of("spare-power", PowerPoints, spare,
-            _ => string.Create(CultureInfo.InvariantCulture, $"{load:0.#} kW of {capacity:0.#} kW are expected in the next {HoursAhead} hours"),
+            _ => string.Create(
+                CultureInfo.InvariantCulture, $"{load:0.#} kW of {capacity:0.#} kW are expected in the next {HoursAhead} hours"),
             "the load forecast or the station's capacity is unknown");
     }
 
@@ -98,7 +101,8 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
         }
 
         return Reason.Of(code, OrderPoints, Math.Min(1, guns.Count * PointsPerFreedGun / OrderPoints),
-            _ => string.Create(CultureInfo.InvariantCulture, $"guns that became available after the latest charging orders: {guns.Count}"), "");
+            _ => string.Create(
+                CultureInfo.InvariantCulture, $"guns that became available after the latest charging orders: {guns.Count}"), "");
     }
 
     private static double? NextLoad(ModuleInput input) => NextLoad(input, "loadMean") ?? NextLoad(input, "loadForecast");

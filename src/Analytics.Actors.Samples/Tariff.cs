@@ -4,13 +4,18 @@ using Analytics.Actors.Core.Modules;
 
 namespace Analytics.Actors.Samples;
 
-/// <summary>Default meanings of the tariff position codes and of the work state codes of power modules. The pipeline's code tables override them.</summary>
+/// <summary>
+/// Default meanings of the tariff position codes and of the work state codes of power modules. The pipeline's code tables override them.
+/// </summary>
 internal static class AssumedCodes
 {
     /// <summary>The meaning of a work state that counts as working.</summary>
     public const string Working = "working";
 
-    /// <summary>The tariff kind of each position code. These values are assumed, because no published table defines them. "ebb" is the valley tariff.</summary>
+    /// <summary>
+    /// The tariff kind of each position code. These values are assumed, because no published table defines them. "ebb" is the valley
+    /// tariff.
+    /// </summary>
     public static IReadOnlyDictionary<string, string> TariffKinds { get; } = new Dictionary<string, string>
     {
         ["00"] = "sharp", ["01"] = "peak", ["02"] = "flat", ["03"] = "ebb", ["04"] = "other",
@@ -25,7 +30,8 @@ internal static class AssumedCodes
 
 /// <summary>
 /// The prices of a day by position, read from <c>car_price</c>. <c>feeNo</c> divides the day into equal intervals, usually half hours.
-/// <c>feeNo[i]</c> is the code of the tariff kind in interval i. The kind's prices per kWh are <c>{kind}ElectricFee</c> and <c>{kind}ServerFee</c>.
+/// <c>feeNo[i]</c> is the code of the tariff kind in interval i. The kind's prices per kWh are <c>{kind}ElectricFee</c> and
+/// <c>{kind}ServerFee</c>.
 /// </summary>
 internal sealed class Tariff
 {
@@ -58,7 +64,8 @@ internal sealed class Tariff
             // A kind usually applies to several consecutive positions.
             (tariff.electric[position], tariff.service[position]) = position > 0 && IsSame(code, before)
                 ? (tariff.electric[position - 1], tariff.service[position - 1])
-                : TolerantInput.Code(code) is { } known && kinds.TryGetValue(known, out var kind) ? (Fee(kind + "ElectricFee"), Fee(kind + "ServerFee"))
+                : TolerantInput.Code(code) is { } known && kinds.TryGetValue(known, out var kind)
+                ? (Fee(kind + "ElectricFee"), Fee(kind + "ServerFee"))
                 : default;
             before = code;
         }
@@ -68,12 +75,13 @@ internal sealed class Tariff
         double? Fee(string name) => TolerantInput.Number(TolerantInput.Field(price, name));
 
         // Compare the raw bytes, because an unpaired surrogate cannot be decoded.
-        static bool IsSame(JsonElement left, JsonElement right) => JsonMarshal.GetRawUtf8Value(left).SequenceEqual(JsonMarshal.GetRawUtf8Value(right));
+        static bool IsSame(JsonElement left, JsonElement right) =>
+            JsonMarshal.GetRawUtf8Value(left).SequenceEqual(JsonMarshal.GetRawUtf8Value(right));
     }
 
     /// <summary>
-    /// Returns the cost of a period's energy, which is spread evenly over the positions that the period covers. Energy in a position without an electricity
-    /// price is not priced. A missing service fee is 0.
+    /// Returns the cost of a period's energy, which is spread evenly over the positions that the period covers. Energy in a position
+    /// without an electricity price is not priced. A missing service fee is 0.
     /// </summary>
     public (double Electricity, double Service, double PricedKwh) Price(DateTime start, double hours, double energyKwh)
     {

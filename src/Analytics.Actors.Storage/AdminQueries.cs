@@ -15,21 +15,25 @@ internal static class AdminQueries
         var (storeId, group, _) = await ReadStoreAsync(session).ConfigureAwait(false);
         var shards = await session.ReadAsync(
             "SELECT shard, epoch, checkpoint, owner, released FROM shard WHERE shard < (SELECT shard_count FROM store) ORDER BY shard",
-            row => new ShardDescription(row.Shard(0), new Epoch(row.Integer(1)), row.Integer(2), row.Text(3), row.Boolean(4))).ConfigureAwait(false);
+            row => new ShardDescription(row.Shard(0), new Epoch(row.Integer(1)), row.Integer(2), row.Text(3), row.Boolean(4)))
+            .ConfigureAwait(false);
         return new StoreDescription(session.Kind, session.Location, storeId, group, version, shards)
         {
             EarlierIds = version < Migrations.EarlierRuns
                 ? []
-                : await session.ReadAsync("SELECT DISTINCT store_id FROM earlier_run ORDER BY store_id", row => row.Text(0)).ConfigureAwait(false),
+                : await session.ReadAsync("SELECT DISTINCT store_id FROM earlier_run ORDER BY store_id", row => row.Text(0))
+                    .ConfigureAwait(false),
         };
     }
 
     /// <summary>Returns the schema version, and throws if there is no store.</summary>
     public static async ValueTask<int> RequireStoreAsync(StoreSession session) =>
-        await Schema.ReadVersionAsync(session).ConfigureAwait(false) is > 0 and var version ? version : throw StoreChecks.NoStore(session.Location);
+        await Schema.ReadVersionAsync(session).ConfigureAwait(false) is > 0 and var version
+            ? version : throw StoreChecks.NoStore(session.Location);
 
     /// <summary>
-    /// Checks that the store exists and is unused, and migrates it to this binary's schema. Call this inside a transaction, before any change.
+    /// Checks that the store exists and is unused, and migrates it to this binary's schema. Call this inside a transaction, before any
+    /// change.
     /// </summary>
     /// <param name="force">True to continue even if the store is in use.</param>
     /// <param name="mayForce">True if the command can be forced.</param>
@@ -63,7 +67,8 @@ internal static class AdminQueries
     public static async ValueTask<SkippedRecord> SkipAsync(StoreSession session, RecordAddress record, string by)
     {
         await PrepareAsync(session, force: false, mayForce: false).ConfigureAwait(false);
-        var row = (await SourceQueries.ReadAsync(session).ConfigureAwait(false)).FirstOrDefault(row => row.Partition == record.Partition && row.Next >= 0)
+        var row = (await SourceQueries.ReadAsync(session).ConfigureAwait(false)).FirstOrDefault(
+            row => row.Partition == record.Partition && row.Next >= 0)
             ?? throw new StoreRefusedException(
                 $"Cannot skip the record at {record}: no node has read this partition. Check the topic name and the partition number.");
         var positions = (await ShardStateReader.ReadPositionsAsync(session).ConfigureAwait(false))
@@ -71,13 +76,16 @@ internal static class AdminQueries
             .ToDictionary(position => position.Shard, position => position.Position.Next);
         var (_, _, shardCount) = await ReadStoreAsync(session).ConfigureAwait(false);
         // The shard that is furthest behind writes the dead letter. A shard without a position starts where the incarnation begins.
-        var isKeyed = RoutingRules.KeyedTopics(await SourceQueries.ReadRulesAsync(session, "").ConfigureAwait(false)).Contains(record.Partition.Topic);
+        var isKeyed = RoutingRules.KeyedTopics(await SourceQueries.ReadRulesAsync(session, "").ConfigureAwait(false))
+            .Contains(record.Partition.Topic);
         var writer = isKeyed
             ? new ShardId(record.Partition.Partition)
-            : Enumerable.Range(0, shardCount).Select(shard => new ShardId(shard)).MinBy(shard => positions.GetValueOrDefault(shard, row.Next));
+            : Enumerable.Range(0, shardCount).Select(shard => new ShardId(shard))
+                .MinBy(shard => positions.GetValueOrDefault(shard, row.Next));
         // Events of a keyed topic may still be on their way to other shards.
         if (!isKeyed && positions.GetValueOrDefault(writer, row.Next) is var next && next > record.Offset)
-            throw new StoreRefusedException($"Cannot skip the record at {record}: every shard has already processed it. The next offset is {next}.");
+            throw new StoreRefusedException(
+                $"Cannot skip the record at {record}: every shard has already processed it. The next offset is {next}.");
         var skipped = new SkippedRecord(row.Source, record.Offset, writer, by);
         var rule = skipped.ToRule();
         session.Add("INSERT INTO routing_rule (name, rule) VALUES ($1, $2) ON CONFLICT (name) DO NOTHING", rule.Name, rule.Rule);
@@ -86,11 +94,13 @@ internal static class AdminQueries
 
     public static async ValueTask<EarlierStores> ReadEarlierAsync(StoreSession session) =>
         await session.ReadAsync("SELECT store_id, shard, topic, partition, next_sequence FROM earlier_run", row =>
-            new EarlierStream(new OriginStream(row.Text(0), row.Shard(1), row.Text(2), (int)row.Integer(3)), row.Integer(4))).ConfigureAwait(false)
+            new EarlierStream(new OriginStream(row.Text(0), row.Shard(1), row.Text(2), (int)row.Integer(3)), row.Integer(4)))
+            .ConfigureAwait(false)
             is { Count: > 0 } runs ? new EarlierStores(runs) : EarlierStores.None;
 
     private static async ValueTask<(string StoreId, string Group, int Shards)> ReadStoreAsync(StoreSession session) =>
         await session.ReadAsync(
-            "SELECT store_id, consumer_group, shard_count FROM store", row => (row.Text(0), row.Text(1), (int)row.Integer(2))).ConfigureAwait(false)
+            "SELECT store_id, consumer_group, shard_count FROM store", row => (row.Text(0), row.Text(1), (int)row.Integer(2)))
+            .ConfigureAwait(false)
             is [var store] ? store : throw StoreChecks.NoStore(session.Location);
 }

@@ -41,7 +41,8 @@ internal abstract partial class CheckpointStore
         async (session, changed) =>
         {
             changed.RemoveAll(entity => !suffixes.Any(suffix => entity.Key.EndsWith(suffix, StringComparison.Ordinal)));
-            return ShardChanges.Merge(await ShardStateReader.ReadBySuffixAsync(session, shard, kind, suffixes).ConfigureAwait(false), changed);
+            return ShardChanges.Merge(
+                await ShardStateReader.ReadBySuffixAsync(session, shard, kind, suffixes).ConfigureAwait(false), changed);
         },
         cancellation);
 
@@ -51,10 +52,12 @@ internal abstract partial class CheckpointStore
         RequireShard(shard);
         if (ChangeLogs is null) return await ReadAsync(session => query(session, []), cancellation).ConfigureAwait(false);
         if (ChangeLogs.Find(shard) is { } log
-            && await ReadAsync(session => ReadAsOwnerAsync(session, log), cancellation).ConfigureAwait(false) is { } entities) return entities;
+            && await ReadAsync(session => ReadAsOwnerAsync(session, log), cancellation).ConfigureAwait(false) is { } entities)
+            return entities;
         return await ReadAsync(ReadStoredLogAsync, cancellation, isSnapshot: true).ConfigureAwait(false);
 
-        // The table alone always holds the state of one checkpoint. A copy of the changes fits the table only if nobody has written it in between.
+        // The table alone always holds the state of one checkpoint. A copy of the changes fits the table only if nobody has written it in
+        // between.
         async ValueTask<IReadOnlyList<EntityState>?> ReadAsOwnerAsync(StoreSession session, OwnedChangeLog owned)
         {
             var (changed, number, tableVersion) = owned.Read(kind, keys);
@@ -64,13 +67,15 @@ internal abstract partial class CheckpointStore
             var found = await query(session, changed).ConfigureAwait(false);
             rows ??= QueryShard(session);
             await session.SendAsync().ConfigureAwait(false);
-            return owned.IsOnlyWriter(rows[0].Epoch, rows[0].Number, number) && (!hasChanges || owned.AreTablesUnchanged(tableVersion)) ? found : null;
+            return owned.IsOnlyWriter(rows[0].Epoch, rows[0].Number, number) && (!hasChanges || owned.AreTablesUnchanged(tableVersion))
+                ? found : null;
         }
 
         List<(Epoch Epoch, long Number)> QueryShard(StoreSession session) => session.Query(
             "SELECT epoch, checkpoint FROM shard WHERE shard = $1", row => (new Epoch(row.Integer(0)), row.Integer(1)), shard.Value);
 
         async ValueTask<IReadOnlyList<EntityState>> ReadStoredLogAsync(StoreSession session) =>
-            await query(session, (await ChangeLogRows.ReadAsync(session, shard).ConfigureAwait(false)).Entities(kind, keys)).ConfigureAwait(false);
+            await query(session, (await ChangeLogRows.ReadAsync(session, shard).ConfigureAwait(false)).Entities(kind, keys))
+                .ConfigureAwait(false);
     }
 }

@@ -8,8 +8,8 @@ using Analytics.Actors.Storage.ChangeLog;
 namespace Analytics.Actors.Storage;
 
 /// <summary>
-/// The database-independent part of the checkpoint store, which maps each operation to SQL statements. Subclasses manage connections, schedule
-/// writers and classify failures. Cancellation is honoured only before an operation starts, so it never causes an unknown outcome.
+/// The database-independent part of the checkpoint store, which maps each operation to SQL statements. Subclasses manage connections,
+/// schedule writers and classify failures. Cancellation is honoured only before an operation starts, so it never causes an unknown outcome.
 /// </summary>
 internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStore, IStoreAdministration, ISchemaVerdictStore, IReshardStore
 {
@@ -18,7 +18,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     {
         Checkpoints, Takeover, Other,
 
-        /// <summary>Node registration and membership. A long checkpoint or read must not delay it, or the node would appear to have vanished.</summary>
+        /// <summary>
+        /// Node registration and membership. A long checkpoint or read must not delay it, or the node would appear to have vanished.
+        /// </summary>
         Nodes,
     }
 
@@ -29,7 +31,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     /// <param name="parallelCommits">The maximum number of checkpoint transactions that may run at the same time.</param>
     protected CheckpointStore(int parallelCommits = 1) => commitQueue = new CommitQueue(parallelCommits, WriteCheckpointsAsync);
 
-    /// <summary>The change logs of the shards that this store has taken over, or null if checkpoints always go to the tables directly.</summary>
+    /// <summary>
+    /// The change logs of the shards that this store has taken over, or null if checkpoints always go to the tables directly.
+    /// </summary>
     protected OwnedChangeLogs? ChangeLogs { get; init; }
 
     /// <inheritdoc cref="StoreIdentity.Warning"/>
@@ -39,7 +43,8 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
         ArgumentOutOfRangeException.ThrowIfLessThan(shardCount, 1);
-        var identity = await IdempotentAsync(WriteKind.Other, session => Schema.OpenAsync(session, group, shardCount), cancellation).ConfigureAwait(false);
+        var identity = await IdempotentAsync(WriteKind.Other, session => Schema.OpenAsync(session, group, shardCount), cancellation)
+            .ConfigureAwait(false);
         storeId = identity.StoreId;
         this.shardCount = shardCount;
         return identity with { Warning = Warning };
@@ -52,10 +57,12 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
             WriteKind.Takeover, session => RaiseEpochAsync(session, shard, owner), cancellation).ConfigureAwait(false);
         CrashPoint.Reached(CrashPoint.TakeoverAfterEpoch);
         // The new epoch is committed, so a previous owner can no longer change the state that is read here.
-        return await ReadAsync(session => RecoverAsync(session, shard, epoch, releasedGracefully), cancellation, isSnapshot: true).ConfigureAwait(false);
+        return await ReadAsync(session => RecoverAsync(session, shard, epoch, releasedGracefully), cancellation, isSnapshot: true)
+            .ConfigureAwait(false);
     }
 
-    public async ValueTask<IReadOnlyList<CheckpointOutcome>> CommitAsync(IReadOnlyList<ShardCheckpoint> checkpoints, CancellationToken cancellation)
+    public async ValueTask<IReadOnlyList<CheckpointOutcome>> CommitAsync(
+        IReadOnlyList<ShardCheckpoint> checkpoints, CancellationToken cancellation)
     {
         if (checkpoints.Count == 0) return [];
         ShardCheckpoint.RequireOnePerShard(checkpoints);
@@ -64,7 +71,8 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     }
 
     public ValueTask<IReadOnlyList<PartitionRow>> UpdateSourcesAsync(IReadOnlyList<PartitionRow> changed, CancellationToken cancellation) =>
-        changed.Count == 0 ? QueryAsync(SourceQueries.ReadAsync, cancellation) : ChangeAsync(session => SourceQueries.UpdateAsync(session, changed),
+        changed.Count == 0
+            ? QueryAsync(SourceQueries.ReadAsync, cancellation) : ChangeAsync(session => SourceQueries.UpdateAsync(session, changed),
             cancellation);
 
     public ValueTask<IReadOnlyList<ShardPosition>> ReadPositionsAsync(CancellationToken cancellation) =>
@@ -85,7 +93,8 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     public ValueTask<IReadOnlyList<SourceRules>> ReadRulesAsync(IReadOnlyList<SourcePartition> sources, CancellationToken cancellation) =>
         ChangeAsync(session => ConfigQueries.ReadRulesAsync(session, sources), cancellation);
 
-    public ValueTask<IReadOnlyList<DeadLetterStation>> ListDeadLetterStationsAsync(string from, int limit, CancellationToken cancellation) =>
+    public ValueTask<IReadOnlyList<DeadLetterStation>> ListDeadLetterStationsAsync(
+        string from, int limit, CancellationToken cancellation) =>
         QueryAsync(session => DeadLetters.ListStationsAsync(session, from, limit), cancellation);
 
     public ValueTask<IReadOnlyList<StoredDeadLetter>> ListDeadLettersAsync(
@@ -190,7 +199,9 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
     protected virtual Task<T> AdministerAsync<T>(Func<StoreSession, ValueTask<T>> work, bool? force, CancellationToken cancellation) =>
         WriteAsync(WriteKind.Other, work, cancellation);
 
-    /// <summary>Runs an idempotent write. An unknown commit outcome is reported as an ordinary failure, because the caller can safely retry.</summary>
+    /// <summary>
+    /// Runs an idempotent write. An unknown commit outcome is reported as an ordinary failure, because the caller can safely retry.
+    /// </summary>
     private async Task<T> IdempotentAsync<T>(WriteKind kind, Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation)
     {
         try
@@ -215,7 +226,8 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
         return await ReadAsync(work, cancellation).ConfigureAwait(false);
     }
 
-    private async ValueTask<T> ChangeAsync<T>(Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation, WriteKind kind = WriteKind.Other)
+    private async ValueTask<T> ChangeAsync<T>(
+        Func<StoreSession, ValueTask<T>> work, CancellationToken cancellation, WriteKind kind = WriteKind.Other)
     {
         RequireOpen();
         return await IdempotentAsync(kind, work, cancellation).ConfigureAwait(false);

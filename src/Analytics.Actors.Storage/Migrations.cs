@@ -4,8 +4,8 @@ using Analytics.Actors.Core;
 namespace Analytics.Actors.Storage;
 
 /// <summary>
-/// One schema migration, written once for all databases. Its SQL uses placeholder type names (those of <see cref="SqlValue"/> and a few more) that
-/// are translated for each database. A released migration never changes; add a new migration instead.
+/// One schema migration, written once for all databases. Its SQL uses placeholder type names (those of <see cref="SqlValue"/> and a few
+/// more) that are translated for each database. A released migration never changes; add a new migration instead.
 /// </summary>
 internal sealed partial record Migration(int Number, string Name, string Sql)
 {
@@ -18,7 +18,8 @@ internal sealed partial record Migration(int Number, string Name, string Sql)
         ["Text"] = ("TEXT", "text"),
         // ASCII identifiers, which must sort the same way in every database.
         ["Name"] = ("TEXT", "text COLLATE \"C\""),
-        // Station ids, and texts that quote them, may contain U+0000, which PostgreSQL's text type cannot store. bytea sorts like SQLite's TEXT.
+        // Station ids, and texts that quote them, may contain U+0000, which PostgreSQL's text type cannot store. bytea sorts like SQLite's
+        // TEXT.
         ["Key"] = ("TEXT", "bytea"), ["Bytes"] = ("BLOB", "bytea"),
     };
 
@@ -48,16 +49,16 @@ internal sealed partial record Migration(int Number, string Name, string Sql)
 }
 
 /// <summary>
-/// The numbered list of all schema migrations. Missing migrations are applied in order in one transaction, under a lock that excludes other nodes.
-/// The table <c>schema_version</c> records each applied migration and the binary that applied it.
+/// The numbered list of all schema migrations. Missing migrations are applied in order in one transaction, under a lock that excludes other
+/// nodes. The table <c>schema_version</c> records each applied migration and the binary that applied it.
 /// </summary>
 internal static class Migrations
 {
     public static readonly IReadOnlyList<Migration> All =
     [
         new(1, "checkpoints",
-            // The entity table keeps its rowid: with states of a kilobyte or more, updates of a WITHOUT ROWID table were measured to be four times
-            // slower. Tables with small rows benefit from WITHOUT ROWID.
+            // The entity table keeps its rowid: with states of a kilobyte or more, updates of a WITHOUT ROWID table were measured to be
+            // four times slower. Tables with small rows benefit from WITHOUT ROWID.
             Sql: """
                 CREATE TABLE store (
                     id              Integer PRIMARY KEY CHECK (id = 1),
@@ -170,7 +171,8 @@ internal static class Migrations
                 CREATE INDEX dead_letter_time ON dead_letter (time_ms, shard, number);
                 """),
         new(4, "positions",
-            // Adds the committed position of a source partition, with the timestamp and checksum of the preceding record, as in a shard's positions.
+            // Adds the committed position of a source partition, with the timestamp and checksum of the preceding record, as in a shard's
+            // positions.
             Sql: """
                 ALTER TABLE source ADD COLUMN next_offset Long NOT NULL DEFAULT -1;
                 ALTER TABLE source ADD COLUMN last_timestamp_ms Long NOT NULL DEFAULT -1;
@@ -180,8 +182,8 @@ internal static class Migrations
                 ALTER TABLE position ADD COLUMN incarnation Integer NOT NULL DEFAULT 0;
                 """),
         new(5, "earlier runs",
-            // A renewed store records where each output sequence of its previous store ids ends. A row with an empty topic records an id under which
-            // nothing was written.
+            // A renewed store records where each output sequence of its previous store ids ends. A row with an empty topic records an id
+            // under which nothing was written.
             Sql: """
                 CREATE TABLE earlier_run (
                     store_id       Name    NOT NULL,
@@ -193,8 +195,8 @@ internal static class Migrations
                 ) WITHOUT ROWID
                 """),
         new(6, "cluster",
-            // Node registrations and cluster events. The column superseded lists, newest first, the sessions that lost the row to another process
-            // with the same node id, so that none of them can take it back.
+            // Node registrations and cluster events. The column superseded lists, newest first, the sessions that lost the row to another
+            // process with the same node id, so that none of them can take it back.
             Sql: """
                 CREATE TABLE cluster_node (
                     node                   Name    PRIMARY KEY,
@@ -226,8 +228,8 @@ internal static class Migrations
                 );
                 """),
         new(7, "configuration",
-            // Pipeline versions. Per source partition and incarnation, source_grant holds the offset up to which routers may process, and rules_from
-            // holds the offset from which each version applies.
+            // Pipeline versions. Per source partition and incarnation, source_grant holds the offset up to which routers may process, and
+            // rules_from holds the offset from which each version applies.
             Sql: """
                 CREATE TABLE configuration (
                     number      Long PRIMARY KEY,
@@ -255,8 +257,8 @@ internal static class Migrations
                 ) WITHOUT ROWID;
                 """),
         new(8, "membership",
-            // Adds the Akka cluster address and the cluster identity of each node. A node without them (protocol 0) gets its shards from a Kafka
-            // consumer group, so the two kinds of node cannot run together.
+            // Adds the Akka cluster address and the cluster identity of each node. A node without them (protocol 0) gets its shards from a
+            // Kafka consumer group, so the two kinds of node cannot run together.
             Sql: """
                 ALTER TABLE cluster_node ADD COLUMN protocol Integer NOT NULL DEFAULT 0;
                 ALTER TABLE cluster_node ADD COLUMN member Text NOT NULL DEFAULT '';
@@ -275,9 +277,10 @@ internal static class Migrations
                 INSERT INTO cluster_founder (id, cluster, lease_owner, lease_until_ms) VALUES (1, '', '', 0);
                 """),
         new(9, "readers",
-            // Every shard has its own position in every source. In a store that was written by routers, source.next_offset is the offset that they
-            // committed, and source_grant is the furthest offset that they may have reached. Nothing writes source_grant after this migration.
-            // shard.rules is the minimum configuration version that a commit must know. Raising the epoch fences all previous owners.
+            // Every shard has its own position in every source. In a store that was written by routers, source.next_offset is the offset
+            // that they committed, and source_grant is the furthest offset that they may have reached. Nothing writes source_grant after
+            // this migration. shard.rules is the minimum configuration version that a commit must know. Raising the epoch fences all
+            // previous owners.
             Sql: """
                 ALTER TABLE shard ADD COLUMN rules Long NOT NULL DEFAULT 0;
                 ALTER TABLE source ADD COLUMN topic_id Text NOT NULL DEFAULT '';
@@ -293,17 +296,17 @@ internal static class Migrations
             // The "station why" command needs a station's latest dead letters out of possibly hundreds of thousands.
             Sql: "CREATE INDEX IF NOT EXISTS dead_letter_station ON dead_letter (station, time_ms, shard, number)"),
         new(12, "outputs that share a row",
-            // Lets several outputs share one outbox row. Renaming the column makes the statements of an older node fail, because that node would
-            // treat each row as one output.
+            // Lets several outputs share one outbox row. Renaming the column makes the statements of an older node fail, because that node
+            // would treat each row as one output.
             Sql: """
                 ALTER TABLE outbox RENAME COLUMN sequence TO last_sequence;
                 ALTER TABLE outbox ADD COLUMN earlier_count Integer NOT NULL DEFAULT 0;
                 ALTER TABLE outbox ADD COLUMN earlier Bytes;
                 """),
         new(13, "change log",
-            // Adds the log of checkpoints that are not in the tables yet. Running nodes of the previous release keep working: their supported_schema
-            // is 0, and no log is started while such a node is alive. If one appears later, the constraint rejects its takeover of a shard with a log.
-            // Any later migration that raises the epochs must therefore raise log_epoch too.
+            // Adds the log of checkpoints that are not in the tables yet. Running nodes of the previous release keep working: their
+            // supported_schema is 0, and no log is started while such a node is alive. If one appears later, the constraint rejects its
+            // takeover of a shard with a log. Any later migration that raises the epochs must therefore raise log_epoch too.
             Sql: """
                 CREATE TABLE change_log (
                     shard       Integer NOT NULL,
@@ -324,7 +327,9 @@ internal static class Migrations
     /// <summary>The first schema version that records previous store ids.</summary>
     public const int EarlierRuns = 5;
 
-    /// <summary>The latest migration that must wait until all nodes of older releases have stopped. Such a node would duplicate work or fail.</summary>
+    /// <summary>
+    /// The latest migration that must wait until all nodes of older releases have stopped. Such a node would duplicate work or fail.
+    /// </summary>
     public const int LastExclusive = 12;
 
     /// <summary>The first schema version in which nodes register themselves.</summary>

@@ -7,16 +7,17 @@ using Analytics.Actors.Core.Records.Binary;
 namespace Analytics.Actors.Storage;
 
 /// <summary>
-/// Reads and writes the outbox table. A row costs far more than its bytes, so consecutive entries that one checkpoint adds for one destination share
-/// a row. The last entry fills the columns, and the others are packed into <c>earlier</c>. Only the last <c>earlier_count</c> of the packed entries
-/// are unacknowledged.
+/// Reads and writes the outbox table. A row costs far more than its bytes, so consecutive entries that one checkpoint adds for one
+/// destination share a row. The last entry fills the columns, and the others are packed into <c>earlier</c>. Only the last
+/// <c>earlier_count</c> of the packed entries are unacknowledged.
 /// </summary>
-/// <remarks>The format of <c>earlier</c> is persisted and must never change. It uses <see cref="BinaryWriter"/> encoding with 7-bit encoded integers.
-/// Each entry consists of the timestamp, the key length plus one (0 for no key), the key, the value length, the value, the header count, and the name
-/// and value of each header.</remarks>
+/// <remarks>The format of <c>earlier</c> is persisted and must never change. It uses <see cref="BinaryWriter"/> encoding with 7-bit encoded
+/// integers. Each entry consists of the timestamp, the key length plus one (0 for no key), the key, the value length, the value, the header
+/// count, and the name and value of each header.</remarks>
 internal static class OutboxRows
 {
-    // An acknowledgement searches this many sequences ahead for a partly acknowledged row. Never lower it below what any release has written.
+    // An acknowledgement searches this many sequences ahead for a partly acknowledged row. Never lower it below what any release has
+    // written.
     private const int EarlierMax = 500;
 
     // Limits the value bytes packed into one row. The garbage collector treats much larger arrays as long-lived.
@@ -69,7 +70,9 @@ internal static class OutboxRows
         }
     }
 
-    /// <summary>Queues a query for a shard's entries, ordered by destination and sequence. Each inner list holds the entries of one row.</summary>
+    /// <summary>
+    /// Queues a query for a shard's entries, ordered by destination and sequence. Each inner list holds the entries of one row.
+    /// </summary>
     public static List<List<OutboxEntry>> Query(StoreSession session, ShardId shard) => session.Query(
         """
         SELECT topic, partition, last_sequence, key, value, headers, timestamp_ms, earlier_count, earlier FROM outbox
@@ -82,7 +85,8 @@ internal static class OutboxRows
         var count = 0;
         var bytes = 0L;
         while (count < Math.Min(EarlierMax, entries.Length - 1) && entries[count + 1].Sequence == entries[count].Sequence + 1
-            && entries[count + 1].Destination == entries[count].Destination && (bytes += entries[count].Value.Length) <= EarlierBytesMax) count++;
+            && entries[count + 1].Destination == entries[count].Destination && (bytes += entries[count].Value.Length) <= EarlierBytesMax)
+            count++;
         return count;
     }
 

@@ -4,8 +4,8 @@ using Analytics.Actors.Core.Checkpoints;
 namespace Analytics.Actors.Storage;
 
 /// <summary>
-/// Gives resharding access to the rows of all shards, inside a transaction that has locked all shards and compacted their change logs. Each call
-/// blocks the caller's thread until the database responds.
+/// Gives resharding access to the rows of all shards, inside a transaction that has locked all shards and compacted their change logs. Each
+/// call blocks the caller's thread until the database responds.
 /// </summary>
 internal sealed class ShardRows(StoreSession session) : IShardRows
 {
@@ -23,13 +23,15 @@ internal sealed class ShardRows(StoreSession session) : IShardRows
     }
 
     public IReadOnlyList<EntityState> ReadPage(ShardId shard, EntityKind kind, string? after, int limit) =>
-        ShardStateReader.ReadPageAsync(session, shard, kind, after, limit, withState: kind != EntityKind.Window).AsTask().GetAwaiter().GetResult();
+        ShardStateReader.ReadPageAsync(session, shard, kind, after, limit, withState: kind != EntityKind.Window).AsTask()
+            .GetAwaiter().GetResult();
 
     public void Move(ShardId from, IReadOnlyList<MovedEntity> moved)
     {
         List<int> found = [];
         var move = session.QueryEach(
-            "UPDATE entity SET shard = $1, state = coalesce($5, state) WHERE shard = $2 AND kind = $3 AND key = $4 RETURNING 1", row => 1, found);
+            "UPDATE entity SET shard = $1, state = coalesce($5, state) WHERE shard = $2 AND kind = $3 AND key = $4 RETURNING 1",
+            row => 1, found);
         foreach (var row in moved) move.Add(row.To.Value, from.Value, (int)row.Kind, SqlValue.Key(row.Key), row.State);
         Send();
         if (found.Count != moved.Count)

@@ -8,11 +8,13 @@ namespace Analytics.Actors.Storage;
 internal static class ShardStateReader
 {
     private const string PositionColumns = "topic, partition, next_offset, last_timestamp_ms, last_checksum, incarnation";
-    private const string DedupColumns = "log_topic, log_partition, source, highest_offset, highest_index, highest_ordinal, applied_count, applied_hash";
+    private const string DedupColumns =
+        "log_topic, log_partition, source, highest_offset, highest_index, highest_ordinal, applied_count, applied_hash";
 
     /// <summary>
-    /// Reads a shard, including its checkpoint number, from one snapshot that the caller holds. If another owner has taken over and committed since
-    /// <paramref name="epoch"/> was raised, the snapshot is still consistent, and the first checkpoint under this epoch is fenced.
+    /// Reads a shard, including its checkpoint number, from one snapshot that the caller holds. If another owner has taken over and
+    /// committed since <paramref name="epoch"/> was raised, the snapshot is still consistent, and the first checkpoint under this epoch is
+    /// fenced.
     /// </summary>
     public static async ValueTask<RecoveredShard> ReadAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedGracefully)
     {
@@ -22,7 +24,8 @@ internal static class ShardStateReader
         var entities = session.Query(
             "SELECT kind, key, state FROM entity WHERE shard = $1 AND kind IN ($2, $3, $4) ORDER BY kind, key", Entity,
             shard.Value, (int)EntityKind.Batch, (int)EntityKind.Global, (int)EntityKind.HandlerCall);
-        var positions = session.Query($"SELECT {PositionColumns} FROM position WHERE shard = $1 ORDER BY topic, partition", Position, shard.Value);
+        var positions = session.Query(
+            $"SELECT {PositionColumns} FROM position WHERE shard = $1 ORDER BY topic, partition", Position, shard.Value);
         var dedupOffsets = session.Query(
             $"SELECT {DedupColumns} FROM mark WHERE shard = $1 ORDER BY log_topic, log_partition, source", ToDedupState, shard.Value);
         var outbox = OutboxRows.Query(session, shard);
@@ -49,7 +52,8 @@ internal static class ShardStateReader
         if (keys is null)
         {
             return await session.ReadAsync(
-                "SELECT kind, key, state FROM entity WHERE shard = $1 AND kind = $2 ORDER BY key", Entity, shard.Value, (int)kind).ConfigureAwait(false);
+                "SELECT kind, key, state FROM entity WHERE shard = $1 AND kind = $2 ORDER BY key", Entity, shard.Value, (int)kind)
+                .ConfigureAwait(false);
         }
 
         var found = new List<EntityState>(keys.Count);
@@ -82,7 +86,8 @@ internal static class ShardStateReader
         var conditions = string.Join(" OR ", suffixes.Select((_, index) => session.KeyEndsWith($"${index + 3}")));
         SqlValue[] values = [shard.Value, (int)kind, .. suffixes.Select(suffix => (SqlValue)Encoding.UTF8.GetBytes(suffix))];
         return await session.ReadAsync(
-            $"SELECT kind, key, state FROM entity WHERE shard = $1 AND kind = $2 AND ({conditions}) ORDER BY key", Entity, values).ConfigureAwait(false);
+            $"SELECT kind, key, state FROM entity WHERE shard = $1 AND kind = $2 AND ({conditions}) ORDER BY key", Entity, values)
+            .ConfigureAwait(false);
     }
 
     public static async ValueTask<ShardOwner> ReadOwnerAsync(StoreSession session, ShardId shard) => (await session.ReadAsync(
@@ -100,11 +105,13 @@ internal static class ShardStateReader
         session.Query($"SELECT {PositionColumns}, shard FROM position", row => new ShardPosition(row.Shard(6), Position(row)));
 
     public static List<ShardDedup> QueryDedupOffsets(StoreSession session) => session.Query(
-        $"SELECT {DedupColumns}, shard FROM mark ORDER BY shard, log_topic, log_partition, source", row => new ShardDedup(row.Shard(8), ToDedupState(row)));
+        $"SELECT {DedupColumns}, shard FROM mark ORDER BY shard, log_topic, log_partition, source",
+        row => new ShardDedup(row.Shard(8), ToDedupState(row)));
 
     private static EntityState Entity(ISqlRow row) => new((EntityKind)row.Integer(0), row.Key(1), row.Blob(2));
 
-    private static PartitionPosition Position(ISqlRow row) => new(Partition(row), row.Integer(2), row.Integer(3), (uint)row.Integer(4), (int)row.Integer(5));
+    private static PartitionPosition Position(ISqlRow row) =>
+        new(Partition(row), row.Integer(2), row.Integer(3), (uint)row.Integer(4), (int)row.Integer(5));
 
     private static DedupState ToDedupState(ISqlRow row) => new(
         Partition(row), row.Text(2), new EventOffset(row.Integer(3), (int)row.Integer(4), (int)row.Integer(5)),

@@ -40,14 +40,17 @@ internal readonly struct SqlValue
     /// <summary>The buffer that holds the value, or null. A database that binds values immediately can read it without a copy.</summary>
     public PooledBuffer? Buffer => reference as PooledBuffer;
 
-    /// <summary>Refers to the UTF-8 text in a buffer. The buffer must not be empty, and may be reused after the value has been added to a session.</summary>
+    /// <summary>
+    /// Refers to the UTF-8 text in a buffer. The buffer must not be empty, and may be reused after the value has been added to a session.
+    /// </summary>
     public static SqlValue TextIn(PooledBuffer buffer) => new(Kind.Text, buffer);
 
     /// <summary>Like <see cref="TextIn"/>, but for bytes. An empty buffer means null.</summary>
     public static SqlValue BytesIn(PooledBuffer buffer) => new(Kind.Bytes, buffer.Written.IsEmpty ? null : buffer);
 
     /// <summary>
-    /// Creates a text value that may contain U+0000. PostgreSQL's text type cannot store that character, so its column holds the UTF-8 bytes.
+    /// Creates a text value that may contain U+0000. PostgreSQL's text type cannot store that character, so its column holds the UTF-8
+    /// bytes.
     /// </summary>
     public static SqlValue Key(string text) => new(Kind.Key, text);
 

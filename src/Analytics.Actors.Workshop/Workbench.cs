@@ -8,5 +8,6 @@ namespace Analytics.Actors.Workshop;
 internal static class Workbench
 {
     public static WorkshopCommands Commands => new(
-        [new BenchCommand(BenchScenarios.All).Command(), BenchNodeCommand.Command(), ReplayCommand.Command(), DataSetCommand.Command()], DemoReplay.Read);
+        [new BenchCommand(BenchScenarios.All).Command(), BenchNodeCommand.Command(), ReplayCommand.Command(), DataSetCommand.Command()],
+        DemoReplay.Read);
 }

@@ -22,12 +22,12 @@ internal readonly record struct BatchKey(string Module, string BatchId)
 }
 
 /// <summary>
-/// The actor for one batch. It waits for one outcome from every expected station, or for its deadline, and then produces one upload. Outcomes that
-/// arrive before the manifest (the list of expected stations) are buffered. Completion counts stations, not messages. After the batch has finished,
-/// late outcomes are uploaded together as the next revision, which contains only them.
+/// The actor for one batch. It waits for one outcome from every expected station, or for its deadline, and then produces one upload.
+/// Outcomes that arrive before the manifest (the list of expected stations) are buffered. Completion counts stations, not messages. After
+/// the batch has finished, late outcomes are uploaded together as the next revision, which contains only them.
 /// </summary>
-/// <remarks>In an event-time window, each record announces its stations, and each announcement receives one outcome. A station still counts as one
-/// member. Its newest result takes precedence over an error, and an error over no result.</remarks>
+/// <remarks>In an event-time window, each record announces its stations, and each announcement receives one outcome. A station still counts
+/// as one member. Its newest result takes precedence over an error, and an error over no result.</remarks>
 internal sealed class Batch(PendingBatch opening, string module)
 {
     /// <summary>How long late outcomes are collected into one revision, in ms.</summary>
@@ -66,7 +66,9 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>The start of the event-time window, in ms; null for the batch of a single record.</summary>
     public long? WindowStartMs => opening.WindowStartMs;
 
-    /// <summary>True if the manifest has arrived and the batch waits for outcomes. The expected stations are known and the deadline is running.</summary>
+    /// <summary>
+    /// True if the manifest has arrived and the batch waits for outcomes. The expected stations are known and the deadline is running.
+    /// </summary>
     public bool IsOpen => HasManifest && !IsFinished;
 
     /// <summary>True if the batch has finished and is retained for late outcomes.</summary>
@@ -76,13 +78,17 @@ internal sealed class Batch(PendingBatch opening, string module)
     public IEnumerable<BatchMember> Expected => expected;
     public int ExpectedCount { get; private set; }
 
-    /// <summary>The number of expected stations that have reported. Before the manifest arrives, it counts all stations that have reported.</summary>
+    /// <summary>
+    /// The number of expected stations that have reported. Before the manifest arrives, it counts all stations that have reported.
+    /// </summary>
     public int ReportedCount => HasManifest ? ExpectedCount - waiting : members.Count;
     public long OpenedMs { get; private set; }
     public long DeadlineMs { get; private set; }
     public long EndedMs { get; private set; }
 
-    /// <summary>The time in ms until which the batch is retained even if no outcome is outstanding, because a window may receive late records.</summary>
+    /// <summary>
+    /// The time in ms until which the batch is retained even if no outcome is outstanding, because a window may receive late records.
+    /// </summary>
     public long RetainedUntilMs { get; private set; }
 
     /// <summary>The number of uploads written.</summary>
@@ -91,18 +97,22 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>An outcome that the next upload reports comes from a record that was read again after its position was set back.</summary>
     public bool IsReprocessed { get; private set; }
 
-    /// <summary>The timestamp of the batch's record in ms, or 0 if it is unknown. For a window, it is that of the newest record with an outcome.</summary>
+    /// <summary>
+    /// The timestamp of the batch's record in ms, or 0 if it is unknown. For a window, it is that of the newest record with an outcome.
+    /// </summary>
     public long RecordMs { get; private set; }
 
-    /// <summary>The highest pipeline version in which a call ran whose result or error the next upload reports; null if none is known.</summary>
+    /// <summary>
+    /// The highest pipeline version in which a call ran whose result or error the next upload reports; null if none is known.
+    /// </summary>
     public long? PipelineVersion { get; private set; }
 
     /// <summary>When the buffered late outcomes are uploaded, in ms; 0 if there are none.</summary>
     public long RevisionDueMs { get; private set; }
 
     /// <summary>
-    /// Returns true if a late outcome, or a late record of a window, may still arrive. An outstanding outcome has no time limit, because its call may
-    /// have to wait for an outage or a backlog to end.
+    /// Returns true if a late outcome, or a late record of a window, may still arrive. An outstanding outcome has no time limit, because
+    /// its call may have to wait for an outage or a backlog to end.
     /// </summary>
     public bool IsAwaited(long nowMs) => unsettled > 0 || (WindowStartMs is not null && RetainedUntilMs > nowMs);
 
@@ -208,8 +218,8 @@ internal sealed class Batch(PendingBatch opening, string module)
     }
 
     /// <summary>
-    /// Uploads the outcomes that no earlier upload has reported, if there are any. The first upload requires at least one result, so a batch with
-    /// only errors is not uploaded. If the module has a batch handler, the upload goes to the handler instead of the outbox.
+    /// Uploads the outcomes that no earlier upload has reported, if there are any. The first upload requires at least one result, so a
+    /// batch with only errors is not uploaded. If the module has a batch handler, the upload goes to the handler instead of the outbox.
     /// </summary>
     public int Upload(ModuleConfiguration configuration, ShardOutputs outputs, IBatchHandlers handlers, long nowMs)
     {
@@ -219,7 +229,8 @@ internal sealed class Batch(PendingBatch opening, string module)
         foreach (var member in expected)
         {
             if (member.IsUploaded) continue;
-            if (member is { Outcome: Outcome.Result, IsKept: false }) (returned ??= []).Add(KeyValuePair.Create(member.Station, member.Result.Memory));
+            if (member is { Outcome: Outcome.Result, IsKept: false })
+                (returned ??= []).Add(KeyValuePair.Create(member.Station, member.Result.Memory));
             if (member.Outcome == Outcome.Result) results.Add(KeyValuePair.Create(member.Station, member.Result.Memory));
             else if (member.Outcome == Outcome.Error) failed.Add(member.Station);
             else missing.Add(member.Station);
@@ -229,7 +240,8 @@ internal sealed class Batch(PendingBatch opening, string module)
         if (results.Count == 0 && (Revision == 0 || failed.Count == 0)) return 0;
         Revision++;
         var value = UploadWriter.Batch(
-            Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, NextProvenance(), nowMs, IsReprocessed);
+            Key.BatchId, Key.Module, configuration.UploadFormat, results, ExpectedCount, failed, missing, Revision, NextProvenance(), nowMs,
+            IsReprocessed);
         // The call of a handler has no origin, so its number takes the place of the upload's sequence.
         var sent = configuration.Handler is null
             ? outputs.Upload(configuration.OutputTopic, Key.BatchId, value, Key.BatchId, nowMs, traces)
@@ -243,7 +255,9 @@ internal sealed class Batch(PendingBatch opening, string module)
         return results.Count;
     }
 
-    /// <summary>Adds the rows for a checkpoint: the whole batch or, for a large batch, a delta row with the changes since the last call.</summary>
+    /// <summary>
+    /// Adds the rows for a checkpoint: the whole batch or, for a large batch, a delta row with the changes since the last call.
+    /// </summary>
     internal void Save(List<EntityState> rows, int wholeBytesMax, BatchStateWriter writer)
     {
         if (isReshaped || headBytes <= wholeBytesMax || tailBytes >= headBytes)
@@ -345,7 +359,8 @@ internal sealed class Batch(PendingBatch opening, string module)
             if (member.ForecastStartMs != startMs) (otherStarts ??= []).Add(KeyValuePair.Create(member.Station, member.ForecastStartMs));
         }
 
-        return new Provenance(version, PipelineVersion, RecordMs) { OtherVersions = others, ForecastStartMs = startMs, OtherForecastStarts = otherStarts };
+        return new Provenance(
+            version, PipelineVersion, RecordMs) { OtherVersions = others, ForecastStartMs = startMs, OtherForecastStarts = otherStarts };
     }
 
     private void DeleteTail(List<EntityState> rows)
@@ -402,7 +417,8 @@ internal sealed class Batch(PendingBatch opening, string module)
         if (member.Outcome == Outcome.Result || (member.Outcome == Outcome.Error && Revision > 0)) RevisionDueMs = nowMs + RevisionGatherMs;
     }
 
-    // In the batch of a single record, a station reports once and can be removed. In a window it may report again, so only its result is dropped.
+    // In the batch of a single record, a station reports once and can be removed. In a window it may report again, so only its result is
+    // dropped.
     private void DropUploaded()
     {
         isReshaped = true;
@@ -440,7 +456,9 @@ internal sealed class BatchMember(string station)
     /// <summary>The version of the module that computed <see cref="Result"/>; empty if it is unknown.</summary>
     public string Version { get; internal set; } = "";
 
-    /// <summary>The start of the first period of the forecast in <see cref="Result"/>, in Unix milliseconds; null if there is none.</summary>
+    /// <summary>
+    /// The start of the first period of the forecast in <see cref="Result"/>, in Unix milliseconds; null if there is none.
+    /// </summary>
     public long? ForecastStartMs { get; internal set; }
 
     /// <summary>True if the member holds a result that no upload has reported.</summary>

@@ -11,7 +11,8 @@ namespace Analytics.Actors.Core.Batches;
 /// </summary>
 internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs, BatchRegister batches)
 {
-    // Every outcome overwrites all fields of this message. A local batch copies the fields, and any receiver that keeps the message gets a clone.
+    // Every outcome overwrites all fields of this message. A local batch copies the fields, and any receiver that keeps the message gets a
+    // clone.
     private readonly BatchOutcome message = new() { Kept = true };
 
     /// <summary>The version of the pipeline in which this shard's calls run. A shard is taken over again for each new version.</summary>
@@ -23,11 +24,13 @@ internal sealed class OutcomeRouter(ShardSettings settings, ShardOutputs outputs
         batches.Open(module, pending, station, isKnown, nowMs);
 
     /// <summary>Returns true if no record can carry the result.</summary>
-    public bool IsTooLarge(ReadOnlyMemory<byte> result) => result.Length > settings.EnvelopeBytesMax && result.Length > settings.RecordBytesMax - 4096;
+    public bool IsTooLarge(ReadOnlyMemory<byte> result) =>
+        result.Length > settings.EnvelopeBytesMax && result.Length > settings.RecordBytesMax - 4096;
 
     /// <summary>Delivers one outcome to its batch. A result that is too large to send becomes an error.</summary>
     public void Route(
-        string station, string module, in PendingBatch pending, Outcome outcome, ReadOnlyMemory<byte> result, string reason, int attempt, long nowMs,
+        string station, string module, in PendingBatch pending, Outcome outcome, ReadOnlyMemory<byte> result, string reason,
+        int attempt, long nowMs,
         CompletedCall? call = null, string? version = null, long? forecastStartMs = null)
     {
         if (IsTooLarge(result))

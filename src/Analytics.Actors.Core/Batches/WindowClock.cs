@@ -3,8 +3,8 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Core.Batches;
 
 /// <summary>
-/// The event-time watermark and the open windows of one module and topic, across all partitions of the topic. A window closes when the watermark
-/// passes its end plus the module's allowed lateness.
+/// The event-time watermark and the open windows of one module and topic, across all partitions of the topic. A window closes when the
+/// watermark passes its end plus the module's allowed lateness.
 /// </summary>
 internal sealed class WindowClock(string module, string topic)
 {
@@ -14,12 +14,14 @@ internal sealed class WindowClock(string module, string topic)
     /// <summary>The highest event time seen, in Unix milliseconds.</summary>
     public long HighestMs { get; set; }
 
-    /// <summary>The time before which window starts have expired. An expired window never reopens, because it would be uploaded twice.</summary>
+    /// <summary>
+    /// The time before which window starts have expired. An expired window never reopens, because it would be uploaded twice.
+    /// </summary>
     public long ForgottenMs { get; set; }
 
     /// <summary>
-    /// Limits event time to the wall clock. Otherwise one producer with a fast clock would close the windows of all other producers and expire future
-    /// windows.
+    /// Limits event time to the wall clock. Otherwise one producer with a fast clock would close the windows of all other producers and
+    /// expire future windows.
     /// </summary>
     public void Bound(long nowMs)
     {

@@ -5,8 +5,10 @@ namespace Analytics.Actors.Core.Charging;
 /// <summary>The causes of warnings about an OCPP charger. The numbers are persisted, and the names are public in kebab case.</summary>
 internal enum ChargerWarningKind
 {
-    CounterGlitch, CounterReset, CounterJump, MixedCounters, StartRegister, PowerMismatch, PowerGap, UncountedGrowth, InvalidReading, UnusedReading,
-    MissingStart, MissingStop, UnmatchedStop, ForeignId, OverlappingTransactions, OverlappingIntervals, UnknownEnergy, LateCorrection, WrongClock, ClockLag,
+    CounterGlitch, CounterReset, CounterJump, MixedCounters, StartRegister, PowerMismatch, PowerGap, UncountedGrowth, InvalidReading,
+        UnusedReading,
+    MissingStart, MissingStop, UnmatchedStop, ForeignId, OverlappingTransactions, OverlappingIntervals, UnknownEnergy, LateCorrection,
+        WrongClock, ClockLag,
     AmbiguousGun,
 }
 
@@ -16,7 +18,8 @@ internal enum ChargerWarningKind
 /// <param name="Kwh">The energy that the warning concerns, or NaN if it concerns none or the amount is unknown.</param>
 internal sealed record ChargerWarning(ChargerWarningKind Kind, string Gun, long TimeMs, string Text, double Kwh = double.NaN)
 {
-    private static readonly string[] Names = Array.ConvertAll(Enum.GetNames<ChargerWarningKind>(), JsonNamingPolicy.KebabCaseLower.ConvertName);
+    private static readonly string[] Names = Array.ConvertAll(
+        Enum.GetNames<ChargerWarningKind>(), JsonNamingPolicy.KebabCaseLower.ConvertName);
 
     public string Name => Names[(int)Kind];
 

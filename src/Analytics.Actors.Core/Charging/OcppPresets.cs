@@ -4,7 +4,9 @@ using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Core.Charging;
 
-/// <summary>Reads the key <c>ocpp</c>. Each view supplies the defaults of a declaration, with the input fields of its default topic if it has one.</summary>
+/// <summary>
+/// Reads the key <c>ocpp</c>. Each view supplies the defaults of a declaration, with the input fields of its default topic if it has one.
+/// </summary>
 internal static class OcppPresets
 {
     public const string ChargerField = "charger";
@@ -40,13 +42,16 @@ internal static class OcppPresets
             ("availability", OcppView.Availability), ("attempts", OcppView.Attempts));
         section.Forbid("offlineAfter", view != OcppView.Availability, "applies only to \"ocpp\": \"availability\"");
         section.Forbid("idTag", view != OcppView.Sessions, "applies only to \"ocpp\": \"sessions\"");
-        foreach (var key in (string[])["maxPower", "export"]) section.Forbid(key, view != OcppView.Power, "applies only to \"ocpp\": \"power\"");
+        foreach (var key in (string[])["maxPower", "export"])
+            section.Forbid(key, view != OcppView.Power, "applies only to \"ocpp\": \"power\"");
         if (view is not { } known) return null;
 
         foreach (var key in (string[])["envelope", "scope", "id"]) section.Forbid(key, true, "does not apply to an OCPP view");
-        foreach (var key in (string[])["shape", "time"]) section.Forbid(key, known == OcppView.Power, "is defined by the OCPP view \"power\"");
+        foreach (var key in (string[])["shape", "time"])
+            section.Forbid(key, known == OcppView.Power, "is defined by the OCPP view \"power\"");
         foreach (var key in (string[])["shape", "time", "mode", "fields", "absent", "pad", "fill", "orderBy", "ttl"])
-            section.Forbid(key, known is OcppView.Availability or OcppView.Attempts, "does not apply to the OCPP views \"availability\" and \"attempts\"");
+            section.Forbid(key, known is OcppView.Availability or OcppView.Attempts,
+                "does not apply to the OCPP views \"availability\" and \"attempts\"");
         section.Forbid("window", known == OcppView.Availability, "does not apply to the OCPP view \"availability\", which keeps 400 days");
         section.AddDefaults(Defaults[known]);
         return known;
@@ -65,7 +70,8 @@ internal static class OcppPresets
             },
         };
         if (topic is not { Ocpp: OcppView.Power, Grid: { } grid }) return topic;
-        if (grid.KeyedSeries is not [var energy, var power, var interval, var export] || grid.KeyedSeries.Any(series => series.Sampling is null)) return topic;
+        if (grid.KeyedSeries is not [var energy, var power, var interval, var export]
+            || grid.KeyedSeries.Any(series => series.Sampling is null)) return topic;
 
         // A period takes its mean from the register, else from interval energy, else from power samples.
         energy = energy with { Numbers = new NumberRules(null, section.Find("maxPower")?.Number(1, 1_000_000) ?? DefaultMaxPowerKw, [], 1) };

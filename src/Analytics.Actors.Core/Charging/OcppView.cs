@@ -20,7 +20,9 @@ internal sealed record DeclaredView(OcppView Kind) : ProtocolView
     /// <summary>For the view <c>sessions</c>, whether items contain the <c>idTag</c>, which is personal data.</summary>
     public bool IncludesIdTag { get; init; }
 
-    /// <summary>For the view <c>availability</c>, the silence after which a charger is offline. If null, it follows the heartbeats.</summary>
+    /// <summary>
+    /// For the view <c>availability</c>, the silence after which a charger is offline. If null, it follows the heartbeats.
+    /// </summary>
     public long? OfflineAfterMs { get; init; }
 
     public override string Name => Kind.ToString();
@@ -51,7 +53,8 @@ internal sealed record DeclaredView(OcppView Kind) : ProtocolView
 
     public override (byte[] Key, long TimeMs) LocateState(ReadOnlySpan<byte> item) => (
         Gun.First(item).Of(item).ToArray(),
-        Kind == OcppView.Status && Time.First(item) is { HasValue: true } time && EventTime.TryRead(time.Of(item), out var own) ? own.Ms : 0);
+        Kind == OcppView.Status && Time.First(item) is { HasValue: true } time && EventTime.TryRead(time.Of(item), out var own)
+            ? own.Ms : 0);
 
     // At the old station, the charger's guns become unavailable, its errors are cleared, and its availability and attempts are removed.
     public override ReadOnlySpan<byte> ClearState(ReadOnlySpan<byte> item)

@@ -4,15 +4,16 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Checkpoints;
 
 /// <summary>
-/// Sends outbox entries to other shards with at-least-once delivery. Each channel is sent in order, and entries are resent until the receiver has
-/// committed their effects. The transport may lose, delay, duplicate or reorder messages.
+/// Sends outbox entries to other shards with at-least-once delivery. Each channel is sent in order, and entries are resent until the
+/// receiver has committed their effects. The transport may lose, delay, duplicate or reorder messages.
 /// </summary>
 internal sealed class MessageSender
 {
     // Limit of in-flight bytes per channel. A single larger entry is sent alone.
     private const int InFlightBytesMax = 64 * 1024;
 
-    // Resends can start early because the receiver is normally close. A receiver that is being taken over requests a resend when it is ready.
+    // Resends can start early because the receiver is normally close. A receiver that is being taken over requests a resend when it is
+    // ready.
     private const long ResendFirstMs = 500, ResendMaxMs = 2_000;
 
     private readonly SortedDictionary<TopicPartition, OutboundChannel> channels = [];
@@ -24,7 +25,8 @@ internal sealed class MessageSender
     /// <summary>Appends a committed entry to its channel.</summary>
     public void Add(OutboxEntry entry)
     {
-        if (!channels.TryGetValue(entry.Destination, out var channel)) channels.Add(entry.Destination, channel = new OutboundChannel(entry.Destination));
+        if (!channels.TryGetValue(entry.Destination, out var channel))
+            channels.Add(entry.Destination, channel = new OutboundChannel(entry.Destination));
         channel.Waiting.Add(entry);
         Touch(channel);
     }

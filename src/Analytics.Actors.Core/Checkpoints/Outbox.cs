@@ -1,12 +1,12 @@
 namespace Analytics.Actors.Core.Checkpoints;
 
 /// <summary>
-/// A shard's transactional outbox, for Kafka topics and for other shards. An entry gets its destination and sequence number when it is added. It may
-/// be sent only after its checkpoint has committed, and it is removed when it is acknowledged. <see cref="OutputSender"/> and
+/// A shard's transactional outbox, for Kafka topics and for other shards. An entry gets its destination and sequence number when it is
+/// added. It may be sent only after its checkpoint has committed, and it is removed when it is acknowledged. <see cref="OutputSender"/> and
 /// <see cref="MessageSender"/> do the sending.
 /// </summary>
-/// <remarks>Sequence numbers are contiguous for each topic partition. Entries for other shards share one counter, because they have too many
-/// destinations to keep a counter for each.</remarks>
+/// <remarks>Sequence numbers are contiguous for each topic partition. Entries for other shards share one counter, because they have too
+/// many destinations to keep a counter for each.</remarks>
 internal sealed class Outbox
 {
     private readonly Dictionary<TopicPartition, OutboxChannel> channels = [];
@@ -44,7 +44,9 @@ internal sealed class Outbox
     /// <summary>The sequence number of the last entry for another shard.</summary>
     public long LastMessageSequence { get; private set; }
 
-    /// <summary>Backpressure limit: the shard stops reading a source partition when its pending messages to other shards exceed this size.</summary>
+    /// <summary>
+    /// Backpressure limit: the shard stops reading a source partition when its pending messages to other shards exceed this size.
+    /// </summary>
     public long BytesOfSourceMax
     {
         get;
@@ -58,11 +60,14 @@ internal sealed class Outbox
     /// <summary>Changes whenever backpressure on a source partition starts or ends.</summary>
     public int BackpressureVersion { get; private set; }
 
-    /// <summary>True if messages that belong to no source partition are pending. They must be delivered before the shard reads any source.</summary>
+    /// <summary>
+    /// True if messages that belong to no source partition are pending. They must be delivered before the shard reads any source.
+    /// </summary>
     public bool HasPriorityMessages => waitingOf.ContainsKey(default);
 
     /// <summary>Returns true if the pending messages that a source partition caused exceed their limit.</summary>
-    public bool IsFull(TopicPartition source) => waitingOf.Count > 0 && waitingOf.TryGetValue(source, out var bytes) && bytes > BytesOfSourceMax;
+    public bool IsFull(TopicPartition source) =>
+        waitingOf.Count > 0 && waitingOf.TryGetValue(source, out var bytes) && bytes > BytesOfSourceMax;
 
     /// <summary>True if entries wait for a checkpoint, because they are new or because they follow a rejected entry.</summary>
     public bool IsWaiting => added.Count > 0 || held.Count > 0;
@@ -77,7 +82,8 @@ internal sealed class Outbox
     public int PartitionCount => partitions.Count;
 
     /// <summary>Returns one element of <see cref="NextSequences"/>.</summary>
-    public KeyValuePair<TopicPartition, long> NextSequenceAt(int index) => new(partitions[index].Destination, partitions[index].Channel.NextSequence);
+    public KeyValuePair<TopicPartition, long> NextSequenceAt(int index) =>
+        new(partitions[index].Destination, partitions[index].Channel.NextSequence);
 
     public void Restore(TopicPartition destination, long nextSequence) => ChannelOf(destination).NextSequence = nextSequence;
 
@@ -112,13 +118,16 @@ internal sealed class Outbox
         if (removed.Count == 0) return [];
         var taken = new OutboxAcknowledgement[removed.Count];
         var count = 0;
-        foreach (var destination in removed) taken[count++] = new OutboxAcknowledgement(destination, channels[destination].AcknowledgedUpTo);
+        foreach (var destination in removed)
+            taken[count++] = new OutboxAcknowledgement(destination, channels[destination].AcknowledgedUpTo);
         Array.Sort(taken, static (left, right) => left.Destination.CompareTo(right.Destination));
         removed.Clear();
         return taken;
     }
 
-    /// <summary>Returns the destinations that rejected an entry since the last call. The checkpoint being taken removes those entries.</summary>
+    /// <summary>
+    /// Returns the destinations that rejected an entry since the last call. The checkpoint being taken removes those entries.
+    /// </summary>
     public IReadOnlyList<TopicPartition> TakeHeld()
     {
         if (held.Count == 0) return [];
@@ -130,23 +139,29 @@ internal sealed class Outbox
     /// <summary>Makes the entries of a committed checkpoint sendable, and releases the destinations that waited for it.</summary>
     public void Committed(IReadOnlyList<OutboxEntry> entries, IReadOnlyList<TopicPartition> waited)
     {
-        for (var index = 0; index < entries.Count; index++) (MessageChannel.Is(entries[index].Destination) ? sendableMessages : sendable).Add(entries[index]);
+        for (var index = 0; index < entries.Count; index++)
+            (MessageChannel.Is(entries[index].Destination) ? sendableMessages : sendable).Add(entries[index]);
         released.AddRange(waited);
     }
 
-    /// <summary>Handles a rejected checkpoint. Its entries are never sent, and any later checkpoint records only acknowledgements.</summary>
+    /// <summary>
+    /// Handles a rejected checkpoint. Its entries are never sent, and any later checkpoint records only acknowledgements.
+    /// </summary>
     public void NotCommitted(IReadOnlyList<OutboxEntry> entries, IReadOnlyList<TopicPartition> waited)
     {
         notCommitted += entries.Count(entry => !MessageChannel.Is(entry.Destination));
         held.AddRange(waited);
     }
 
-    /// <summary>Returns all acknowledgements so far. A rejected entry is excluded, because its dead letter has not been committed.</summary>
+    /// <summary>
+    /// Returns all acknowledgements so far. A rejected entry is excluded, because its dead letter has not been committed.
+    /// </summary>
     public IReadOnlyList<OutboxAcknowledgement> AllAcknowledged() =>
     [
         .. channels.OrderBy(channel => channel.Key)
             .Select(channel =>
-                new OutboxAcknowledgement(channel.Key, held.Contains(channel.Key) ? channel.Value.AcknowledgedUpTo - 1 : channel.Value.AcknowledgedUpTo))
+                new OutboxAcknowledgement(
+                    channel.Key, held.Contains(channel.Key) ? channel.Value.AcknowledgedUpTo - 1 : channel.Value.AcknowledgedUpTo))
             .Where(acknowledged => acknowledged.UpToSequence >= 0),
     ];
 
@@ -194,7 +209,8 @@ internal sealed class Outbox
     public OutboxEntry? Refused(TopicPartition destination, long sequence)
     {
         Acknowledged(destination, sequence - 1);
-        if (!channels.TryGetValue(destination, out var channel) || !channel.Entries.TryPeek(out var entry) || entry.Sequence != sequence) return null;
+        if (!channels.TryGetValue(destination, out var channel) || !channel.Entries.TryPeek(out var entry) || entry.Sequence != sequence)
+            return null;
         Acknowledged(destination, sequence);
         held.Add(destination);
         return entry.Entry;
@@ -248,7 +264,8 @@ internal sealed class Outbox
         public readonly bool IsMessage = MessageChannel.Is(destination);
 
         /// <summary>The source partition that the messages originate from.</summary>
-        public readonly TopicPartition Source = MessageChannel.Is(destination) ? MessageChannel.SourceOf(destination.Topic) ?? default : default;
+        public readonly TopicPartition Source = MessageChannel.Is(destination)
+            ? MessageChannel.SourceOf(destination.Topic) ?? default : default;
 
         /// <summary>Sequence and size are stored inline, because an entry has left the CPU cache by the time it is acknowledged.</summary>
         public readonly Queue<(OutboxEntry Entry, long Sequence, int Bytes)> Entries = new();

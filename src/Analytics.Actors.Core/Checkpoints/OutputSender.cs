@@ -1,11 +1,13 @@
 namespace Analytics.Actors.Core.Checkpoints;
 
-/// <summary>How an outbox entry is produced: pipelined behind other in-flight entries, or alone after all earlier entries were acknowledged.</summary>
+/// <summary>
+/// How an outbox entry is produced: pipelined behind other in-flight entries, or alone after all earlier entries were acknowledged.
+/// </summary>
 internal enum SendMode
 {
     /// <summary>
-    /// Through the shared pipelined producer. It delivers to each partition in order and without gaps, and it fails permanently at the first
-    /// undelivered message.
+    /// Through the shared pipelined producer. It delivers to each partition in order and without gaps, and it fails permanently at the
+    /// first undelivered message.
     /// </summary>
     Pipelined,
 
@@ -35,21 +37,22 @@ internal enum SendVerdict
     Delivered,
 
     /// <summary>
-    /// The broker rejected the entry when it was sent alone. It becomes a dead letter, and later entries wait for the checkpoint that records this.
+    /// The broker rejected the entry when it was sent alone. It becomes a dead letter, and later entries wait for the checkpoint that
+    /// records this.
     /// </summary>
     Undeliverable,
 }
 
 /// <summary>
-/// Decides which outbox entries of a node's shards are produced to Kafka next, and how. Entries are pipelined in sequence order, and none can arrive
-/// after a missing one. An entry sent in an earlier epoch may still arrive; its sequence number identifies it as a duplicate.
+/// Decides which outbox entries of a node's shards are produced to Kafka next, and how. Entries are pipelined in sequence order, and none
+/// can arrive after a missing one. An entry sent in an earlier epoch may still arrive; its sequence number identifies it as a duplicate.
 /// </summary>
-/// <remarks>Invariants: A producer's first entry to a partition must be acknowledged before more follow, because a broker accepts any sequence number
-/// from an unknown producer. The same applies after a long idle time, when the broker may have expired the producer's state. After a producer fails,
-/// each shard resumes at its first unacknowledged entry. Rejected entries are retried one at a time to find the faulty one. This class is not
-/// thread-safe; the host synchronizes access.</remarks>
-/// <param name="forgottenAfterMs">How long a broker is guaranteed to keep an idle producer's state. The default of one hour is a fraction of Kafka's
-/// own limit.</param>
+/// <remarks>Invariants: A producer's first entry to a partition must be acknowledged before more follow, because a broker accepts any
+/// sequence number from an unknown producer. The same applies after a long idle time, when the broker may have expired the producer's
+/// state. After a producer fails, each shard resumes at its first unacknowledged entry. Rejected entries are retried one at a time to find
+/// the faulty one. This class is not thread-safe; the host synchronizes access.</remarks>
+/// <param name="forgottenAfterMs">How long a broker is guaranteed to keep an idle producer's state. The default of one hour is a fraction
+/// of Kafka's own limit.</param>
 internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
 {
     private readonly Dictionary<(ShardId Shard, Epoch Epoch), Dictionary<TopicPartition, SendChannel>> shards = [];
@@ -64,7 +67,8 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     public int Producer { get; private set; }
 
     /// <summary>
-    /// Queues a shard's committed entries, which are in order per destination. Adds those that can be sent immediately to <paramref name="sends"/>.
+    /// Queues a shard's committed entries, which are in order per destination. Adds those that can be sent immediately to
+    /// <paramref name="sends"/>.
     /// </summary>
     /// <param name="nowMs">The time of a monotonic clock.</param>
     public void Enqueue(ShardId shard, Epoch epoch, IReadOnlyList<OutboxEntry> entries, long nowMs, List<OutputSend> sends)
@@ -75,7 +79,8 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
             if (!channels.TryGetValue(entry.Destination, out var channel))
             {
                 if (!destinations.TryGetValue(entry.Destination, out var destination))
-                    destinations.Add(entry.Destination, destination = new Destination { IsMissing = missing.Contains(entry.Destination.Topic) });
+                    destinations.Add(
+                        entry.Destination, destination = new Destination { IsMissing = missing.Contains(entry.Destination.Topic) });
                 channels.Add(entry.Destination, channel = new SendChannel(shard, epoch, destination));
             }
 
@@ -85,8 +90,8 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     }
 
     /// <summary>
-    /// Handles the completion of a send. Call it exactly once per send. Delay the call for an interrupted send that went alone, because the entry is
-    /// retried immediately.
+    /// Handles the completion of a send. Call it exactly once per send. Delay the call for an interrupted send that went alone, because the
+    /// entry is retried immediately.
     /// </summary>
     public SendVerdict Complete(OutputSend send, SendStatus status, long nowMs, List<OutputSend> sends)
     {
@@ -117,8 +122,9 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     }
 
     /// <summary>
-    /// Returns true if a partition with in-flight entries has been silent for so long that its broker may have expired the producer's state. The
-    /// producer must then be closed, or later entries could arrive without the earlier ones. Call this several times per expiry period.
+    /// Returns true if a partition with in-flight entries has been silent for so long that its broker may have expired the producer's
+    /// state. The producer must then be closed, or later entries could arrive without the earlier ones. Call this several times per expiry
+    /// period.
     /// </summary>
     public bool HasStalled(long nowMs)
     {
@@ -150,8 +156,8 @@ internal sealed class OutputSender(long forgottenAfterMs = 3_600_000)
     public void TryPipelining() => IsAloneOnly = false;
 
     /// <summary>
-    /// Sets the complete set of topics that do not exist. Their entries wait, because sending them would repeatedly fail the producer that all other
-    /// topics share.
+    /// Sets the complete set of topics that do not exist. Their entries wait, because sending them would repeatedly fail the producer that
+    /// all other topics share.
     /// </summary>
     public void SetMissingTopics(IReadOnlySet<string> topics, long nowMs, List<OutputSend> sends)
     {

@@ -5,8 +5,8 @@ using System.Text.Unicode;
 namespace Analytics.Actors.Core.Configuration;
 
 /// <summary>
-/// Parses a configuration file as JSON. Comments and trailing commas are allowed, and the syntax is otherwise strict. All strings are validated, so
-/// reading the returned document does not throw.
+/// Parses a configuration file as JSON. Comments and trailing commas are allowed, and the syntax is otherwise strict. All strings are
+/// validated, so reading the returned document does not throw.
 /// </summary>
 internal static class ConfigurationText
 {
@@ -35,7 +35,8 @@ internal static class ConfigurationText
             var text = Encoding.UTF8.GetString(utf8.Span);
             var (line, column) = Place(exception, text);
             var shown = problems.Mask is null ? LineOf(text, line).Trim().ToString() : "";
-            problems.Add($"line {line}, column {column}", shown, $"must be valid JSON (// comments are allowed): {Reason(exception, text)}");
+            problems.Add(
+                $"line {line}, column {column}", shown, $"must be valid JSON (// comments are allowed): {Reason(exception, text)}");
             return null;
         }
     }

@@ -25,13 +25,16 @@ internal static class NearestName
         return nearest;
     }
 
-    /// <summary>Normalizes a name so that look-alike names are equal: maps O to 0 and l or I to 1, and ignores letter case and separators.</summary>
+    /// <summary>
+    /// Normalizes a name so that look-alike names are equal: maps O to 0 and l or I to 1, and ignores letter case and separators.
+    /// </summary>
     public static string Skeleton(string name) => string.Create(name.Count(char.IsLetterOrDigit), name, static (look, name) =>
     {
         var place = 0;
         foreach (var character in name)
         {
-            if (char.IsLetterOrDigit(character)) look[place++] = char.ToLowerInvariant(character) switch { 'o' => '0', 'l' or 'i' => '1', var other => other };
+            if (char.IsLetterOrDigit(character))
+                look[place++] = char.ToLowerInvariant(character) switch { 'o' => '0', 'l' or 'i' => '1', var other => other };
         }
     });
 

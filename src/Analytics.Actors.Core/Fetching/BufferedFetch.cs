@@ -3,7 +3,9 @@ using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Core.Fetching;
 
-/// <summary>One sequential fetch of a partition. It buffers the runs that readers under backpressure need, and pauses when the buffer is full.</summary>
+/// <summary>
+/// One sequential fetch of a partition. It buffers the runs that readers under backpressure need, and pauses when the buffer is full.
+/// </summary>
 /// <remarks>Invariant: the buffered runs are consecutive and end at <see cref="Next"/>.</remarks>
 internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, List<FetchReader> readers, FetchLimits limits)
 {

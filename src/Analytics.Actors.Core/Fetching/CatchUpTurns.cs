@@ -1,8 +1,9 @@
 namespace Analytics.Actors.Core.Fetching;
 
 /// <summary>
-/// Positions the catch-up fetch of a partition. Lagging readers form groups that are worth one fetch (<see cref="FetchLimits.AreGrouped"/>). The fetch
-/// starts at a group's lowest position, and the others join when it reaches theirs. Several groups take turns.
+/// Positions the catch-up fetch of a partition. Lagging readers form groups that are worth one fetch
+/// (<see cref="FetchLimits.AreGrouped"/>). The fetch starts at a group's lowest position, and the others join when it reaches theirs.
+/// Several groups take turns.
 /// </summary>
 internal sealed class CatchUpTurns(BufferedFetch fetch, List<FetchReader> readers, FetchLimits limits)
 {
@@ -50,12 +51,14 @@ internal sealed class CatchUpTurns(BufferedFetch fetch, List<FetchReader> reader
     // Groups take turns from the highest position down, and slow readers come last.
     private void BeginTurn(long frontStart, long nowMs)
     {
-        waiting.Sort(static (left, right) => left.IsSlow != right.IsSlow ? left.IsSlow.CompareTo(right.IsSlow) : right.Position.CompareTo(left.Position));
+        waiting.Sort(static (left, right) =>
+            left.IsSlow != right.IsSlow ? left.IsSlow.CompareTo(right.IsSlow) : right.Position.CompareTo(left.Position));
         (bool IsSlow, long Position)? first = null, following = null;
         for (var index = 0; index < waiting.Count && following is null; index++)
         {
             var (isSlow, highest) = waiting[index];
-            while (index + 1 < waiting.Count && waiting[index + 1].IsSlow == isSlow && limits.AreGrouped(waiting[index + 1].Position, highest, frontStart))
+            while (index + 1 < waiting.Count && waiting[index + 1].IsSlow == isSlow
+                && limits.AreGrouped(waiting[index + 1].Position, highest, frontStart))
                 index++;
             first ??= waiting[index];
             if (fetch.IsStarted && (isSlow == isSlowTurn ? highest < fetch.Start : isSlow)) following = waiting[index];

@@ -1,8 +1,8 @@
 namespace Analytics.Actors.Core.Fetching;
 
 /// <summary>
-/// Decides when a fetch stops waiting for the readers that keep its buffer full. Time in which the fetch waits adds to the delay, and other time
-/// reduces it. A reader therefore cannot avoid the limit by taking one run now and then.
+/// Decides when a fetch stops waiting for the readers that keep its buffer full. Time in which the fetch waits adds to the delay, and other
+/// time reduces it. A reader therefore cannot avoid the limit by taking one run now and then.
 /// </summary>
 internal sealed class FetchDelay(FetchLimits limits)
 {
@@ -16,7 +16,9 @@ internal sealed class FetchDelay(FetchLimits limits)
     /// <summary>When the delay reaches the limit, in ms. Null if the fetch is not waiting.</summary>
     public long? DueMs => isWaiting ? seenMs + limits.WaitMs - delayMs : null;
 
-    /// <summary>Accounts for the time since the last call. Returns true if the fetch is waiting and the delay has reached the limit.</summary>
+    /// <summary>
+    /// Accounts for the time since the last call. Returns true if the fetch is waiting and the delay has reached the limit.
+    /// </summary>
     public bool Update(bool waits, long nowMs)
     {
         var elapsedMs = Math.Max(0, nowMs - seenMs);
@@ -27,8 +29,8 @@ internal sealed class FetchDelay(FetchLimits limits)
     }
 
     /// <summary>
-    /// Extends the wait if the readers are working off a backlog, because a second fetch would take the processor from them. Returns false if there
-    /// is no backlog, if it grows, or if a reader is too slow.
+    /// Extends the wait if the readers are working off a backlog, because a second fetch would take the processor from them. Returns false
+    /// if there is no backlog, if it grows, or if a reader is too slow.
     /// </summary>
     /// <param name="untilMs">See <see cref="ReaderPace.PatienceEndMs"/>.</param>
     public bool TryExtend(long untilMs, long lag, long nowMs)

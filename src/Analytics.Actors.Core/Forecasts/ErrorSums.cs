@@ -4,9 +4,11 @@ namespace Analytics.Actors.Core.Forecasts;
 /// <param name="Count">The number of scored values.</param>
 /// <param name="Error">The sum of forecast minus actual value.</param>
 /// <param name="Mean">The errors of the expected values that accompany the forecast values.</param>
-internal readonly record struct ErrorSums(long Count, double AbsoluteError, double Error, double AbsoluteActual, MeanErrorSums Mean = default)
+internal readonly record struct ErrorSums(
+    long Count, double AbsoluteError, double Error, double AbsoluteActual, MeanErrorSums Mean = default)
 {
-    // An absurd value such as 1e308 counts as this value. It still ruins the score, but no sum overflows to infinity, which JSON cannot represent.
+    // An absurd value such as 1e308 counts as this value. It still ruins the score, but no sum overflows to infinity, which JSON cannot
+    // represent.
     private const double ValueMax = 1e100;
 
     /// <summary>The mean absolute error, or null without values.</summary>
@@ -15,7 +17,9 @@ internal readonly record struct ErrorSums(long Count, double AbsoluteError, doub
     /// <summary>The weighted absolute percentage error as a fraction, or null if all actual values are 0.</summary>
     public double? Wape => AbsoluteActual == 0 ? null : Math.Min(AbsoluteError / AbsoluteActual, double.MaxValue);
 
-    /// <summary>The mean of forecast minus actual value, or null without values. A positive bias means that the forecasts are too high.</summary>
+    /// <summary>
+    /// The mean of forecast minus actual value, or null without values. A positive bias means that the forecasts are too high.
+    /// </summary>
     public double? Bias => Count == 0 ? null : Error / Count;
 
     /// <summary>The total error as a fraction of the absolute actual values, or null if all actual values are 0.</summary>
@@ -35,15 +39,19 @@ internal readonly record struct ErrorSums(long Count, double AbsoluteError, doub
         var error = Limit(forecast) - Limit(actual);
         var meanError = Limit(mean ?? forecast) - Limit(actual);
         return new ErrorSums(
-            1, Math.Abs(error), error, Math.Abs(Limit(actual)), double.IsNaN(meanError) ? default : new MeanErrorSums(1, meanError * meanError, meanError));
+            1, Math.Abs(error), error, Math.Abs(Limit(actual)),
+            double.IsNaN(meanError) ? default : new MeanErrorSums(1, meanError * meanError, meanError));
     }
 
     public static ErrorSums operator +(ErrorSums left, ErrorSums right) => new(
-        left.Count + right.Count, left.AbsoluteError + right.AbsoluteError, left.Error + right.Error, left.AbsoluteActual + right.AbsoluteActual,
+        left.Count + right.Count, left.AbsoluteError + right.AbsoluteError, left.Error + right.Error,
+        left.AbsoluteActual + right.AbsoluteActual,
         left.Mean + right.Mean);
 }
 
-/// <summary>The sums for the errors of expected values. They have their own count, because a result or an older checkpoint can lack them.</summary>
+/// <summary>
+/// The sums for the errors of expected values. They have their own count, because a result or an older checkpoint can lack them.
+/// </summary>
 internal readonly record struct MeanErrorSums(long Count, double SquaredError, double Error)
 {
     /// <summary>The root of the mean squared error, or null without values.</summary>

@@ -7,14 +7,17 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Forecasts;
 
 /// <summary>
-/// Holds the forecasts of one module for one station until the values that they predict are final, and scores them. Periods are identified by their
-/// number on the grid's axis. A forecast's origin is the newest period of its input.
+/// Holds the forecasts of one module for one station until the values that they predict are final, and scores them. Periods are identified
+/// by their number on the grid's axis. A forecast's origin is the newest period of its input.
 /// </summary>
-/// <remarks>Invariants: Each forecast value is scored at most once, because it leaves the ledger in the step that adds it to the scores. The scores do
-/// not depend on how long a call takes: the ledger keeps the actual values that the result of a pending call will need.</remarks>
+/// <remarks>Invariants: Each forecast value is scored at most once, because it leaves the ledger in the step that adds it to the scores.
+/// The scores do not depend on how long a call takes: the ledger keeps the actual values that the result of a pending call will
+/// need.</remarks>
 internal sealed class ForecastLedger
 {
-    /// <summary>The approximate limit of the forecast values that wait in a ledger, and the limit of the actual values that wait for a result.</summary>
+    /// <summary>
+    /// The approximate limit of the forecast values that wait in a ledger, and the limit of the actual values that wait for a result.
+    /// </summary>
     public const int ValuesMax = 16_384;
 
     private readonly ForecastConfiguration forecast;
@@ -49,7 +52,9 @@ internal sealed class ForecastLedger
         ? Math.Min(MeasuredSeries.YesterdayLag(forecast.Horizon, forecast.PeriodMs), forecast.Horizon + forecast.ProvisionalPeriods)
         : 0;
 
-    /// <summary>The least number of periods between the origins of two scored forecasts. It keeps the waiting values below the limit.</summary>
+    /// <summary>
+    /// The least number of periods between the origins of two scored forecasts. It keeps the waiting values below the limit.
+    /// </summary>
     public static long SpacingOf(int horizon, long provisionalPeriods = 1) =>
         (horizon * (horizon + 1) / 2 + horizon * (provisionalPeriods - 1) + ValuesMax - 1) / ValuesMax;
 
@@ -79,7 +84,8 @@ internal sealed class ForecastLedger
             var until = Math.Min(newest + 1 - forecast.ProvisionalPeriods, state.Newest + forecast.Horizon + 1);
             var known = current.Covering(PositionOf(FinalUntil), PositionOf(until));
             for (var period = FinalUntil; period < until; period++)
-                AddActual(period, period == state.Newest && PositionOf(period) < known.OldestMs ? state.NewestValue : known.At(PositionOf(period)));
+                AddActual(period,
+                    period == state.Newest && PositionOf(period) < known.OldestMs ? state.NewestValue : known.At(PositionOf(period)));
         }
 
         var value = current.At(current.NewestMs);
@@ -90,7 +96,9 @@ internal sealed class ForecastLedger
         long PositionOf(long period) => current.NewestMs - (newest - period) * current.PeriodMs;
     }
 
-    /// <summary>Restarts the totals if the version is new. The forecasts of earlier versions are still scored, but not added to the totals.</summary>
+    /// <summary>
+    /// Restarts the totals if the version is new. The forecasts of earlier versions are still scored, but not added to the totals.
+    /// </summary>
     public void UseVersion(string version, long nowMs)
     {
         if (Totals?.Version == version) return;
@@ -99,7 +107,9 @@ internal sealed class ForecastLedger
         IsDirty = true;
     }
 
-    /// <summary>Adds a forecast, which replaces an earlier one with the same origin. Call <see cref="Score"/> with this origin first.</summary>
+    /// <summary>
+    /// Adds a forecast, which replaces an earlier one with the same origin. Call <see cref="Score"/> with this origin first.
+    /// </summary>
     /// <param name="basis">The forecast series in the call's input.</param>
     /// <param name="values">One value per period after the origin; NaN if the forecast has none.</param>
     /// <param name="means">The expected values. They are stored only if the declaration has <c>mean</c>.</param>
@@ -134,14 +144,15 @@ internal sealed class ForecastLedger
     }
 
     /// <summary>Scores the forecast values whose periods are final.</summary>
-    /// <param name="pendingOrigin">The origin of the module's oldest pending call, or <see cref="long.MaxValue"/>. The result of that call will
-    /// replace a forecast with the same origin, and will need the actual values after it.</param>
+    /// <param name="pendingOrigin">The origin of the module's oldest pending call, or <see cref="long.MaxValue"/>. The result of that call
+    /// will replace a forecast with the same origin, and will need the actual values after it.</param>
     /// <returns>The new scores of the current version, and those of earlier versions.</returns>
     public (ForecastScores Current, ForecastScores Earlier) Score(long pendingOrigin)
     {
         var current = default(ForecastScores);
         var earlier = default(ForecastScores);
-        for (var index = 0; index < state.Forecasts.Count && state.Forecasts[index] is var pending && pending.Origin < pendingOrigin; index++)
+        for (var index = 0; index < state.Forecasts.Count && state.Forecasts[index] is var pending
+            && pending.Origin < pendingOrigin; index++)
         {
             if (pending.OfEarlierVersion) earlier += ScoreFinalPeriods(pending);
             else current += ScoreFinalPeriods(pending);
@@ -186,7 +197,8 @@ internal sealed class ForecastLedger
     {
         var scores = default(ForecastScores);
         var position = 0;
-        for (var period = pending.Origin + pending.Done + 1; period < FinalUntil && position < pending.Values.Length; period++, pending.Done++)
+        for (var period = pending.Origin + pending.Done + 1; period < FinalUntil
+            && position < pending.Values.Length; period++, pending.Done++)
         {
             var (value, baseline) = PackedForecast.Read(pending.Values.Span, ref position);
             var mean = forecast.Mean is null ? value : PackedForecast.Read(pending.Values.Span, ref position).Value;

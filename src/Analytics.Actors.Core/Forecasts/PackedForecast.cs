@@ -3,11 +3,12 @@ using System.Buffers.Binary;
 namespace Analytics.Actors.Core.Forecasts;
 
 /// <summary>
-/// Encodes the values of a forecast without loss. A station holds hundreds of values and writes them with every forecast, so a number with up to three
-/// decimals takes three bytes if it is small, and the baseline is stored only where it differs from the one that the station's forecasts share.
+/// Encodes the values of a forecast without loss. A station holds hundreds of values and writes them with every forecast, so a number with
+/// up to three decimals takes three bytes if it is small, and the baseline is stored only where it differs from the one that the station's
+/// forecasts share.
 /// </summary>
-/// <remarks>Each number begins with a varint. Bit 0 says that a baseline follows the number. Bit 1 says that the eight bytes of a double follow the
-/// varint. Otherwise the higher bits are the zigzag code of the number in thousandths.</remarks>
+/// <remarks>Each number begins with a varint. Bit 0 says that a baseline follows the number. Bit 1 says that the eight bytes of a double
+/// follow the varint. Otherwise the higher bits are the zigzag code of the number in thousandths.</remarks>
 internal static class PackedForecast
 {
     /// <summary>The most bytes that one period takes with its baseline and its expected value.</summary>

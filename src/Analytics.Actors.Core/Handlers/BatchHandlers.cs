@@ -13,9 +13,10 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Handlers;
 
 /// <summary>The pending batch handler calls of one shard, with one queue per module.</summary>
-/// <remarks>Invariant: a call is stored by the checkpoint that ends its batch revision, and is deleted by the checkpoint that holds its upload or its
-/// dead letter. Each revision therefore has one final outcome, however often the handler runs. A call starts only after it is stored,
-/// so every attempt for a batch revision has the same input, and a handler can deduplicate its side effects by batch id and revision.</remarks>
+/// <remarks>Invariant: a call is stored by the checkpoint that ends its batch revision, and is deleted by the checkpoint that holds its
+/// upload or its dead letter. Each revision therefore has one final outcome, however often the handler runs. A call starts only after it is
+/// stored, so every attempt for a batch revision has the same input, and a handler can deduplicate its side effects by batch id and
+/// revision.</remarks>
 internal sealed class BatchHandlers : IBatchHandlers
 {
     private readonly PipelineConfiguration pipeline;
@@ -104,12 +105,13 @@ internal sealed class BatchHandlers : IBatchHandlers
     }
 
     /// <summary>
-    /// Restores the calls that a takeover has read. Calls whose handler was removed end now, so that no later upload overtakes them. The other calls
-    /// start with <see cref="StartDue"/>.
+    /// Restores the calls that a takeover has read. Calls whose handler was removed end now, so that no later upload overtakes them. The
+    /// other calls start with <see cref="StartDue"/>.
     /// </summary>
     public void Restore(IEnumerable<EntityState> entities, long nowMs)
     {
-        foreach (var call in HandlerRows.Load(entities.Where(row => row.Kind == EntityKind.HandlerCall), register.NextTrigger)) Enqueue(call, nowMs);
+        foreach (var call in HandlerRows.Load(entities.Where(row => row.Kind == EntityKind.HandlerCall), register.NextTrigger))
+            Enqueue(call, nowMs);
     }
 
     public void StartDue(long nowMs)
@@ -154,6 +156,7 @@ internal sealed class BatchHandlers : IBatchHandlers
         }
 
         rows.Delete(call);
-        outcomes.FinishWithoutHandler(call, pipeline.Modules.GetValueOrDefault(call.State.Module) is { Enabled: true } module ? module : null, nowMs);
+        outcomes.FinishWithoutHandler(
+            call, pipeline.Modules.GetValueOrDefault(call.State.Module) is { Enabled: true } module ? module : null, nowMs);
     }
 }

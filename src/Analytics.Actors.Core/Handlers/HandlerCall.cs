@@ -7,12 +7,13 @@ using Analytics.Actors.Core.Windows.Shaping;
 namespace Analytics.Actors.Core.Handlers;
 
 /// <summary>
-/// A pending call of a batch handler for one revision of a batch. It holds the upload that the module would send without a handler. That upload is
-/// the source of the handler's input, the content of the dead letter if the call fails, and the output if the handler is removed.
+/// A pending call of a batch handler for one revision of a batch. It holds the upload that the module would send without a handler. That
+/// upload is the source of the handler's input, the content of the dead letter if the call fails, and the output if the handler is removed.
 /// </summary>
 internal sealed class HandlerCall
 {
-    private static readonly string[] Fields = ["batch_id", "module", "results", "failed", "missing", "expected_count", "revision", "version"];
+    private static readonly string[] Fields =
+        ["batch_id", "module", "results", "failed", "missing", "expected_count", "revision", "version"];
 
     private static readonly DataQuality NoTopics = new()
     {
@@ -52,7 +53,9 @@ internal sealed class HandlerCall
     {
         var upload = JsonFragment.Parse(State.Upload.Memory);
         // The legacy upload format calls the list "results", and the current format calls it "stations".
-        var values = Array.ConvertAll(Fields, name => upload.GetJson(name) is { IsEmpty: false } value ? value : upload.GetJson("stations"));
-        return new ModuleInput(BatchId, State.CreatedMs, [new TopicFragment(State.OutputTopic, new JsonFragment(Fields, values))], NoTopics);
+        var values = Array.ConvertAll(
+            Fields, name => upload.GetJson(name) is { IsEmpty: false } value ? value : upload.GetJson("stations"));
+        return new ModuleInput(
+            BatchId, State.CreatedMs, [new TopicFragment(State.OutputTopic, new JsonFragment(Fields, values))], NoTopics);
     }
 }

@@ -6,8 +6,8 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Handlers;
 
 /// <summary>
-/// Collects the rows of pending handler calls for the next checkpoint. A call's results are written once. Its attempts have a small row of their own,
-/// so that a retry does not write the results again.
+/// Collects the rows of pending handler calls for the next checkpoint. A call's results are written once. Its attempts have a small row of
+/// their own, so that a retry does not write the results again.
 /// </summary>
 internal sealed class HandlerRows(bool hasStore)
 {
@@ -22,7 +22,9 @@ internal sealed class HandlerRows(bool hasStore)
 
     public bool IsDirty => changed.Count > 0 || deleted.Count > 0;
 
-    /// <summary>Returns the key of a new call. The shard is part of the key, because resharding merges the rows of several shards.</summary>
+    /// <summary>
+    /// Returns the key of a new call. The shard is part of the key, because resharding merges the rows of several shards.
+    /// </summary>
     public static string KeyOf(ShardId shard, long sequence) => string.Create(CultureInfo.InvariantCulture, $"{shard.Value}.{sequence}");
 
     /// <summary>Returns the key of the call that a row belongs to, and whether the row holds the call's attempts.</summary>

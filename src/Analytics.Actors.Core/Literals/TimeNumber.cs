@@ -8,8 +8,9 @@ namespace Analytics.Actors.Core.Literals;
 internal static class TimeNumber
 {
     /// <summary>
-    /// Interprets an integer by its magnitude: Unix seconds (9 or 10 digits), milliseconds (12, 13), microseconds (15, 16), nanoseconds (19), or a
-    /// date as yyyyMMdd, yyyyMMddHHmm, yyyyMMddHHmmss or yyyyMMddHHmmssfff. No accepted number has a second plausible interpretation.
+    /// Interprets an integer by its magnitude: Unix seconds (9 or 10 digits), milliseconds (12, 13), microseconds (15, 16), nanoseconds
+    /// (19), or a date as yyyyMMdd, yyyyMMddHHmm, yyyyMMddHHmmss or yyyyMMddHHmmssfff. No accepted number has a second plausible
+    /// interpretation.
     /// </summary>
     private static bool TryReadInteger(long number, out ParsedTime time)
     {
@@ -69,7 +70,8 @@ internal static class TimeNumber
     public static bool TryReadNumber(ReadOnlySpan<char> text, out ParsedTime time)
     {
         time = default;
-        return decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && TryReadNumber(number, out time);
+        return decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
+            && TryReadNumber(number, out time);
     }
 
     // Python and JavaScript write fractional seconds, and spreadsheets write numbers with an exponent.

@@ -3,10 +3,11 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Literals;
 
 /// <summary>
-/// Parses a timestamp string: <c>2025-11-04 10:30:00</c>, <c>2025/11/4 9:05</c>, <c>2025年11月4日 10时30分</c>, ISO 8601 with or without a zone, <c>Nov 4,
-/// 2025 10:30:00 PM</c>, <c>Tue, 04 Nov 2025 10:30:00 GMT</c>, <c>Tue Nov 04 2025 10:30:00 GMT+0100 (CET)</c>, or a number that
-/// <see cref="TimeNumber"/> accepts. A numeric date that ends with the year is unambiguous only with dots (<c>4.11.2025</c>), where the day comes first.
-/// With other separators, the caller must supply the order of day and month. Zone abbreviations other than Z, UTC and GMT are ambiguous and are rejected.
+/// Parses a timestamp string: <c>2025-11-04 10:30:00</c>, <c>2025/11/4 9:05</c>, <c>2025年11月4日 10时30分</c>, ISO 8601 with or without a zone,
+/// <c>Nov 4, 2025 10:30:00 PM</c>, <c>Tue, 04 Nov 2025 10:30:00 GMT</c>, <c>Tue Nov 04 2025 10:30:00 GMT+0100 (CET)</c>, or a number that
+/// <see cref="TimeNumber"/> accepts. A numeric date that ends with the year is unambiguous only with dots (<c>4.11.2025</c>), where the day
+/// comes first. With other separators, the caller must supply the order of day and month. Zone abbreviations other than Z, UTC and GMT are
+/// ambiguous and are rejected.
 /// </summary>
 internal ref struct TimeText
 {
@@ -93,11 +94,13 @@ internal ref struct TimeText
         }
 
         at = start;
-        if (TryReadNumber(1, 2, out day) && TakeDateSeparator() && TryReadMonth(out month) && TakeDateSeparator()) return TryReadNumber(4, 4, out year);
+        if (TryReadNumber(1, 2, out day) && TakeDateSeparator() && TryReadMonth(out month) && TakeDateSeparator())
+            return TryReadNumber(4, 4, out year);
         at = start;
         if (!TryReadNumber(4, 4, out year)) return false;
         var separator = Next;
-        if (char.IsAsciiDigit(separator)) return TryReadNumber(2, 2, out month) && TryReadNumber(2, 2, out day) && Next is 'T' or 't' or ' ';
+        if (char.IsAsciiDigit(separator))
+            return TryReadNumber(2, 2, out month) && TryReadNumber(2, 2, out day) && Next is 'T' or 't' or ' ';
         if (separator is not ('-' or '/' or '.' or '年')) return false;
         at++;
         if (!TryReadNumber(1, 2, out month) || !Take(separator == '年' ? '月' : separator) || !TryReadNumber(1, 2, out day)) return false;
@@ -115,7 +118,8 @@ internal ref struct TimeText
             Take(',');
             if (!TakeBlanks()) return false;
             if (char.IsAsciiDigit(Next))
-                return TryReadNumber(1, 2, out day) && TakeDateSeparator() && TryReadMonth(out month) && TakeDateSeparator() && TryReadNumber(4, 4, out year);
+                return TryReadNumber(1, 2, out day) && TakeDateSeparator() && TryReadMonth(out month) && TakeDateSeparator()
+                    && TryReadNumber(4, 4, out year);
             if (!TryReadMonth(out month)) return false;
         }
 
@@ -136,7 +140,8 @@ internal ref struct TimeText
         if (month == 0) at = start;
         return month > 0;
 
-        static int IndexOf(string[] names, string word) => Array.FindIndex(names, name => name.Equals(word, StringComparison.OrdinalIgnoreCase));
+        static int IndexOf(string[] names, string word) =>
+            Array.FindIndex(names, name => name.Equals(word, StringComparison.OrdinalIgnoreCase));
     }
 
     private bool TryReadTimeOfDay(out long timeMs)
@@ -161,7 +166,8 @@ internal ref struct TimeText
         else if (char.IsAsciiDigit(Next))
         {
             // ISO 8601 basic format: T103000.
-            if (!TryReadNumber(2, 2, out minute) || (char.IsAsciiDigit(Next) && !(TryReadNumber(2, 2, out second) && TryReadFraction(out ms)))) return false;
+            if (!TryReadNumber(2, 2, out minute)
+                || (char.IsAsciiDigit(Next) && !(TryReadNumber(2, 2, out second) && TryReadFraction(out ms)))) return false;
         }
         else
         {

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Analytics.Actors.Core.Modules;
 
 /// <summary>
-/// Maps each field of a module input to the fragment that provides it. The mapping depends only on the fragments' field names, which most stations
-/// have in common. All inputs with the same lists of names therefore share one instance.
+/// Maps each field of a module input to the fragment that provides it. The mapping depends only on the fragments' field names, which most
+/// stations have in common. All inputs with the same lists of names therefore share one instance.
 /// </summary>
 internal sealed class FieldOwners
 {
@@ -41,7 +41,8 @@ internal sealed class FieldOwners
     /// <summary>The fields in order of first appearance, with their names encoded as JSON.</summary>
     public EncodedField[] EncodedFields => encodedFields ??=
         [.. owners.Select(pair =>
-            new EncodedField(pair.Key, [(byte)',', (byte)'"', .. JsonEncodedText.Encode(pair.Key).EncodedUtf8Bytes, (byte)'"', (byte)':'], pair.Value))];
+            new EncodedField(
+                pair.Key, [(byte)',', (byte)'"', .. JsonEncodedText.Encode(pair.Key).EncodedUtf8Bytes, (byte)'"', (byte)':'], pair.Value))];
 
     /// <summary>True if the fragments have the lists of names from which this mapping was built.</summary>
     public bool Matches(IReadOnlyList<TopicFragment> fragments)
@@ -58,14 +59,17 @@ internal sealed class FieldOwners
         return true;
     }
 
-    /// <summary>Returns the fields that a later fragment overwrote with a different value. Each name appears once, in order of its first overwrite.</summary>
+    /// <summary>
+    /// Returns the fields that a later fragment overwrote with a different value. Each name appears once, in order of its first overwrite.
+    /// </summary>
     public IReadOnlyList<string> FindOverwritten(IReadOnlyList<TopicFragment> fragments)
     {
         List<string>? overwritten = null;
         foreach (var (name, before, after) in repeats)
         {
             if (overwritten?.Contains(name) == true) continue;
-            if (!fragments[before].Fragment!.GetJson(name).Span.SequenceEqual(fragments[after].Fragment!.GetJson(name).Span)) (overwritten ??= []).Add(name);
+            if (!fragments[before].Fragment!.GetJson(name).Span.SequenceEqual(fragments[after].Fragment!.GetJson(name).Span))
+                (overwritten ??= []).Add(name);
         }
 
         return overwritten ?? (IReadOnlyList<string>)[];

@@ -1,12 +1,12 @@
 namespace Analytics.Actors.Core.Modules;
 
 /// <summary>
-/// An analysis module: computes a result from the input of one station. The node collects the results into batches and writes them to the module's
-/// output topic.
+/// An analysis module: computes a result from the input of one station. The node collects the results into batches and writes them to the
+/// module's output topic.
 /// </summary>
-/// <remarks>The pipeline never runs two calls for the same station at once. Calls for different stations run concurrently, so implementations must be
-/// thread-safe. Calls run outside the shard thread, so a module may be slow and may do I/O. Calls are at-least-once, so side effects must be
-/// idempotent.</remarks>
+/// <remarks>The pipeline never runs two calls for the same station at once. Calls for different stations run concurrently, so
+/// implementations must be thread-safe. Calls run outside the shard thread, so a module may be slow and may do I/O. Calls are
+/// at-least-once, so side effects must be idempotent.</remarks>
 public interface IModule
 {
     /// <summary>The module's name, as declared under <c>modules</c> in the pipeline file.</summary>
@@ -15,9 +15,10 @@ public interface IModule
     /// <summary>Computes the result for one station.</summary>
     /// <param name="input">An immutable snapshot of the station's windows, taken when the call was triggered.</param>
     /// <param name="cancellation">Cancelled when the call exceeds <c>callTimeout</c> or the node stops.</param>
-    /// <returns>One JSON object, or <see cref="ModuleResult.NoResult"/> or <see cref="ModuleResult.Nothing"/> if there is no result.</returns>
-    /// <remarks>An exception fails the attempt. The node retries the call as configured by <c>retries</c> and <c>retryDelay</c>. If the last attempt
-    /// fails too, its error is the outcome of the call.</remarks>
+    /// <returns>One JSON object, or <see cref="ModuleResult.NoResult"/> or <see cref="ModuleResult.Nothing"/> if there is no
+    /// result.</returns>
+    /// <remarks>An exception fails the attempt. The node retries the call as configured by <c>retries</c> and <c>retryDelay</c>. If the
+    /// last attempt fails too, its error is the outcome of the call.</remarks>
     ValueTask<ModuleResult> CallAsync(ModuleInput input, CancellationToken cancellation);
 }
 
@@ -28,7 +29,8 @@ public abstract class SynchronousModule : IModule
     public abstract string Name { get; }
 
     /// <summary>
-    /// Computes the result for one station. See <see cref="IModule.CallAsync"/> for the parameters, the result and the handling of exceptions.
+    /// Computes the result for one station. See <see cref="IModule.CallAsync"/> for the parameters, the result and the handling of
+    /// exceptions.
     /// </summary>
     public abstract ModuleResult Call(ModuleInput input, CancellationToken cancellation);
 
@@ -39,7 +41,9 @@ public abstract class SynchronousModule : IModule
 /// <summary>The return value of a module call: one JSON object, or no result. The default value is <see cref="Nothing"/>.</summary>
 public readonly struct ModuleResult
 {
-    /// <summary>The maximum size of a module's private state for one station, in bytes of JSON (256 KiB). A larger state fails the attempt.</summary>
+    /// <summary>
+    /// The maximum size of a module's private state for one station, in bytes of JSON (256 KiB). A larger state fails the attempt.
+    /// </summary>
     public const int StateBytesMax = 256 * 1024;
 
     private const int LevelsMax = 64;
@@ -70,16 +74,18 @@ public readonly struct ModuleResult
     internal string? Version { get; init; }
 
     /// <summary>
-    /// Returns this result, or this absence of a result, with the module's new private state for the station. The node checkpoints the state together
-    /// with the outcome and passes it to the next call as <see cref="ModuleInput.State"/>. The state is never uploaded.
+    /// Returns this result, or this absence of a result, with the module's new private state for the station. The node checkpoints the
+    /// state together with the outcome and passes it to the next call as <see cref="ModuleInput.State"/>. The state is never uploaded.
     /// </summary>
-    /// <param name="json">One JSON object in UTF-8, at most <see cref="StateBytesMax"/> bytes long. <c>{}</c> deletes the state. The bytes are not
-    /// copied, so do not change them afterwards.</param>
+    /// <param name="json">One JSON object in UTF-8, at most <see cref="StateBytesMax"/> bytes long. <c>{}</c> deletes the state. The bytes
+    /// are not copied, so do not change them afterwards.</param>
     public ModuleResult WithState(ReadOnlyMemory<byte> json) => this with { State = json };
 
-    /// <summary>The module has no result for this station in this call, and says why. This is not an error, so the call is not retried.</summary>
-    /// <param name="reason">What is missing, for example <c>"the grid contains no power values"</c>. <c>analytics station ID why</c> shows the reason.
-    /// It is reduced to one line of at most 300 characters.</param>
+    /// <summary>
+    /// The module has no result for this station in this call, and says why. This is not an error, so the call is not retried.
+    /// </summary>
+    /// <param name="reason">What is missing, for example <c>"the grid contains no power values"</c>. <c>analytics station ID why</c> shows
+    /// the reason. It is reduced to one line of at most 300 characters.</param>
     public static ModuleResult NoResult(string reason)
     {
         ArgumentNullException.ThrowIfNull(reason);
@@ -106,8 +112,8 @@ public readonly struct ModuleResult
     public static ModuleResult FromJson(ReadOnlyMemory<byte> json) => new(json);
 
     /// <summary>
-    /// Returns why the bytes are not a valid result, or null for one UTF-8 JSON object whose strings can be decoded. The host validates a result
-    /// before it passes the result to a shard, so that a result that cannot be written to an upload fails only its own station.
+    /// Returns why the bytes are not a valid result, or null for one UTF-8 JSON object whose strings can be decoded. The host validates a
+    /// result before it passes the result to a shard, so that a result that cannot be written to an upload fails only its own station.
     /// </summary>
     internal static string? Validate(ReadOnlySpan<byte> json, string subject = "the module result")
     {
@@ -137,10 +143,13 @@ public readonly struct ModuleResult
     internal static string? ValidateState(ReadOnlySpan<byte> json) =>
         json.IsEmpty ? null
         : json.Length > StateBytesMax
-            ? FormattableString.Invariant($"the module state is {json.Length} bytes, which exceeds the limit of {StateBytesMax} bytes. Keep less data in it.")
+            ? FormattableString.Invariant(
+                $"the module state is {json.Length} bytes, which exceeds the limit of {StateBytesMax} bytes. Keep less data in it.")
         : Validate(json, "the module state");
 
-    /// <summary>Creates a result with a JSON writer, for example <c>ModuleResult.Write(json =&gt; json.WriteNumber("power", 7.5))</c>.</summary>
+    /// <summary>
+    /// Creates a result with a JSON writer, for example <c>ModuleResult.Write(json =&gt; json.WriteNumber("power", 7.5))</c>.
+    /// </summary>
     /// <param name="write">Writes the properties of the result. This method writes the enclosing braces.</param>
     public static ModuleResult Write(Action<System.Text.Json.Utf8JsonWriter> write)
     {

@@ -22,24 +22,28 @@ public sealed record DataQuality
     /// <summary>The module's topics for which the station has no data.</summary>
     public required IReadOnlyList<string> MissingTopics { get; init; }
 
-    /// <summary>The output topics of upstream modules that produced no new result for this input. The input holds their previous results instead.</summary>
+    /// <summary>
+    /// The output topics of upstream modules that produced no new result for this input. The input holds their previous results instead.
+    /// </summary>
     public IReadOnlyList<string> StaleTopics { get; init; } = [];
 
-    /// <summary>The topics whose data could not be converted to the configured shape. The key is the topic, and the value is the reason.</summary>
+    /// <summary>
+    /// The topics whose data could not be converted to the configured shape. The key is the topic, and the value is the reason.
+    /// </summary>
     public required IReadOnlyList<KeyValuePair<string, string>> FailedTopics { get; init; }
 
     /// <summary>The number of topics that the module reads.</summary>
     public required int TotalTopics { get; init; }
 
     /// <summary>
-    /// The age of the data of each available topic. The key is the topic. The value is the time from the topic's newest entry to the capture of the
-    /// input, in seconds, and is never negative.
+    /// The age of the data of each available topic. The key is the topic. The value is the time from the topic's newest entry to the
+    /// capture of the input, in seconds, and is never negative.
     /// </summary>
     public required IReadOnlyList<KeyValuePair<string, double>> AgeSeconds { get; init; }
 
     /// <summary>
-    /// The number of periods without a measured value in each available grid, and the number of padded entries in each window with <c>pad</c>.
-    /// The key is the topic. The topic's <c>fill</c> defines the values that the input has for these periods.
+    /// The number of periods without a measured value in each available grid, and the number of padded entries in each window with
+    /// <c>pad</c>. The key is the topic. The topic's <c>fill</c> defines the values that the input has for these periods.
     /// </summary>
     public IReadOnlyList<KeyValuePair<string, int>> FilledPeriods { get; init; } = [];
 
@@ -47,16 +51,19 @@ public sealed record DataQuality
     public required IReadOnlyList<string> Overwritten { get; init; }
 
     /// <summary>
-    /// The number of available topics divided by <see cref="TotalTopics"/>, from 0.0 to 1.0. The ratio is 0.0 if the module reads no topics.
+    /// The number of available topics divided by <see cref="TotalTopics"/>, from 0.0 to 1.0. The ratio is 0.0 if the module reads no
+    /// topics.
     /// </summary>
     public double AvailabilityRatio => TotalTopics == 0 ? 0.0 : (double)AvailableTopics.Count / TotalTopics;
 }
 
-/// <summary>The immutable input of one module call: the fields that the station's topics provide, and a description of their quality.</summary>
-/// <remarks>Each topic contributes one fragment of named fields. Fragments are merged in the order of the module's topics, and a later fragment
-/// overwrites a field of the same name. No fragment overwrites <c>stationId</c>. Field names are case-sensitive. Read a field as JSON with
-/// <see cref="GetJson"/> or <see cref="GetElement"/>, or as numbers with <see cref="TryGetSeries"/>. <see cref="ToJson"/> returns the whole
-/// input.</remarks>
+/// <summary>
+/// The immutable input of one module call: the fields that the station's topics provide, and a description of their quality.
+/// </summary>
+/// <remarks>Each topic contributes one fragment of named fields. Fragments are merged in the order of the module's topics, and a later
+/// fragment overwrites a field of the same name. No fragment overwrites <c>stationId</c>. Field names are case-sensitive. Read a field as
+/// JSON with <see cref="GetJson"/> or <see cref="GetElement"/>, or as numbers with <see cref="TryGetSeries"/>. <see cref="ToJson"/> returns
+/// the whole input.</remarks>
 public sealed class ModuleInput
 {
     private readonly IReadOnlyList<TopicFragment> fragments;
@@ -109,8 +116,8 @@ public sealed class ModuleInput
     public IReadOnlyList<TopicFragment> Fragments => fragments;
 
     /// <summary>
-    /// The names of the fields that the topics provide. The metadata fields <c>stationId</c>, <c>_window</c> and <c>_data_quality</c> are not
-    /// included.
+    /// The names of the fields that the topics provide. The metadata fields <c>stationId</c>, <c>_window</c> and <c>_data_quality</c> are
+    /// not included.
     /// </summary>
     public IEnumerable<string> Names => owners.Owners.Keys;
 
@@ -121,8 +128,8 @@ public sealed class ModuleInput
     public ReadOnlyMemory<byte> GetJson(string name) => OwnerOf(name)?.GetJson(name) ?? default;
 
     /// <summary>
-    /// Parses the value of a field. If the input has no such field, the element's kind is <see cref="JsonValueKind.Undefined"/>. Every call parses
-    /// the value again, so keep the element if you use it more than once.
+    /// Parses the value of a field. If the input has no such field, the element's kind is <see cref="JsonValueKind.Undefined"/>. Every call
+    /// parses the value again, so keep the element if you use it more than once.
     /// </summary>
     public JsonElement GetElement(string name)
     {
@@ -142,7 +149,8 @@ public sealed class ModuleInput
     }
 
     /// <summary>Gets the period times of a grid as local times. See <see cref="InputFragment.TryGetTimes"/>.</summary>
-    /// <returns>False if the field is absent or does not hold a grid's period times. Parse other times with <see cref="PayloadTime"/>.</returns>
+    /// <returns>False if the field is absent or does not hold a grid's period times. Parse other times with
+    /// <see cref="PayloadTime"/>.</returns>
     public bool TryGetTimes(string name, out ReadOnlyMemory<DateTime> times)
     {
         if (OwnerOf(name) is { } fragment) return fragment.TryGetTimes(name, out times);
@@ -158,7 +166,9 @@ public sealed class ModuleInput
         return buffer.ToArray();
     }
 
-    /// <summary>Writes the JSON that <see cref="ToJson"/> returns. Most values go directly to the destination, without an intermediate copy.</summary>
+    /// <summary>
+    /// Writes the JSON that <see cref="ToJson"/> returns. Most values go directly to the destination, without an intermediate copy.
+    /// </summary>
     public void WriteTo(IBufferWriter<byte> destination)
     {
         using var frame = new PooledBuffer();
@@ -177,12 +187,14 @@ public sealed class ModuleInput
 
     /// <summary>Writes an event-time window as an object with <c>start</c> and <c>end</c> in ISO 8601, and <c>revision</c>.</summary>
     internal static void Write(EventSpan span, PooledBuffer json) =>
-        json.Add("{\"start\":"u8).AddString(span.Start).Add(",\"end\":"u8).AddString(span.End).Add(",\"revision\":"u8).AddNumber(span.Revision).Add("}"u8);
+        json.Add("{\"start\":"u8).AddString(span.Start).Add(",\"end\":"u8).AddString(span.End).Add(",\"revision\":"u8)
+            .AddNumber(span.Revision).Add("}"u8);
 
     /// <summary>
     /// Returns the fields that a later fragment overwrote with a different value. Each name appears once, in order of its first overwrite.
     /// </summary>
-    internal static IReadOnlyList<string> FindOverwritten(IReadOnlyList<TopicFragment> fragments) => new FieldOwners(fragments).FindOverwritten(fragments);
+    internal static IReadOnlyList<string> FindOverwritten(IReadOnlyList<TopicFragment> fragments) =>
+        new FieldOwners(fragments).FindOverwritten(fragments);
 
     /// <summary>The fields that the topics provide, in the order of the JSON form.</summary>
     internal EncodedField[] EncodedFields => owners.EncodedFields;
@@ -194,17 +206,22 @@ public sealed class ModuleInput
 
     internal void WriteQuality(PooledBuffer json)
     {
-        json.Add("{\"available_topics\":"u8).AddStrings(Quality.AvailableTopics).Add(",\"missing_topics\":"u8).AddStrings(Quality.MissingTopics)
+        json.Add("{\"available_topics\":"u8).AddStrings(Quality.AvailableTopics).Add(",\"missing_topics\":"u8)
+            .AddStrings(Quality.MissingTopics)
             .Add(",\"stale_topics\":"u8).AddStrings(Quality.StaleTopics).Add(",\"failed_topics\":{"u8);
         var failed = Quality.FailedTopics;
         var ages = Quality.AgeSeconds;
         var filled = Quality.FilledPeriods;
-        for (var index = 0; index < failed.Count; index++) json.Separate(index).AddString(failed[index].Key).Add(":"u8).AddString(failed[index].Value);
-        json.Add("},\"total_topics\":"u8).AddNumber(Quality.TotalTopics).Add(",\"availability_ratio\":"u8).AddNumber(Quality.AvailabilityRatio)
+        for (var index = 0; index < failed.Count; index++)
+            json.Separate(index).AddString(failed[index].Key).Add(":"u8).AddString(failed[index].Value);
+        json.Add("},\"total_topics\":"u8).AddNumber(Quality.TotalTopics).Add(",\"availability_ratio\":"u8)
+            .AddNumber(Quality.AvailabilityRatio)
             .Add(",\"age_seconds\":{"u8);
-        for (var index = 0; index < ages.Count; index++) json.Separate(index).AddString(ages[index].Key).Add(":"u8).AddNumber(ages[index].Value);
+        for (var index = 0; index < ages.Count; index++)
+            json.Separate(index).AddString(ages[index].Key).Add(":"u8).AddNumber(ages[index].Value);
         json.Add("},\"filled_periods\":{"u8);
-        for (var index = 0; index < filled.Count; index++) json.Separate(index).AddString(filled[index].Key).Add(":"u8).AddNumber(filled[index].Value);
+        for (var index = 0; index < filled.Count; index++)
+            json.Separate(index).AddString(filled[index].Key).Add(":"u8).AddNumber(filled[index].Value);
         json.Add("},\"overwritten\":"u8).AddStrings(Quality.Overwritten).Add("}"u8);
     }
 }

@@ -4,8 +4,8 @@ using Analytics.Actors.Core.Sources;
 namespace Analytics.Actors.Core.Nodes;
 
 /// <summary>
-/// The work that remains before a node can change the shard count. Every shard must run on this node, reach the resharding barrier, and have nothing
-/// left to send. Pending calls, open batches and timers may remain.
+/// The work that remains before a node can change the shard count. Every shard must run on this node, reach the resharding barrier, and
+/// have nothing left to send. Pending calls, open batches and timers may remain.
 /// </summary>
 /// <param name="ShardsNotReady">Shards that do not run on this node or are still scanning for pending calls.</param>
 /// <param name="Offsets">The offsets left to read, summed over all shards.</param>
@@ -38,7 +38,8 @@ internal readonly record struct Alignment(int ShardsNotReady, long Offsets, Topi
         }
 
         return new Alignment(
-            shards - running.Count(shard => shard.IsScanned && shard.ArrivalCount == 0), offsets, partition, running.Sum(shard => shard.Calls.RunningCount),
+            shards - running.Count(shard => shard.IsScanned && shard.ArrivalCount == 0), offsets, partition,
+            running.Sum(shard => shard.Calls.RunningCount),
             running.Sum(shard => shard.Outputs.Outbox.OutputCount),
             running.Sum(shard => shard.Outputs.Outbox.Count - shard.Outputs.Outbox.OutputCount + (shard.Outputs.IsWaiting ? 1 : 0)));
     }

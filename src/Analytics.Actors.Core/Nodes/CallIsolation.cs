@@ -3,12 +3,12 @@ using Analytics.Actors.Core.Shards;
 namespace Analytics.Actors.Core.Nodes;
 
 /// <summary>
-/// Runs the last attempt of a call alone on the node. A crash counts against every call in progress, so only a crash during an isolated call
-/// shows which call is the cause.
+/// Runs the last attempt of a call alone on the node. A crash counts against every call in progress, so only a crash during an isolated
+/// call shows which call is the cause.
 /// </summary>
 /// <remarks>
-/// Invariant: from the checkpoint that records an isolated attempt until the checkpoint that records its outcome, the node dispatches no other call.
-/// The code of a call that has timed out, or whose shard has closed, may still run, because nothing can stop it.
+/// Invariant: from the checkpoint that records an isolated attempt until the checkpoint that records its outcome, the node dispatches no
+/// other call. The code of a call that has timed out, or whose shard has closed, may still run, because nothing can stop it.
 /// </remarks>
 /// <param name="isCoordinated">The process has other shard executors, so an <see cref="IsolationCoordinator"/> grants the turns.</param>
 internal sealed class CallIsolation(SortedList<ShardId, ShardSlot> slots, bool isCoordinated)
@@ -62,7 +62,8 @@ internal sealed class CallIsolation(SortedList<ShardId, ShardSlot> slots, bool i
             effects.Add(new RequestIsolation());
         }
 
-        // The next suspension may arrive together with the resumption. The deferred calls start nevertheless, and their outcomes cause the next step.
+        // The next suspension may arrive together with the resumption. The deferred calls start nevertheless, and their outcomes cause the
+        // next step.
         var defers = turn != Turn.None && !(wasResumed && turn == Turn.Draining && HasDeferredCalls());
         hasChanged |= defers != IsDeferring;
         IsDeferring = defers;

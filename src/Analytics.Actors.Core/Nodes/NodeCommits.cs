@@ -5,25 +5,26 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Nodes;
 
 /// <summary>
-/// Schedules a node's group commits. One commit is in progress at a time. A commit for waiting results includes a shard without pending work only
-/// if its checkpoint interval has elapsed. Any other commit includes every shard that has changes.
+/// Schedules a node's group commits. One commit is in progress at a time. A commit for waiting results includes a shard without pending
+/// work only if its checkpoint interval has elapsed. Any other commit includes every shard that has changes.
 /// </summary>
 /// <param name="drawPauseMs">Returns the delay before a retry.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, ShardSlot> slots, Func<int> drawPauseMs)
 {
-    // A commit with this many bytes of station and window state is followed by a longer pause, even if results are waiting. Otherwise a busy node
-    // would spend its time rewriting the same rows. The pause is shorter when outputs make up more of the commit.
+    // A commit with this many bytes of station and window state is followed by a longer pause, even if results are waiting. Otherwise a
+    // busy node would spend its time rewriting the same rows. The pause is shorter when outputs make up more of the commit.
     private const int LargeCommitBytes = 256 * 1024;
 
     // The overhead of a row or an output in addition to its payload.
     private const int RowBytes = 200;
 
-    // The pause after a large commit is this multiple of its duration, up to the limit below. It is never shorter than the ordinary multiple.
+    // The pause after a large commit is this multiple of its duration, up to the limit below. It is never shorter than the ordinary
+    // multiple.
     private const int PausePerLargeCommit = 8;
     private const long PauseMaxMs = 100;
 
-    // Results accumulate for this multiple of the last commit's duration, plus 1 ms per this many output partitions. Each partition costs a broker
-    // request.
+    // Results accumulate for this multiple of the last commit's duration, plus 1 ms per this many output partitions. Each partition costs a
+    // broker request.
     private const int PausePerCommit = 2, PartitionsPerMs = 4;
 
     // The number of outputs sampled to estimate how many partitions a commit writes to.
@@ -45,7 +46,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     // The minimum pause after the last commit while results are waiting, in ms.
     private long pauseMs = settings.UrgentIntervalMs;
 
-    // The end of the pause after the last large commit. Commits that only drain results may start earlier, but they do not shorten this pause.
+    // The end of the pause after the last large commit. Commits that only drain results may start earlier, but they do not shorten this
+    // pause.
     private long largePauseEndMs = long.MinValue;
 
     // False after a commit that was expected to only drain results has turned out to be large.
@@ -107,7 +109,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             // The final checkpoint reverts the attempts of running calls, so the next owner does not count them.
             if (release) slot.CallsUnfinished = shard.Calls.RunningCount;
             var intervalEndMs = slot.CheckpointMs + settings.CheckpointIntervalMs;
-            // A shard with pending calls or changed batches will be urgent soon. Its unsaved records would then prevent draining: see IsDraining.
+            // A shard with pending calls or changed batches will be urgent soon. Its unsaved records would then prevent draining: see
+            // IsDraining.
             var mayWait = hasUrgent && shard is { IsUrgent: false, Calls.PendingCount: 0, Batches.IsDirty: false };
             var isIncluded = intervalEndMs <= nowMs ? shard.IsDirty || shard.HasAcknowledged : shard.IsDirty && !mayWait;
             if (!release && !isIncluded)
@@ -162,7 +165,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     public void ScheduleRetry(string reason, long nowMs, List<NodeEffect> effects)
     {
         if (inFlight is null) return;
-        if (reason != loggedFailure) effects.Add(new Warn($"Cannot write a checkpoint to the store; retrying until it succeeds. Cause: {reason}"));
+        if (reason != loggedFailure)
+            effects.Add(new Warn($"Cannot write a checkpoint to the store; retrying until it succeeds. Cause: {reason}"));
         loggedFailure = reason;
         RetryMs = nowMs + drawPauseMs();
     }
@@ -186,8 +190,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     private ShardSlot? SlotOf(ShardCheckpoint checkpoint) =>
         slots.TryGetValue(checkpoint.Shard, out var slot) && slot.Shard?.Epoch == checkpoint.Epoch ? slot : null;
 
-    // True if no record has followed a large commit and its calls have finished. The next commit then only moves results towards their uploads. It
-    // rewrites none of the large commit's windows, and a pause would gather nothing.
+    // True if no record has followed a large commit and its calls have finished. The next commit then only moves results towards their
+    // uploads. It rewrites none of the large commit's windows, and a pause would gather nothing.
     private bool IsDraining()
     {
         if (!mayDrain || lastMs >= largePauseEndMs) return false;
@@ -223,7 +227,8 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             var entities = checkpoint.Entities;
             for (var index = 0; index < added.Count; index++) outputBytes += RowBytes + added[index].Value.Length;
             for (var index = 0; index < entities.Count; index++)
-                if (entities[index].Kind is EntityKind.Window or EntityKind.Station) stateBytes += RowBytes + (entities[index].State?.Length ?? 0);
+                if (entities[index].Kind is EntityKind.Window or EntityKind.Station)
+                    stateBytes += RowBytes + (entities[index].State?.Length ?? 0);
         }
 
         if (stateBytes < LargeCommitBytes) return 0;

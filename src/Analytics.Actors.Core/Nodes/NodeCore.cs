@@ -41,7 +41,9 @@ internal sealed record NodeSettings
     /// <summary>The seed for the random delays.</summary>
     public int Seed { get; init; }
 
-    /// <summary>The number of cores in the process. With several, the host must pass each <see cref="IsolationEffect"/> to their coordinator.</summary>
+    /// <summary>
+    /// The number of cores in the process. With several, the host must pass each <see cref="IsolationEffect"/> to their coordinator.
+    /// </summary>
     public int Executors { get; init; } = 1;
 }
 
@@ -61,9 +63,9 @@ internal enum ShardPhase
 /// The state machine that makes the decisions of an executor: which shards it runs and in which phase, when to commit and what to send. It
 /// performs no I/O. The host executes its effects and reports the results as messages.
 /// </summary>
-/// <remarks>Invariants: A shard's state is read only after its epoch was raised. A node has one commit in progress at a time, and a fenced shard does
-/// not fail the other shards in it. A commit with an unknown outcome loses its shards. A fenced shard that is still assigned to the node is taken
-/// over again after a random delay.</remarks>
+/// <remarks>Invariants: A shard's state is read only after its epoch was raised. A node has one commit in progress at a time, and a fenced
+/// shard does not fail the other shards in it. A commit with an unknown outcome loses its shards. A fenced shard that is still assigned to
+/// the node is taken over again after a random delay.</remarks>
 internal sealed class NodeCore
 {
     // A reload waits less than a revocation, because an interrupted call restarts immediately.
@@ -107,7 +109,9 @@ internal sealed class NodeCore
     /// <summary>The record that a shard is processing; null between records. Read it after an exception, or while the loop hangs.</summary>
     public RecordAddress? CurrentRecord => Running.Select(shard => shard.CurrentRecord).FirstOrDefault(record => record is not null);
 
-    /// <summary>The shard that the node is working on; null during node-wide work. Read it after an exception, or while the loop hangs.</summary>
+    /// <summary>
+    /// The shard that the node is working on; null during node-wide work. Read it after an exception, or while the loop hangs.
+    /// </summary>
     public ShardId? CurrentShard => Running.FirstOrDefault(shard => shard.IsBusy)?.Id ?? entered?.Id;
 
     /// <summary>Wraps an exception that this object threw, so that its message names the shard and the record concerned.</summary>
@@ -120,7 +124,8 @@ internal sealed class NodeCore
     };
 
     /// <summary>The oldest configuration version that this node or any of its shards runs.</summary>
-    public long ConfigurationVersion => Running.Select(shard => shard.ConfigurationVersion).Append(shardSettings.ConfigurationVersion).Min();
+    public long ConfigurationVersion =>
+        Running.Select(shard => shard.ConfigurationVersion).Append(shardSettings.ConfigurationVersion).Min();
 
     /// <summary>The shards that this node runs.</summary>
     public IEnumerable<Shard> Running => slots.Values.Where(slot => slot.Shard is not null).Select(slot => slot.Shard!);
@@ -138,7 +143,8 @@ internal sealed class NodeCore
 
     /// <summary>The work that remains before resharding, assuming that this node is to run all shards.</summary>
     public Alignment Alignment =>
-        Alignment.Of([.. slots.Values.Where(slot => slot.Phase == ShardPhase.Running).Select(slot => slot.Shard!)], sources.Openings, shardSettings.ShardCount);
+        Alignment.Of([.. slots.Values.Where(slot => slot.Phase == ShardPhase.Running).Select(slot => slot.Shard!)], sources.Openings,
+            shardSettings.ShardCount);
 
     /// <summary>Every shard that the node manages, with its phase.</summary>
     public IEnumerable<(ShardId Shard, ShardPhase Phase)> Phases => slots.Select(pair => (pair.Key, pair.Value.Phase));
@@ -148,7 +154,9 @@ internal sealed class NodeCore
     /// <inheritdoc cref="ShardReader.HasWaitingRuns"/>
     public bool HasWaitingRuns(ShardId shard) => sources.HasWaitingRuns(shard);
 
-    /// <summary>Returns the number of station events applied since the node started, by topic. It includes shards that the node has given up.</summary>
+    /// <summary>
+    /// Returns the number of station events applied since the node started, by topic. It includes shards that the node has given up.
+    /// </summary>
     public Dictionary<string, long> AppliedByTopic()
     {
         var applied = new Dictionary<string, long>(appliedBefore, StringComparer.Ordinal);
@@ -208,7 +216,8 @@ internal sealed class NodeCore
                 foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(seen.Ends, seen.AskedMs, nowMs);
                 break;
             case SourceClosed closed: sources.Close(closed.Partition); break;
-            case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(returned.Call, returned.Outcome, returned.Releases, nowMs); break;
+            case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(
+                returned.Call, returned.Outcome, returned.Releases, nowMs); break;
             case CallReleased released: Touch(released.Call.Shard)?.CallReleased(released.Call, nowMs); break;
             case OutputsSent sent: Sent(sent); break;
             case OutputRefused refused:
@@ -287,8 +296,8 @@ internal sealed class NodeCore
             {
                 slot.Shard!.Committed(number);
                 slot.Shard.Handlers.StartDue(nowMs);
-                // If crash recovery was incomplete, the final checkpoint did not record a graceful release, so the next owner also uses write-ahead
-                // attempts.
+                // If crash recovery was incomplete, the final checkpoint did not record a graceful release, so the next owner also uses
+                // write-ahead attempts.
                 if (slot.IsEnding) Released(slot, nowMs, effects);
             }
         }
@@ -368,7 +377,8 @@ internal sealed class NodeCore
             return;
         }
 
-        // A newer version arrived during the takeover. It may read partitions that have not been checked, and the store may already require it.
+        // A newer version arrived during the takeover. It may read partitions that have not been checked, and the store may already require
+        // it.
         if (slot.TakenOverFor < shardSettings.ConfigurationVersion)
         {
             TakeOver(slot, effects);
@@ -389,7 +399,8 @@ internal sealed class NodeCore
     private void TakeOverLater(TakeOverFailed failed, long nowMs, List<NodeEffect> effects)
     {
         if (!slots.TryGetValue(failed.Shard, out var slot) || slot.Phase != ShardPhase.TakingOver) return;
-        if (slot.LoggedFailure != failed.Reason) effects.Add(new Warn($"Cannot take over shard {failed.Shard}; retrying. Cause: {failed.Reason}"));
+        if (slot.LoggedFailure != failed.Reason)
+            effects.Add(new Warn($"Cannot take over shard {failed.Shard}; retrying. Cause: {failed.Reason}"));
         slot.LoggedFailure = failed.Reason;
         if (slot.IsAssigned) WaitFor(slot, nowMs);
         else Remove(slot, true, effects);
@@ -440,7 +451,8 @@ internal sealed class NodeCore
 
     // Returns the slot that requested a load; null if the shard has been given up or is being released.
     private ShardSlot? SlotOf(ShardLoad load) =>
-        slots.TryGetValue(load.Shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == load.Epoch ? Enter(slot) : null;
+        slots.TryGetValue(load.Shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == load.Epoch
+            ? Enter(slot) : null;
 
     private void ScheduleLoadRetry(LoadFailed failed, long nowMs, List<NodeEffect> effects)
     {
@@ -452,12 +464,14 @@ internal sealed class NodeCore
 
     private void Sent(OutputsSent sent)
     {
-        if (Touch(sent.Shard) is { } shard && shard.Epoch == sent.Epoch) shard.Outputs.Outbox.Acknowledged(sent.Destination, sent.UpToSequence);
+        if (Touch(sent.Shard) is { } shard && shard.Epoch == sent.Epoch)
+            shard.Outputs.Outbox.Acknowledged(sent.Destination, sent.UpToSequence);
     }
 
     private void CloseDeadLetters(DeadLettersRequested request, long nowMs)
     {
-        if (!slots.TryGetValue(request.Shard, out var slot) || slot.Phase != ShardPhase.Running || slot.Shard!.Epoch != request.Epoch) return;
+        if (!slots.TryGetValue(request.Shard, out var slot) || slot.Phase != ShardPhase.Running || slot.Shard!.Epoch != request.Epoch)
+            return;
         Enter(slot).Shard!.CloseDeadLetters(request.DeadLetters, request.State, request.By, nowMs);
     }
 

@@ -5,11 +5,12 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Core.Outputs;
 
 /// <summary>
-/// Numbers the dead letters of one shard and collects additions, state changes and expiry for the next checkpoint. Only the store holds all dead
-/// letters. Memory holds those of the next checkpoint and the ids that this owner has closed.
+/// Numbers the dead letters of one shard and collects additions, state changes and expiry for the next checkpoint. Only the store holds all
+/// dead letters. Memory holds those of the next checkpoint and the ids that this owner has closed.
 /// </summary>
-/// <remarks>A replay or discard command carries dead letters that were read in this owner's epoch. Those that a previous owner closed were therefore
-/// read as closed, and this class remembers the rest. A dead letter is thus closed once, even if the command is repeated or delayed.</remarks>
+/// <remarks>A replay or discard command carries dead letters that were read in this owner's epoch. Those that a previous owner closed were
+/// therefore read as closed, and this class remembers the rest. A dead letter is thus closed once, even if the command is repeated or
+/// delayed.</remarks>
 internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
 {
     private const long SweepIntervalMs = 3_600_000;
@@ -58,7 +59,9 @@ internal sealed class ShardDeadLetters(ShardId shard, ShardSettings settings)
         return true;
     }
 
-    /// <summary>Makes the next checkpoint delete dead letters that are too old. This happens once an hour while dead letters may exist.</summary>
+    /// <summary>
+    /// Makes the next checkpoint delete dead letters that are too old. This happens once an hour while dead letters may exist.
+    /// </summary>
     public void TimePassed(long nowMs)
     {
         if (nowMs - sweptMs < SweepIntervalMs) return;

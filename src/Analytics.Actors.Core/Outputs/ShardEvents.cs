@@ -7,7 +7,8 @@ namespace Analytics.Actors.Core.Outputs;
 
 /// <summary>A station event was applied to a window. The station is empty for a global topic.</summary>
 /// <param name="IsRemoval">True if the record was a tombstone, which cleared the window.</param>
-internal sealed record EventApplied(ShardId Shard, string Station, SourcePartition Source, EventOffset Place, bool IsRemoval = false) : ShardEvent(Shard);
+internal sealed record EventApplied(ShardId Shard, string Station, SourcePartition Source, EventOffset Place, bool IsRemoval = false)
+    : ShardEvent(Shard);
 
 /// <summary>A tombstone was ignored because its key identifies no station.</summary>
 internal sealed record TombstoneIgnored(ShardId Shard, SourcePartition Source, EventOffset Place) : ShardEvent(Shard);
@@ -27,12 +28,14 @@ internal sealed record SourceSkipped(ShardId Shard, SourcePartition Source, long
 /// <summary>The shard has read the warm history of all its source partitions.</summary>
 internal sealed record WarmingFinished(ShardId Shard) : ShardEvent(Shard);
 
-/// <summary>The source log has lost the shard's position. The shard stops reading the partition until an operator decides where to resume.</summary>
+/// <summary>
+/// The source log has lost the shard's position. The shard stops reading the partition until an operator decides where to resume.
+/// </summary>
 internal sealed record SourceStopped(ShardId Shard, SourcePartition Source, long Position) : ShardEvent(Shard);
 
 /// <summary>
-/// A record of a keyed topic was in the wrong partition for its stations or had the wrong key. Reports how many of its station events were forwarded
-/// to other shards.
+/// A record of a keyed topic was in the wrong partition for its stations or had the wrong key. Reports how many of its station events were
+/// forwarded to other shards.
 /// </summary>
 internal sealed record RecordMisplaced(ShardId Shard, TopicPartition Partition, long Offset, int ForwardedCount) : ShardEvent(Shard);
 
@@ -43,7 +46,8 @@ internal sealed record DeadLettered(ShardId Shard, DeadLetter DeadLetter) : Shar
 internal sealed record DeadLetterClosed(ShardId Shard, DeadLetterId Id, Checkpoints.DeadLetterState State, string By) : ShardEvent(Shard);
 
 /// <summary>An operator command for a station was executed.</summary>
-internal sealed record StationCommandExecuted(ShardId Shard, long Number, string Station, StationCommand Command, string By) : ShardEvent(Shard);
+internal sealed record StationCommandExecuted(ShardId Shard, long Number, string Station, StationCommand Command, string By)
+    : ShardEvent(Shard);
 
 /// <summary>Stations were evicted from memory. The store holds their complete state.</summary>
 internal sealed record StationsPassivated(ShardId Shard, int Count) : ShardEvent(Shard);
@@ -58,7 +62,9 @@ internal sealed record CallEnded(
     public EventSpan? Span { get; init; }
 }
 
-/// <summary>A module's result was stored in the station's window for that output. Raised only with <c>ShardSettings.DetailedEvents</c>.</summary>
+/// <summary>
+/// A module's result was stored in the station's window for that output. Raised only with <c>ShardSettings.DetailedEvents</c>.
+/// </summary>
 internal sealed record OutputStored(ShardId Shard, string Station, string Topic) : ShardEvent(Shard);
 
 /// <summary>Values of a module's forecasts were compared with the values that the station has measured.</summary>
@@ -70,18 +76,23 @@ internal sealed record StationAppeared(ShardId Shard, string Station) : ShardEve
 /// <summary>A record of a global topic changed the topic's window.</summary>
 internal sealed record GlobalCached(ShardId Shard, string Topic) : ShardEvent(Shard);
 
-/// <summary>A record of a global topic became part of the inputs of this many stations. Stations that appear later read it from the cache.</summary>
+/// <summary>
+/// A record of a global topic became part of the inputs of this many stations. Stations that appear later read it from the cache.
+/// </summary>
 internal sealed record GlobalApplied(ShardId Shard, string Topic, int Count) : ShardEvent(Shard);
 
-/// <summary>A timer of a station or batch fired. The kind is order-second, incomplete, retry, interval, window, period, device, deadline or revision.</summary>
+/// <summary>
+/// A timer of a station or batch fired. The kind is order-second, incomplete, retry, interval, window, period, device, deadline or
+/// revision.
+/// </summary>
 internal sealed record TimerFired(ShardId Shard, string Kind, string Entity) : ShardEvent(Shard);
 
 /// <summary>A manifest opened a batch.</summary>
 internal sealed record BatchOpened(ShardId Shard, string Module, string BatchId, int Expected) : ShardEvent(Shard);
 
 /// <summary>
-/// A station reported an outcome to a batch in its own shard. Raised only with <c>ShardSettings.DetailedEvents</c>. Other outcomes are sent as
-/// messages.
+/// A station reported an outcome to a batch in its own shard. Raised only with <c>ShardSettings.DetailedEvents</c>. Other outcomes are sent
+/// as messages.
 /// </summary>
 internal sealed record LocalOutcomeReported(ShardId Shard, Protocol.BatchOutcome Message) : ShardEvent(Shard);
 
@@ -95,17 +106,20 @@ internal sealed record BatchCompleted(ShardId Shard, string Module, string Batch
 internal sealed record BatchTimedOut(ShardId Shard, string Module, string BatchId, int Expected, int Results) : ShardEvent(Shard);
 
 /// <summary>The late results and errors of a finished batch were uploaded as its next revision.</summary>
-internal sealed record BatchRevised(ShardId Shard, string Module, string BatchId, int Revision, int Results, int Failed) : ShardEvent(Shard);
+internal sealed record BatchRevised(ShardId Shard, string Module, string BatchId, int Revision, int Results, int Failed)
+    : ShardEvent(Shard);
 
 /// <summary>A batch revision, or a replayed dead letter, waits for the module's batch handler.</summary>
 /// <param name="Upload">The upload that the module would send without a handler.</param>
-internal sealed record HandlerCallQueued(ShardId Shard, string Module, string BatchId, int Revision, ReadOnlyMemory<byte> Upload) : ShardEvent(Shard);
+internal sealed record HandlerCallQueued(ShardId Shard, string Module, string BatchId, int Revision, ReadOnlyMemory<byte> Upload)
+    : ShardEvent(Shard);
 
 /// <summary>An attempt of a batch handler call ended, or the call ended without an attempt.</summary>
 /// <param name="IsFinal">True for the final outcome; false for an error that is retried.</param>
 /// <param name="InputMs">When the call was queued, in ms.</param>
 internal sealed record HandlerCallEnded(
-    ShardId Shard, string Module, string BatchId, int Revision, CallOutcomeKind Outcome, string Reason, bool IsFinal, long InputMs) : ShardEvent(Shard)
+    ShardId Shard, string Module, string BatchId, int Revision, CallOutcomeKind Outcome, string Reason, bool IsFinal, long InputMs)
+        : ShardEvent(Shard)
 {
     /// <summary>The name under which metrics and logs report the handler.</summary>
     public string Handler => $"{Module}.handler";
@@ -123,7 +137,9 @@ internal sealed record OutputRolledBack(ShardId Shard, Origin Origin, string Top
 /// <summary>Charging orders arrived for a second that had already been delivered to modules.</summary>
 internal sealed record OrderLate(ShardId Shard, string Station, string Topic, int Count) : ShardEvent(Shard);
 
-/// <summary>Entries of a topic raised data quality warnings, for example about their timestamps. The station is empty for a global topic.</summary>
+/// <summary>
+/// Entries of a topic raised data quality warnings, for example about their timestamps. The station is empty for a global topic.
+/// </summary>
 internal sealed record WarningsRaised(ShardId Shard, string Station, string Topic, WindowWarnings Warnings) : ShardEvent(Shard);
 
 /// <summary>A device has produced an item of a view. Raised only with <c>ShardSettings.DivertsViewItems</c>.</summary>

@@ -17,8 +17,8 @@ internal enum FieldFeatures
 }
 
 /// <summary>
-/// Reads the list of payload fields that a shape selects. Each entry is a path, or an object that selects a field and can rename it or give it a
-/// default.
+/// Reads the list of payload fields that a shape selects. Each entry is a path, or an object that selects a field and can rename it or give
+/// it a default.
 /// </summary>
 internal static class FieldReader
 {
@@ -26,8 +26,11 @@ internal static class FieldReader
         "a field path, or { \"from\": PATH, \"as\": NAME, \"type\": KIND, \"default\": VALUE, \"min\": NUMBER, \"max\": NUMBER, "
             + "\"none\": NUMBER, \"scale\": NUMBER } or { \"indexOf\": PATH, \"as\": NAME }";
 
-    /// <summary>Returns true if a topic of this shape has a <c>fields</c> list. Other shapes declare their series or keep all fields.</summary>
-    public static bool Selects(ShapeKind shape) => shape is ShapeKind.Fields or ShapeKind.Columns or ShapeKind.Devices or ShapeKind.Tariff or ShapeKind.Orders;
+    /// <summary>
+    /// Returns true if a topic of this shape has a <c>fields</c> list. Other shapes declare their series or keep all fields.
+    /// </summary>
+    public static bool Selects(ShapeKind shape) =>
+        shape is ShapeKind.Fields or ShapeKind.Columns or ShapeKind.Devices or ShapeKind.Tariff or ShapeKind.Orders;
 
     /// <summary>Reads the topic's key <c>fields</c>.</summary>
     public static IReadOnlyList<FieldSelection> ReadSelected(ConfigurationObject topic, ShapeKind shape)
@@ -38,7 +41,8 @@ internal static class FieldReader
         if (!topic.Has("fields") && shape == ShapeKind.Columns)
             topic.ReportMissing("fields", "is required for shape \"columns\". List the fields that become columns");
         return Selects(shape) && topic.Find("fields") is { } value
-            ? ReadList(value, FieldFeatures.Default | FieldFeatures.Type | (shape == ShapeKind.Columns ? FieldFeatures.None : FieldFeatures.Computed))
+            ? ReadList(value,
+                FieldFeatures.Default | FieldFeatures.Type | (shape == ShapeKind.Columns ? FieldFeatures.None : FieldFeatures.Computed))
             : [];
     }
 
@@ -51,9 +55,11 @@ internal static class FieldReader
         foreach (var entry in entries ?? [])
         {
             if (Read(entry, features) is not { } field) continue;
-            if (fields.Any(other => other.Name == field.Name)) entry.Reject($"the field name \"{field.Name}\" is used twice. Rename one field with \"as\"");
+            if (fields.Any(other => other.Name == field.Name))
+                entry.Reject($"the field name \"{field.Name}\" is used twice. Rename one field with \"as\"");
             else if (fields.Any(other => ConflictsInForm(field, other)))
-                entry.Reject($"the field \"{field.Source}\" is selected both with and without \"type\": \"localTime\". Use the same type for both");
+                entry.Reject(
+                    $"the field \"{field.Source}\" is selected both with and without \"type\": \"localTime\". Use the same type for both");
             else fields.Add(field);
         }
 
@@ -62,7 +68,8 @@ internal static class FieldReader
 
     // A window stores the converted time in place of the original, so it cannot provide both forms.
     private static bool ConflictsInForm(FieldSelection one, FieldSelection other) =>
-        one.Source.Equals(other.Source, StringComparison.OrdinalIgnoreCase) && (one.Type == FieldType.LocalTime) != (other.Type == FieldType.LocalTime);
+        one.Source.Equals(other.Source, StringComparison.OrdinalIgnoreCase)
+            && (one.Type == FieldType.LocalTime) != (other.Type == FieldType.LocalTime);
 
     private static FieldSelection? Read(ConfigurationValue entry, FieldFeatures features)
     {
@@ -93,14 +100,18 @@ internal static class FieldReader
         var counter = sampling?.Kind == SeriesKind.Counter ? numbers : null;
         section.Forbid("scale", counter?.Scale < 0, "must be positive for a counter, because a counter only grows");
         section.Forbid("max", counter?.Max <= 0, "must be positive for a counter, because it is the highest plausible increase per hour");
-        if (given is not null && features.HasFlag(FieldFeatures.Numbers) && given.Kind != JsonValueKind.Number) given.Reject("must be a number");
+        if (given is not null && features.HasFlag(FieldFeatures.Numbers) && given.Kind != JsonValueKind.Number)
+            given.Reject("must be a number");
         section.Forbid("indexOf", !features.HasFlag(FieldFeatures.Computed), "this shape does not support computed fields");
-        section.Forbid("type", !features.HasFlag(FieldFeatures.Type), "is not allowed here, because the shape determines the type of its series");
+        section.Forbid(
+            "type", !features.HasFlag(FieldFeatures.Type), "is not allowed here, because the shape determines the type of its series");
         section.Forbid("type", features.HasFlag(FieldFeatures.Type) && section.Has("indexOf"),
             "is not allowed with \"indexOf\", because a computed field is always a list of numbers");
         section.Close();
-        if (section.Has("from") == section.Has("indexOf")) section.ReportMissing("from", "exactly one of \"from\" and \"indexOf\" is required");
-        if (section.Has("indexOf") && !section.Has("as")) section.ReportMissing("as", "is required with \"indexOf\" to name the computed field");
+        if (section.Has("from") == section.Has("indexOf"))
+            section.ReportMissing("from", "exactly one of \"from\" and \"indexOf\" is required");
+        if (section.Has("indexOf") && !section.Has("as"))
+            section.ReportMissing("as", "is required with \"indexOf\" to name the computed field");
         if ((from ?? indexOf) is not { } path) return null;
         return new FieldSelection(path, name ?? LastSegment(path))
         {

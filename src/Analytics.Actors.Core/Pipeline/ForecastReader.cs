@@ -10,7 +10,9 @@ namespace Analytics.Actors.Core.Pipeline;
 /// <param name="Of">The name of the forecast series in the module's input.</param>
 internal sealed record ForecastConfiguration(string Values, string Of)
 {
-    /// <summary>The result field with the expected value of each period, or null if <see cref="Values"/> holds the expected values.</summary>
+    /// <summary>
+    /// The result field with the expected value of each period, or null if <see cref="Values"/> holds the expected values.
+    /// </summary>
     public string? Mean { get; init; }
 
     /// <summary>The result field with one list of values per quantile level, or null.</summary>
@@ -31,7 +33,9 @@ internal sealed record ForecastConfiguration(string Values, string Of)
     /// <summary>How many of the grid's newest periods are not final. See <see cref="SessionSeries"/>.</summary>
     public long ProvisionalPeriods { get; init; } = 1;
 
-    /// <summary>Identifies what is compared with what. Stored forecasts and scores apply only to a declaration with the same hash.</summary>
+    /// <summary>
+    /// Identifies what is compared with what. Stored forecasts and scores apply only to a declaration with the same hash.
+    /// </summary>
     public uint Hash { get; init; }
 }
 
@@ -51,14 +55,16 @@ internal static class ForecastReader
         if (!section.Has("values")) section.ReportMissing("values", "is required. Name the result field that lists the forecast values");
         if (!section.Has("of")) section.ReportMissing("of", "is required. Name the grid series that the module forecasts");
         if (quantiles is not null && (quantiles == values || quantiles == mean))
-            section.Find("quantiles")!.Reject("must name a field of its own, which holds an object such as {\"0.1\": [...], \"0.9\": [...]}");
+            section.Find("quantiles")!.Reject(
+                "must name a field of its own, which holds an object such as {\"0.1\": [...], \"0.9\": [...]}");
         section.Close();
         if (values is null || of is null) return null;
         return new ForecastConfiguration(values, of) { Horizon = horizon, Mean = mean == values ? null : mean, Quantiles = quantiles };
     }
 
     /// <param name="merged">The module's topics in merge order. As in the input, the last topic with the series provides it.</param>
-    public static ForecastConfiguration? Resolve(ModuleDraft draft, IReadOnlyList<string> merged, IReadOnlyDictionary<string, TopicConfiguration> topics)
+    public static ForecastConfiguration? Resolve(
+        ModuleDraft draft, IReadOnlyList<string> merged, IReadOnlyDictionary<string, TopicConfiguration> topics)
     {
         if (draft.Module.Forecast is not { } forecast) return null;
         var grids = merged.Select(topics.GetValueOrDefault).OfType<TopicConfiguration>()
@@ -71,11 +77,13 @@ internal static class ForecastReader
             var identity = FormattableString.Invariant($"{grid.Name}\n{forecast.Of}\n{forecast.Values}\n{periodMs}\n{horizon}");
             if (forecast.Mean is { } mean) identity += $"\n{mean}";
             var isSessions = SessionSeries.Is(grid, forecast.Of);
-            // Released versions scored sessions without the idle periods, or with a baseline that lacked running sessions. Their totals must not continue.
+            // Released versions scored sessions without the idle periods, or with a baseline that lacked running sessions. Their totals
+            // must not continue.
             if (isSessions) identity += "\nfinal sessions";
             if (isSessions && grid.TtlMs < grid.LatenessMs + 2 * periodMs)
             {
-                draft.Section.Find("forecast")!.Warn($"loses the last labels of a silent station, because \"ttl\" of {grid.Name} removes sessions before their "
+                draft.Section.Find("forecast")!.Warn(
+                    $"loses the last labels of a silent station, because \"ttl\" of {grid.Name} removes sessions before their "
                     + "periods are final. Set \"ttl\" to at least \"lateness\" plus two periods");
             }
 
@@ -83,7 +91,8 @@ internal static class ForecastReader
             var provisional = isSessions ? SessionSeries.ProvisionalPeriodsOf(grid) : 1;
             return forecast with
             {
-                Topic = grid.Name, Horizon = horizon, PeriodMs = periodMs, IsSessions = isSessions, ProvisionalPeriods = provisional, Hash = hash,
+                Topic = grid.Name, Horizon = horizon, PeriodMs = periodMs, IsSessions = isSessions,
+                ProvisionalPeriods = provisional, Hash = hash,
             };
         }
 

@@ -41,7 +41,9 @@ internal static class LookupReader
         return (window?.Lookup, path);
     }
 
-    /// <summary>Makes the device part of the keys of a grid, because the devices of a station often use the same connector numbers.</summary>
+    /// <summary>
+    /// Makes the device part of the keys of a grid, because the devices of a station often use the same connector numbers.
+    /// </summary>
     public static TopicConfiguration SeparateDevices(TopicConfiguration topic, string by, ConfigurationValue station)
     {
         if (topic.Grid is not { } grid) return topic;
@@ -74,7 +76,8 @@ internal static class LookupReader
         };
         var window = new TopicConfiguration
         {
-            Name = lookup.WindowName, Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [IdField], IdCase = idCase,
+            Name = lookup.WindowName, Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [IdField],
+            IdCase = idCase,
             Lookup = lookup, IsDeviceWindow = true, IsDerived = true, Triggers = false, Start = new StartPosition(StartKind.Earliest),
         };
         window = TopicReader.ReadSource(section, window, timeZone);

@@ -4,8 +4,8 @@ using Analytics.Actors.Core.Configuration;
 namespace Analytics.Actors.Core.Pipeline;
 
 /// <summary>
-/// A module as declared in the pipeline file, before <see cref="PipelineRules"/> resolves its references. The draft keeps the configuration values,
-/// so that later problems can be reported with their paths.
+/// A module as declared in the pipeline file, before <see cref="PipelineRules"/> resolves its references. The draft keeps the configuration
+/// values, so that later problems can be reported with their paths.
 /// </summary>
 internal sealed record ModuleDraft(ConfigurationObject Section, ModuleConfiguration Module)
 {
@@ -16,7 +16,9 @@ internal sealed record ModuleDraft(ConfigurationObject Section, ModuleConfigurat
     /// <summary>The entries of <see cref="DependsOn"/> whose current output the module reads without waiting.</summary>
     public IReadOnlySet<string> NotAwaited { get; init; } = new HashSet<string>();
 
-    /// <summary>The required topics; null if the module requires all topics or any topic (see <see cref="ModuleConfiguration.RequiresAny"/>).</summary>
+    /// <summary>
+    /// The required topics; null if the module requires all topics or any topic (see <see cref="ModuleConfiguration.RequiresAny"/>).
+    /// </summary>
     public IReadOnlyList<(string Text, ConfigurationValue Value)>? Requires { get; init; }
 
     /// <summary>The topics whose records trigger the module; null if all of its topics do.</summary>
@@ -62,14 +64,16 @@ internal static class ModuleReader
             TriggerOnEvent = onEvent,
             Span = span,
             IntervalMs = intervalMs,
-            Coalesce = section.Find("coalesce")?.Choice(("every", CoalescePolicy.Every), ("latest", CoalescePolicy.Latest)) ?? CoalescePolicy.Every,
+            Coalesce = section.Find("coalesce")?.Choice(("every", CoalescePolicy.Every), ("latest", CoalescePolicy.Latest))
+                ?? CoalescePolicy.Every,
             CallTimeoutMs = section.Find("callTimeout")?.Duration() ?? 30_000,
             Retries = (int)(section.Find("retries")?.Integer(0, RetriesMax) ?? 2),
             RetryDelayMs = section.Find("retryDelay")?.Duration() ?? 200,
             Pool = section.Find("pool")?.Text("the name of a pool") ?? "default",
             Batch = ReadBatch(section, span),
             OutputTopic = ReadOutput(section, name),
-            UploadFormat = section.Find("uploadFormat")?.Choice(("current", UploadFormat.Current), ("legacy", UploadFormat.Legacy)) ?? UploadFormat.Current,
+            UploadFormat = section.Find("uploadFormat")?.Choice(("current", UploadFormat.Current), ("legacy", UploadFormat.Legacy))
+                ?? UploadFormat.Current,
             Code = ReadCode(section) ?? ShippedCode(name, section),
             Python = section.Find("python")?.Text("an interpreter or a virtual environment that the node allows"),
             Settings = ReadSettings(section),
@@ -83,14 +87,17 @@ internal static class ModuleReader
         module = module with { Handler = HandlerOf(module) };
         if (module is { HistoryMs: not null, Batch.HasHandler: true })
         {
-            section.Find("history")!.Warn("keeps only what the batch handler returns in the form of an upload: an object with \"module\", \"batch_id\" "
+            section.Find("history")!.Warn(
+                "keeps only what the batch handler returns in the form of an upload: an object with \"module\", \"batch_id\" "
                 + "and \"stations\", where each result has its \"station_id\". The history skips any other value");
         }
 
         section.Forbid("arrays", module is { UsesNumPy: true, Code: not { Language: ModuleLanguage.Python } },
             "applies only to a module whose \"code\" is Python");
-        section.Forbid("coalesce", span is not null, "is not allowed with a \"window\" trigger, because each event-time window has its own call");
-        section.Forbid("python", module.Code?.Language != ModuleLanguage.Python && module.Batch.HandlerCode?.Language != ModuleLanguage.Python,
+        section.Forbid(
+            "coalesce", span is not null, "is not allowed with a \"window\" trigger, because each event-time window has its own call");
+        section.Forbid(
+            "python", module.Code?.Language != ModuleLanguage.Python && module.Batch.HandlerCode?.Language != ModuleLanguage.Python,
             "applies only to a module whose \"code\" is Python");
         section.Forbid("settings", module.Code is null && !section.Has("code") && module.Batch.HandlerCode is null,
             "applies only to a module with \"code\". This module is provided by the node or by the application that embeds it");
@@ -108,7 +115,8 @@ internal static class ModuleReader
     }
 
     // Each entry is a module name, or an object with a name and options.
-    private static (IReadOnlyList<(string, ConfigurationValue)> Modules, IReadOnlySet<string> NotAwaited) ReadDependencies(ConfigurationObject section)
+    private static (IReadOnlyList<(string, ConfigurationValue)> Modules, IReadOnlySet<string> NotAwaited) ReadDependencies(
+        ConfigurationObject section)
     {
         var modules = new OrderedDictionary<string, ConfigurationValue>(StringComparer.Ordinal);
         var notAwaited = new HashSet<string>(StringComparer.Ordinal);
@@ -155,7 +163,8 @@ internal static class ModuleReader
     // Module names contain no dot, so the handler's name is unique.
     private static ModuleConfiguration? HandlerOf(ModuleConfiguration module) => !module.Batch.HasHandler ? null : module with
     {
-        Name = $"{module.Name}.handler", HandlerOf = module.Name, Code = module.Batch.HandlerCode, Batch = new BatchConfiguration { Kind = BatchKind.None },
+        Name = $"{module.Name}.handler", HandlerOf = module.Name, Code = module.Batch.HandlerCode,
+        Batch = new BatchConfiguration { Kind = BatchKind.None },
         Forecast = null, MaxStations = 0, UsesNumPy = false, HistoryMs = null,
         SharesFile = module.Code is { } code && code.Location == module.Batch.HandlerCode?.Location,
         // The paths are relative to the module's code, and describe the module's version.
@@ -216,12 +225,14 @@ internal static class ModuleReader
         {
             var after = value.Section()!;
             var delay = after.Find("call")?.Duration(zeroAllowed: true);
-            if (!after.Has("call")) after.ReportMissing("call", "must be the delay before the module is called with incomplete input, such as \"2s\"");
+            if (!after.Has("call"))
+                after.ReportMissing("call", "must be the delay before the module is called with incomplete input, such as \"2s\"");
             after.Close();
             return (IncompletePolicy.Call, delay ?? delayMs);
         }
 
-        if (value.TryString(out var text) && text is "wait" or "call") return (text == "wait" ? IncompletePolicy.Wait : IncompletePolicy.Call, delayMs);
+        if (value.TryString(out var text) && text is "wait" or "call")
+            return (text == "wait" ? IncompletePolicy.Wait : IncompletePolicy.Call, delayMs);
         value.Reject("must be \"wait\", \"call\" (after 2s) or { \"call\": DELAY }");
         return (IncompletePolicy.Call, delayMs);
     }
@@ -238,15 +249,18 @@ internal static class ModuleReader
             if (events is { Kind: JsonValueKind.Array })
             {
                 topics = events.Texts("topic");
-                if (events.Element.GetArrayLength() == 0) events.Reject("must contain at least one of the module's topics, or be true for all topics");
+                if (events.Element.GetArrayLength() == 0)
+                    events.Reject("must contain at least one of the module's topics, or be true for all topics");
             }
 
             var onEvent = topics is not null || (events?.Flag() ?? false);
             var interval = trigger.Find("interval")?.Duration();
             var span = ReadSpan(trigger);
             if (!onEvent && span is null && !trigger.Has("interval"))
-                trigger.ReportMissing("interval", "the trigger requires \"interval\", \"event\" or \"window\". Otherwise the module is never called");
-            trigger.Forbid("interval", span is not null, "cannot be combined with \"window\". The module is called only for its event-time windows");
+                trigger.ReportMissing(
+                    "interval", "the trigger requires \"interval\", \"event\" or \"window\". Otherwise the module is never called");
+            trigger.Forbid(
+                "interval", span is not null, "cannot be combined with \"window\". The module is called only for its event-time windows");
             if (span is not null && events is { Kind: not JsonValueKind.Array })
                 events.Reject(
                     "must be a list when \"window\" is set. List the topics to collect per window; the other topics are read as they are when the window ends");
@@ -282,13 +296,16 @@ internal static class ModuleReader
             trigger.Find("late")?.Choice(("dead-letter", true));
         }
 
-        foreach (var key in (string[])["lateness", "late"]) trigger.Forbid(key, !trigger.Has("window"), "applies only to a trigger with \"window\"");
-        return length is { } lengthMs ? new SpanConfiguration { LengthMs = lengthMs, LatenessMs = lateness, CorrectionMs = corrected } : null;
+        foreach (var key in (string[])["lateness", "late"])
+            trigger.Forbid(key, !trigger.Has("window"), "applies only to a trigger with \"window\"");
+        return length is { } lengthMs
+            ? new SpanConfiguration { LengthMs = lengthMs, LatenessMs = lateness, CorrectionMs = corrected } : null;
     }
 
     private static BatchConfiguration ReadBatch(ConfigurationObject section, SpanConfiguration? span)
     {
-        section.Forbid("batch", span is not null && section.Find("batch") is { } given && !(given.TryString(out var kind) && kind == "none"),
+        section.Forbid(
+            "batch", span is not null && section.Find("batch") is { } given && !(given.TryString(out var kind) && kind == "none"),
             "is not allowed with a \"window\" trigger, which sends each result as its own record. Remove \"batch\"");
         if (span is not null) return new BatchConfiguration { Kind = BatchKind.None };
         (string, BatchKind)[] kinds = [("record", BatchKind.Record), ("window", BatchKind.Window), ("none", BatchKind.None)];
@@ -296,10 +313,12 @@ internal static class ModuleReader
         if (value.Kind != JsonValueKind.Object)
         {
             if (!value.TryString(out _))
-                value.Reject("must be \"record\", \"none\" or { \"kind\": ..., \"deadline\": ..., \"completeAt\": ..., \"retention\": ... }");
+                value.Reject(
+                    "must be \"record\", \"none\" or { \"kind\": ..., \"deadline\": ..., \"completeAt\": ..., \"retention\": ... }");
             else if (value.Choice(kinds) is { } named)
             {
-                if (named == BatchKind.Window) value.Reject("a window batch requires a length: { \"kind\": \"window\", \"length\": DURATION }");
+                if (named == BatchKind.Window)
+                    value.Reject("a window batch requires a length: { \"kind\": \"window\", \"length\": DURATION }");
                 return new BatchConfiguration { Kind = named };
             }
 
@@ -329,7 +348,8 @@ internal static class ModuleReader
 
         foreach (var key in (string[])["deadline", "completeAt", "retention", "handler"])
         {
-            batch.Forbid(key, read.Kind == BatchKind.None, "does not apply to a batch of kind \"none\", which sends each result as its own record");
+            batch.Forbid(
+                key, read.Kind == BatchKind.None, "does not apply to a batch of kind \"none\", which sends each result as its own record");
         }
 
         batch.Close();

@@ -27,8 +27,8 @@ internal sealed record PipelineConfiguration
     public required IReadOnlyDictionary<string, TopicConfiguration> Topics { get; init; }
 
     /// <summary>
-    /// The configurations of the windows that collect a topic's entries into a module's event-time windows (spans). The key is the window name,
-    /// <c>topic@module</c>.
+    /// The configurations of the windows that collect a topic's entries into a module's event-time windows (spans). The key is the window
+    /// name, <c>topic@module</c>.
     /// </summary>
     public IReadOnlyDictionary<string, TopicConfiguration> Spans { get; init; } = new Dictionary<string, TopicConfiguration>();
 
@@ -36,14 +36,17 @@ internal sealed record PipelineConfiguration
     public TopicConfiguration? FindWindow(string name) =>
         Topics.GetValueOrDefault(name) ?? Spans.GetValueOrDefault(name) ?? DeviceWindows.GetValueOrDefault(name);
 
-    /// <summary>The configurations of the windows in which devices keep their lookup entries and their protocol state. Modules never see them.</summary>
+    /// <summary>
+    /// The configurations of the windows in which devices keep their lookup entries and their protocol state. Modules never see them.
+    /// </summary>
     public IReadOnlyDictionary<string, TopicConfiguration> DeviceWindows { get; init; } = new Dictionary<string, TopicConfiguration>();
 
     /// <summary>The Kafka topics whose readers are derived. See <see cref="TopicConfiguration.IsDerived"/>.</summary>
     public IReadOnlyDictionary<string, SourceConfiguration> Sources { get; init; } = new Dictionary<string, SourceConfiguration>();
 
     /// <summary>The settings of all Kafka topics that the pipeline reads or writes, under their Kafka names.</summary>
-    public IEnumerable<TopicConfiguration> KafkaTopics => Topics.Values.Where(topic => !topic.IsDerived).Concat(Sources.Values.Select(source => source.Topic));
+    public IEnumerable<TopicConfiguration> KafkaTopics =>
+        Topics.Values.Where(topic => !topic.IsDerived).Concat(Sources.Values.Select(source => source.Topic));
 
     /// <summary>Returns the settings of the Kafka topic with this name, or null if the pipeline does not use it.</summary>
     public TopicConfiguration? FindKafkaTopic(string name) =>
@@ -56,7 +59,9 @@ internal sealed record PipelineConfiguration
     public IEnumerable<ModuleConfiguration> Handlers =>
         Modules.Values.Where(module => module.Enabled).Select(module => module.Handler).OfType<ModuleConfiguration>();
 
-    /// <summary>The code tables by name. Each table maps codes to their assumed meaning, such as the tariff kinds of <c>feeNo</c>.</summary>
+    /// <summary>
+    /// The code tables by name. Each table maps codes to their assumed meaning, such as the tariff kinds of <c>feeNo</c>.
+    /// </summary>
     public IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> CodeTables { get; init; } =
         new Dictionary<string, IReadOnlyDictionary<string, string>>();
 
@@ -66,9 +71,9 @@ internal sealed record PipelineConfiguration
     public ExecutionPlans Plans => plans?.BelongTo(this) == true ? plans : plans = new ExecutionPlans(this);
 
     /// <summary>
-    /// True if the topic is the output of an enabled module whose results go directly into the window of the producing station, without being read
-    /// back from Kafka. This does not apply if every shard needs the results, or if the topic splits its records differently from how uploads are
-    /// built.
+    /// True if the topic is the output of an enabled module whose results go directly into the window of the producing station, without
+    /// being read back from Kafka. This does not apply if every shard needs the results, or if the topic splits its records differently
+    /// from how uploads are built.
     /// </summary>
     public bool IsLocalOutput(string topic) =>
         Topics[topic] is { OutputOf: { } module, Scope: TopicScope.Station, Mode: not UpdateMode.Second, HasUploadFormat: true }
@@ -85,19 +90,23 @@ internal sealed record PipelineConfiguration
     public bool Triggers(string topic, ModuleConfiguration module) => Topics[topic].Triggers && module.IsTriggeredBy(topic);
 
     /// <summary>
-    /// The topics that nodes consume. An output topic is included only if an enabled module depends on it, and either other producers write to it or
-    /// its results cannot be applied locally.
+    /// The topics that nodes consume. An output topic is included only if an enabled module depends on it, and either other producers write
+    /// to it or its results cannot be applied locally.
     /// </summary>
     public IEnumerable<TopicConfiguration> SourceTopics
     {
         get
         {
-            var wanted = Modules.Values.Where(module => module.Enabled).SelectMany(module => module.Topics).ToHashSet(StringComparer.Ordinal);
-            return KafkaTopics.Where(topic => topic.OutputOf is null || (wanted.Contains(topic.Name) && (topic.External || !IsLocalOutput(topic.Name))));
+            var wanted = Modules.Values.Where(module => module.Enabled).SelectMany(module => module.Topics)
+                .ToHashSet(StringComparer.Ordinal);
+            return KafkaTopics.Where(
+                topic => topic.OutputOf is null || (wanted.Contains(topic.Name) && (topic.External || !IsLocalOutput(topic.Name))));
         }
     }
 
-    /// <summary>Returns the consumed Kafka topics that the data of these topics comes from: directly, through a lookup, or through modules.</summary>
+    /// <summary>
+    /// Returns the consumed Kafka topics that the data of these topics comes from: directly, through a lookup, or through modules.
+    /// </summary>
     public HashSet<string> UpstreamSources(IEnumerable<string> topics)
     {
         var sources = new HashSet<string>(StringComparer.Ordinal);
@@ -156,7 +165,9 @@ internal enum GridAlignment
     End,
 }
 
-/// <summary>How missing values in a series are filled. Strings are never interpolated, so linear filling acts as forward filling for them.</summary>
+/// <summary>
+/// How missing values in a series are filled. Strings are never interpolated, so linear filling acts as forward filling for them.
+/// </summary>
 internal enum FillStrategy { Zero, Forward, Linear, Missing }
 
 /// <summary>Whether a selected field that is absent from the payload is omitted or becomes null.</summary>
@@ -207,22 +218,26 @@ internal enum FieldType
     /// <summary>An unambiguous timestamp. Modules receive it in its original format.</summary>
     Time,
 
-    /// <summary>An unambiguous timestamp. Modules receive it as <c>yyyy-MM-dd HH:mm:ss</c> in the time zone of the station or topic.</summary>
+    /// <summary>
+    /// An unambiguous timestamp. Modules receive it as <c>yyyy-MM-dd HH:mm:ss</c> in the time zone of the station or topic.
+    /// </summary>
     LocalTime,
 }
 
 /// <summary>
-/// A field that is selected from the payload. <see cref="Source"/> is its dotted path in the payload, and <see cref="Name"/> is its name in the
-/// module input.
+/// A field that is selected from the payload. <see cref="Source"/> is its dotted path in the payload, and <see cref="Name"/> is its name in
+/// the module input.
 /// </summary>
 internal sealed record FieldSelection(string Source, string Name)
 {
-    /// <summary>The JSON value to use if the field is absent (columns, aligned lists). If null, <see cref="TopicConfiguration.Absent"/> applies.</summary>
+    /// <summary>
+    /// The JSON value to use if the field is absent (columns, aligned lists). If null, <see cref="TopicConfiguration.Absent"/> applies.
+    /// </summary>
     public string? Default { get; init; }
 
     /// <summary>
-    /// For a computed field, the path of a payload list. The field's value is 0, 1, 2, ... with the length of that list, as in the moduleIndex of a
-    /// DCDC host.
+    /// For a computed field, the path of a payload list. The field's value is 0, 1, 2, ... with the length of that list, as in the
+    /// moduleIndex of a DCDC host.
     /// </summary>
     public string? IndexOf { get; init; }
 
@@ -250,7 +265,8 @@ internal sealed record NumberRules(double? Min, double? Max, IReadOnlyList<doubl
         isBeyond = false;
         if (None.Contains(number)) return double.NaN;
         // Decimal arithmetic avoids binary rounding errors, so 12345.6 W becomes exactly 12.3456 kW.
-        if (Scale != 1) number = Math.Abs(number) < 1e15 && Math.Abs(Scale) is < 1e9 and > 1e-9 ? (double)((decimal)number * (decimal)Scale) : number * Scale;
+        if (Scale != 1) number = Math.Abs(number) < 1e15 && Math.Abs(Scale) is < 1e9 and > 1e-9
+            ? (double)((decimal)number * (decimal)Scale) : number * Scale;
         isBeyond = number < Min || number > Max;
         return isBeyond ? double.NaN : number;
     }
@@ -267,8 +283,8 @@ internal sealed record GridConfiguration(
     IReadOnlyList<FieldSelection> KeyedSeries, IReadOnlyList<FieldSelection> RowSeries)
 {
     /// <summary>
-    /// The fields that prefix each key when keys alone are not unique, as with cabinets that use the same gun numbers. Each field holds one value, or
-    /// one value per key.
+    /// The fields that prefix each key when keys alone are not unique, as with cabinets that use the same gun numbers. Each field holds one
+    /// value, or one value per key.
     /// </summary>
     public IReadOnlyList<string> KeyParts { get; init; } = [];
 
@@ -277,20 +293,20 @@ internal sealed record GridConfiguration(
 }
 
 /// <summary>
-/// The configuration of lists that are aligned by a list of keys (guns). Keys are in order of first appearance in the window. A missing value takes
-/// the nearest earlier value, then the nearest later value, then the field's default.
+/// The configuration of lists that are aligned by a list of keys (guns). Keys are in order of first appearance in the window. A missing
+/// value takes the nearest earlier value, then the nearest later value, then the field's default.
 /// </summary>
 internal sealed record AlignedConfiguration(string Keys, string KeysName, string TimesName, IReadOnlyList<FieldSelection> Series);
 
 /// <summary>
-/// The configuration of a tariff. The numbered fields from Prefix1 to PrefixCount form one list named <paramref name="Name"/>, with null for absent
-/// fields. A count of 0 means that the tariff has no numbered fields.
+/// The configuration of a tariff. The numbered fields from Prefix1 to PrefixCount form one list named <paramref name="Name"/>, with null
+/// for absent fields. A count of 0 means that the tariff has no numbered fields.
 /// </summary>
 internal sealed record TariffConfiguration(string Prefix, string Name, int Count)
 {
     /// <summary>
-    /// The field that holds the start of the tariff's validity; <see cref="Until"/> names the field for its end. A tariff without a start date is
-    /// valid immediately.
+    /// The field that holds the start of the tariff's validity; <see cref="Until"/> names the field for its end. A tariff without a start
+    /// date is valid immediately.
     /// </summary>
     public string From { get; init; } = "startTime";
     public string Until { get; init; } = "endTime";
@@ -327,8 +343,8 @@ internal sealed record TopicConfiguration
     public bool IsDerived { get; init; }
 
     /// <summary>
-    /// For a declaration, the lookup that finds the station; <see cref="StationPaths"/> then locates the device id. For a device window, the lookup
-    /// whose entry it holds.
+    /// For a declaration, the lookup that finds the station; <see cref="StationPaths"/> then locates the device id. For a device window,
+    /// the lookup whose entry it holds.
     /// </summary>
     public LookupConfiguration? Lookup { get; init; }
 
@@ -342,7 +358,8 @@ internal sealed record TopicConfiguration
     public bool IsDeviceWindow { get; init; }
 
     /// <summary>
-    /// True if records of the source open the batches of this topic. Otherwise each station opens its own batches when modules are triggered.
+    /// True if records of the source open the batches of this topic. Otherwise each station opens its own batches when modules are
+    /// triggered.
     /// </summary>
     public bool BatchesByRecord => !TriggersOnPeriod && Lookup is null && View is null && !IsDeviceWindow;
 
@@ -378,13 +395,15 @@ internal sealed record TopicConfiguration
     /// <summary>The pipeline's <c>stationIdCase</c>.</summary>
     public IdCase IdCase { get; init; }
 
-    /// <summary>The field that names the station's time zone, in the topic that the pipeline's <c>stationTimeZone</c> names; otherwise null.</summary>
+    /// <summary>
+    /// The field that names the station's time zone, in the topic that the pipeline's <c>stationTimeZone</c> names; otherwise null.
+    /// </summary>
     public string? TimeZoneField { get; init; }
     public TopicScope Scope { get; init; }
 
     /// <summary>
-    /// True if the record keys are station ids and the topic has one partition per shard. Each partition is then read only by the shard with the same
-    /// number.
+    /// True if the record keys are station ids and the topic has one partition per shard. Each partition is then read only by the shard
+    /// with the same number.
     /// </summary>
     public bool Keyed { get; init; }
 
@@ -400,8 +419,8 @@ internal sealed record TopicConfiguration
     public long? AheadMaxMs { get; init; }
 
     /// <summary>
-    /// The time field by which the items of one station event are sorted, oldest first, as needed for a tariff list that names a station twice. Items
-    /// without a readable time come first. If null, the items keep their order in the record.
+    /// The time field by which the items of one station event are sorted, oldest first, as needed for a tariff list that names a station
+    /// twice. Items without a readable time come first. If null, the items keep their order in the record.
     /// </summary>
     public string? OrderField { get; init; }
     public UpdateMode Mode { get; init; }
@@ -416,8 +435,8 @@ internal sealed record TopicConfiguration
     public ShapeKind Shape { get; init; }
 
     /// <summary>
-    /// The input field that holds the whole shape, such as device_host_dcdc, car_order or car_price. If null, the shape's fields are at the top
-    /// level.
+    /// The input field that holds the whole shape, such as device_host_dcdc, car_order or car_price. If null, the shape's fields are at the
+    /// top level.
     /// </summary>
     public string? ShapeField { get; init; }
     public GridConfiguration? Grid { get; init; }
@@ -467,8 +486,8 @@ internal sealed record TopicConfiguration
     public bool External { get; init; }
 
     /// <summary>
-    /// For an output topic, true if its records are split in the same way that uploads are built. Each result then belongs to the station that
-    /// produced it.
+    /// For an output topic, true if its records are split in the same way that uploads are built. Each result then belongs to the station
+    /// that produced it.
     /// </summary>
     public bool HasUploadFormat { get; init; }
 }
@@ -492,12 +511,14 @@ internal sealed record BatchConfiguration
     public long LatenessMs { get; init; }
     public long DeadlineMs { get; init; } = 5_000;
 
-    /// <summary>The fraction of the expected stations, from 0.0 to 1.0, whose outcomes complete the batch. If null, all stations are required.</summary>
+    /// <summary>
+    /// The fraction of the expected stations, from 0.0 to 1.0, whose outcomes complete the batch. If null, all stations are required.
+    /// </summary>
     public double? CompleteAt { get; init; }
 
     /// <summary>
-    /// The maximum duration of a call whose result is still sent after its batch has ended. Also how long a window batch accepts late records after
-    /// it has ended.
+    /// The maximum duration of a call whose result is still sent after its batch has ended. Also how long a window batch accepts late
+    /// records after it has ended.
     /// </summary>
     public long RetentionMs { get; init; } = 600_000;
 
@@ -517,8 +538,8 @@ internal sealed record SpanConfiguration
     public long LatenessMs { get; init; }
 
     /// <summary>
-    /// How long after a window closes a late entry triggers a correcting call with all entries of the window. If null, a late entry becomes a dead
-    /// letter immediately.
+    /// How long after a window closes a late entry triggers a correcting call with all entries of the window. If null, a late entry becomes
+    /// a dead letter immediately.
     /// </summary>
     public long? CorrectionMs { get; init; }
 }
@@ -534,12 +555,14 @@ internal sealed record ModuleConfiguration
     public IReadOnlyList<string> DependsOn { get; init; } = [];
 
     /// <summary>
-    /// The output topics of <see cref="DependsOn"/> that are declared with <c>"wait": false</c>. The module reads their current value. It does not
-    /// wait for them, and they do not trigger it.
+    /// The output topics of <see cref="DependsOn"/> that are declared with <c>"wait": false</c>. The module reads their current value. It
+    /// does not wait for them, and they do not trigger it.
     /// </summary>
     public IReadOnlyList<string> NotAwaited { get; init; } = [];
 
-    /// <summary>True if one of <see cref="RequiredTopics"/> with data makes the input complete. If false, all of them must have data.</summary>
+    /// <summary>
+    /// True if one of <see cref="RequiredTopics"/> with data makes the input complete. If false, all of them must have data.
+    /// </summary>
     public bool RequiresAny { get; init; }
     public required IReadOnlyList<string> RequiredTopics { get; init; }
     public IncompletePolicy OnIncomplete { get; init; } = IncompletePolicy.Call;
@@ -598,13 +621,17 @@ internal sealed record ModuleConfiguration
     /// <summary>Set if this configuration describes the batch handler of the named module.</summary>
     public string? HandlerOf { get; init; }
 
-    /// <summary>True if both a module's code and its handler's code read <see cref="Settings"/>. Each ignores the keys that it does not declare.</summary>
+    /// <summary>
+    /// True if both a module's code and its handler's code read <see cref="Settings"/>. Each ignores the keys that it does not declare.
+    /// </summary>
     public bool SharesSettings { get; init; }
 
     /// <summary>True if this configuration describes a batch handler whose code is in the same file as its module's code.</summary>
     public bool SharesFile { get; init; }
 
-    /// <summary>The topics whose entries are collected into the module's event-time windows. Empty if the module has no window trigger.</summary>
+    /// <summary>
+    /// The topics whose entries are collected into the module's event-time windows. Empty if the module has no window trigger.
+    /// </summary>
     public IReadOnlyList<string> SpanTopics => Span is null ? [] : TriggerTopics ?? Topics;
 
     /// <summary>True if records of the topic trigger this module, provided that the topic triggers modules at all.</summary>

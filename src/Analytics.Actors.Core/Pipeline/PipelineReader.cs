@@ -11,9 +11,9 @@ namespace Analytics.Actors.Core.Pipeline;
 internal sealed record PipelineReadResult(PipelineConfiguration? Configuration, IReadOnlyList<ConfigurationProblem> Problems);
 
 /// <summary>
-/// Reads and validates pipeline.json. This is the only way to build a <see cref="PipelineConfiguration"/> from a file, so other code can rely on
-/// every rule. <see cref="TopicReader"/> reads the topics, <see cref="ModuleReader"/> reads the modules, and <see cref="PipelineRules"/> checks the
-/// rules that span several of them. Invalid input never causes an exception.
+/// Reads and validates pipeline.json. This is the only way to build a <see cref="PipelineConfiguration"/> from a file, so other code can
+/// rely on every rule. <see cref="TopicReader"/> reads the topics, <see cref="ModuleReader"/> reads the modules, and
+/// <see cref="PipelineRules"/> checks the rules that span several of them. Invalid input never causes an exception.
 /// </summary>
 internal static class PipelineReader
 {
@@ -30,7 +30,8 @@ internal static class PipelineReader
         if (document is null) return new PipelineReadResult(null, problems.Errors);
         if (document.RootElement.ValueKind != JsonValueKind.Object)
         {
-            problems.AddForFile("The content must be an object with the keys \"topics\" and \"modules\".", ConfigurationProblems.Show(document.RootElement));
+            problems.AddForFile("The content must be an object with the keys \"topics\" and \"modules\".",
+                ConfigurationProblems.Show(document.RootElement));
             return new PipelineReadResult(null, problems.Errors);
         }
 
@@ -52,7 +53,8 @@ internal static class PipelineReader
         // Modules are read first, because a topic has different defaults if it is a module's output topic.
         var modules = ModuleReader.ReadAll(root.Section("modules"));
         var outputs = PipelineRules.OutputTopics(modules);
-        var idCase = root.Find("stationIdCase")?.Choice(("sensitive", IdCase.Sensitive), ("upper", IdCase.Upper), ("lower", IdCase.Lower)) ?? IdCase.Sensitive;
+        var idCase = root.Find("stationIdCase")?.Choice(("sensitive", IdCase.Sensitive), ("upper", IdCase.Upper), ("lower", IdCase.Lower))
+            ?? IdCase.Sensitive;
         var lookups = LookupReader.ReadAll(root.Section("lookups"), timeZone, idCase);
         var topics = ReadTopics(root.Section("topics"), outputs, lookups, timeZone);
         var stationTimeZone = ReadStationTimeZone(root, topics);
@@ -87,7 +89,8 @@ internal static class PipelineReader
     }
 
     private static OrderedDictionary<string, TopicConfiguration> ReadTopics(
-        ConfigurationObject section, IReadOnlyDictionary<string, string> outputs, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock timeZone)
+        ConfigurationObject section, IReadOnlyDictionary<string, string> outputs, IReadOnlyDictionary<string, TopicConfiguration> lookups,
+        LocalClock timeZone)
     {
         var topics = new OrderedDictionary<string, TopicConfiguration>(StringComparer.Ordinal);
         foreach (var name in section.Keys)
@@ -124,7 +127,8 @@ internal static class PipelineReader
         if (topic is null) section.ReportMissing("topic", "must be the topic whose records contain the station's time zone");
         if (field is null) section.ReportMissing("member", "must be the field that contains the time zone, such as \"timeZone\"");
         section.Close();
-        if (topic?.Text("the topic whose records contain the station's time zone") is not { } name || field?.Text("the time zone field") is not { } path)
+        if (topic?.Text("the topic whose records contain the station's time zone") is not { } name
+            || field?.Text("the time zone field") is not { } path)
             return null;
         if (!TopicReader.IsPath(path)) field.Reject("must be a dot-separated field path without empty segments");
         if (!topics.TryGetValue(name, out var declared)) topic.Reject($"unknown topic{NearestName.Suggest(name, topics.Keys)}");

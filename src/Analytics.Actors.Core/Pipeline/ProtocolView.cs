@@ -20,7 +20,9 @@ internal abstract record ProtocolView
     /// <summary>True if the station adds its id to each item.</summary>
     public abstract bool NamesStation { get; }
 
-    /// <summary>True if the newest item of each key is a present state of the device, which ends at a station that the device leaves.</summary>
+    /// <summary>
+    /// True if the newest item of each key is a present state of the device, which ends at a station that the device leaves.
+    /// </summary>
     public abstract bool IsState { get; }
 
     /// <summary>True if the next station of a device receives that state.</summary>

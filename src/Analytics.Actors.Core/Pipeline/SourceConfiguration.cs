@@ -1,6 +1,8 @@
 namespace Analytics.Actors.Core.Pipeline;
 
-/// <summary>A Kafka topic that is not read by exactly one plain declaration of the same name. It is fetched once for all of its readers.</summary>
+/// <summary>
+/// A Kafka topic that is not read by exactly one plain declaration of the same name. It is fetched once for all of its readers.
+/// </summary>
 /// <param name="Topic">The settings for consuming the topic, under the name of the Kafka topic.</param>
 /// <param name="Readers">The declarations, lookups and device windows of the protocol that receive each record.</param>
 internal sealed record SourceConfiguration(TopicConfiguration Topic, IReadOnlyList<TopicConfiguration> Readers)

@@ -7,20 +7,25 @@ internal static class SourceGrouping
 {
     /// <summary>Marks the derived declarations in <paramref name="topics"/>, and returns their sources and the device windows.</summary>
     public static (Dictionary<string, SourceConfiguration> Sources, Dictionary<string, TopicConfiguration> DeviceWindows) Resolve(
-        OrderedDictionary<string, TopicConfiguration> topics, IReadOnlyDictionary<string, TopicConfiguration> lookups, ConfigurationObject root)
+        OrderedDictionary<string, TopicConfiguration> topics, IReadOnlyDictionary<string, TopicConfiguration> lookups,
+        ConfigurationObject root)
     {
         var sources = new Dictionary<string, SourceConfiguration>(StringComparer.Ordinal);
         var windows = lookups.Values.ToDictionary(window => window.Name, StringComparer.Ordinal);
-        foreach (var group in topics.Values.Concat(lookups.Values.Where(window => window.Source is not null)).GroupBy(topic => topic.SourceName).ToList())
+        foreach (var group in topics.Values.Concat(lookups.Values.Where(window => window.Source is not null))
+            .GroupBy(topic => topic.SourceName).ToList())
         {
             if (group.ToList() is [{ Transform: null, Lookup: null, View: null } only] && only.Name == group.Key) continue;
-            var members = group.Select(topic => topic.IsDeviceWindow ? topic : topics[topic.Name] = topic with { IsDerived = true }).ToList();
+            var members = group.Select(
+                topic => topic.IsDeviceWindow ? topic : topics[topic.Name] = topic with { IsDerived = true }).ToList();
             var sections = members.ConvertAll(topic =>
                 topic.IsDeviceWindow ? root.Section("lookups").Section(topic.Lookup!.Name) : root.Section("topics").Section(topic.Name));
             Validate(group.Key, members, sections, topics.GetValueOrDefault(group.Key));
 
-            var protocols = members.Where(topic => topic.View is not null).GroupBy(topic => (topic.Transform, Wrappings.Write(topic.Unwrap)))
-                .Select((views, index) => Protocol($"{group.Key}#{IDeviceProtocol.Instance.Key}{(index == 0 ? "" : index + 1)}", [.. views])).ToList();
+            var protocols = members.Where(topic => topic.View is not null)
+                .GroupBy(topic => (topic.Transform, Wrappings.Write(topic.Unwrap)))
+                .Select((views, index) =>
+                    Protocol($"{group.Key}#{IDeviceProtocol.Instance.Key}{(index == 0 ? "" : index + 1)}", [.. views])).ToList();
             foreach (var protocol in protocols) windows.Add(protocol.Name, protocol);
             var settings = members[0] with
             {
@@ -38,7 +43,8 @@ internal static class SourceGrouping
                     section.Find("warm")?.Warn($"has no effect, because another reader of \"{group.Key}\" starts at \"earliest\"");
             }
 
-            IDeviceProtocol.Instance.ValidateViews([.. members.Zip(sections).Where(member => member.First.View is not null)], settings.Keyed);
+            IDeviceProtocol.Instance.ValidateViews(
+                [.. members.Zip(sections).Where(member => member.First.View is not null)], settings.Keyed);
             sources.Add(group.Key, new SourceConfiguration(settings, [.. members.Where(topic => topic.View is null), .. protocols]));
 
             // A source has one position, so a key that one reader sets applies to all readers.
@@ -55,7 +61,8 @@ internal static class SourceGrouping
         return (sources, windows);
     }
 
-    private static void Validate(string source, List<TopicConfiguration> members, List<ConfigurationObject> sections, TopicConfiguration? namesake)
+    private static void Validate(
+        string source, List<TopicConfiguration> members, List<ConfigurationObject> sections, TopicConfiguration? namesake)
     {
         foreach (var (topic, section) in members.Zip(sections))
         {
@@ -71,7 +78,8 @@ internal static class SourceGrouping
             }
             else if (namesake is not null && namesake.SourceName != source)
             {
-                section.Forbid("source", true, $"is also the name of a declaration that reads \"{namesake.SourceName}\". Rename that declaration");
+                section.Forbid(
+                    "source", true, $"is also the name of a declaration that reads \"{namesake.SourceName}\". Rename that declaration");
             }
 
             section.Forbid("scope", topic.Scope == TopicScope.Global && members.Count > 1, "a global topic cannot share its source");
@@ -82,7 +90,8 @@ internal static class SourceGrouping
     {
         Name = name, Source = views[0].SourceName, Transform = views[0].Transform, Unwrap = views[0].Unwrap, IdCase = views[0].IdCase,
         Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [IDeviceProtocol.Instance.DeviceField],
-        TimeZone = views.Select(view => view.TimeZone).FirstOrDefault(zone => zone is not null), LatenessMs = views.Max(view => view.LatenessMs),
+        TimeZone = views.Select(view => view.TimeZone).FirstOrDefault(zone => zone is not null),
+        LatenessMs = views.Max(view => view.LatenessMs),
         Views = views, IsDeviceWindow = true, IsDerived = true, Triggers = false, AllowsZeroId = views.Exists(view => view.AllowsZeroId),
     };
 }

@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Transforms;
 namespace Analytics.Actors.Core.Pipeline;
 
 /// <summary>
-/// Reads one topic of the pipeline file. Every key is validated, even if another key is invalid. A key that has no effect in combination with the
-/// other keys is rejected, because its author expects an effect.
+/// Reads one topic of the pipeline file. Every key is validated, even if another key is invalid. A key that has no effect in combination
+/// with the other keys is rejected, because its author expects an effect.
 /// </summary>
 internal static class TopicReader
 {
@@ -34,7 +34,8 @@ internal static class TopicReader
     };
 
     public static TopicConfiguration Read(
-        string name, ConfigurationObject section, string? outputOf, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock pipelineTimeZone)
+        string name, ConfigurationObject section, string? outputOf, IReadOnlyDictionary<string, TopicConfiguration> lookups,
+        LocalClock pipelineTimeZone)
     {
         var view = IDeviceProtocol.Instance.ReadView(section);
         var defaults = outputOf is null
@@ -46,10 +47,12 @@ internal static class TopicReader
         var (lookup, by) = station?.Kind == JsonValueKind.Object
             ? LookupReader.ReadReference(station.Section()!, lookups, view is not null)
             : default;
-        var stationPaths = by is not null ? [by] : station is { Kind: not JsonValueKind.Object } ? ReadPaths(station) : defaults.StationPaths;
+        var stationPaths = by is not null ? [by] : station is { Kind: not JsonValueKind.Object }
+            ? ReadPaths(station) : defaults.StationPaths;
         section.Forbid("station", view is not null && station?.Kind != JsonValueKind.Object,
             "must be { \"lookup\": NAME, \"by\": \"charger\" } for an OCPP view. Without a lookup, each charger is a station");
-        section.Forbid("station", scope == TopicScope.Global, "a global topic has no station id. Remove \"station\" or set \"scope\" to \"station\"");
+        section.Forbid(
+            "station", scope == TopicScope.Global, "a global topic has no station id. Remove \"station\" or set \"scope\" to \"station\"");
 
         var modeValue = section.Find("mode");
         var mode = modeValue?.Choice(
@@ -68,11 +71,13 @@ internal static class TopicReader
         if (hasDevices && !section.Has("device"))
             section.ReportMissing("device",
                 $"is required for {(mode == UpdateMode.Device ? "mode \"device\"" : "shape \"devices\"")}. Name the field that identifies the device");
-        section.Forbid("window", mode == UpdateMode.Device, "mode \"device\" keeps only the latest payload of each device. Remove \"window\"");
+        section.Forbid(
+            "window", mode == UpdateMode.Device, "mode \"device\" keeps only the latest payload of each device. Remove \"window\"");
         section.Forbid("window", mode == UpdateMode.Merge && shape.Kind != ShapeKind.Grid && window > 1,
             "mode \"merge\" keeps a single entry. Remove \"window\" or use mode \"append\"");
         var period = section.Find("period")?.Duration();
-        var align = section.Find("align")?.Choice(("period", GridAlignment.Period), ("newest", GridAlignment.Newest), ("end", GridAlignment.End))
+        var align = section.Find("align")?.Choice(
+            ("period", GridAlignment.Period), ("newest", GridAlignment.Newest), ("end", GridAlignment.End))
             ?? defaults.Align;
         section.Forbid("period", shape.Kind != ShapeKind.Grid, "applies only to shape \"grid\"");
         section.Forbid("align", shape.Kind != ShapeKind.Grid, "applies only to shape \"grid\"");
@@ -82,7 +87,8 @@ internal static class TopicReader
         var pad = section.Find("pad")?.Flag() ?? false;
         section.Forbid("pad", pad && shape.Kind != ShapeKind.Fields, "applies only to shape \"fields\"");
         var fill = section.Find("fill")?.Choice(
-            ("zero", FillStrategy.Zero), ("forward", FillStrategy.Forward), ("linear", FillStrategy.Linear), ("missing", FillStrategy.Missing))
+            ("zero", FillStrategy.Zero), ("forward", FillStrategy.Forward), ("linear", FillStrategy.Linear),
+            ("missing", FillStrategy.Missing))
             ?? defaults.Fill;
         section.Forbid("fill", shape.Kind != ShapeKind.Grid && !(shape.Kind == ShapeKind.Fields && (pad || window > 1)),
             "applies only to shape \"grid\", or to shape \"fields\" with \"window\" greater than 1 or \"pad\": true");
@@ -123,7 +129,8 @@ internal static class TopicReader
         if (view is not null) topic = view.Complete(topic, section);
         if (lookup is not null && by is not null && view is null) topic = LookupReader.SeparateDevices(topic, by, station!);
         // A transform returns an item or a list of items.
-        if (topic.Transform is not null && !section.Has("envelope")) topic = topic with { Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)] };
+        if (topic.Transform is not null && !section.Has("envelope"))
+            topic = topic with { Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)] };
         if (topic.Tariff is { Count: 0 } && topic.Fields.Count == 0)
             section.ReportMissing("fields", "is required for a tariff without numbered fields");
         section.Forbid("external", outputOf is null, "applies only to a module's output topic that other producers also write to");
@@ -152,7 +159,8 @@ internal static class TopicReader
             Transform = ReadTransform(section.Find("transform")),
             Unwrap = Wrappings.Read(section),
             Registry = section.Find("schemaRegistry")?.Choice(
-                ("both", RegistryUse.Both), ("value", RegistryUse.Value), ("key", RegistryUse.Key), ("none", RegistryUse.None)) ?? defaults.Registry,
+                ("both", RegistryUse.Both), ("value", RegistryUse.Value), ("key", RegistryUse.Key), ("none", RegistryUse.None))
+                ?? defaults.Registry,
             Start = start,
             WarmMs = section.Find("warm")?.Duration() ?? 0,
             AllowsZeroId = section.Find("allowZeroId")?.Flag() ?? false,
@@ -190,7 +198,8 @@ internal static class TopicReader
         section.Forbid("triggers", onPeriod && !isSampled, $"\"{word}\" {NeedsKind}");
         var isOtherWord = !onPeriod && triggers is { Kind: not (JsonValueKind.True or JsonValueKind.False) };
         section.Forbid("triggers", isOtherWord,
-            isSampled ? "must be \"period\", \"clock\", true or false" : "must be true or false, or \"period\" or \"clock\" if a series has a \"kind\"");
+            isSampled ? "must be \"period\", \"clock\", true or false"
+                : "must be true or false, or \"period\" or \"clock\" if a series has a \"kind\"");
         return topic with
         {
             IdField = section.Find("id") is { } id ? FieldReader.Path(id) : null,
@@ -260,7 +269,8 @@ internal static class TopicReader
     {
         var field = section.Find("member")?.Text("the name of the field that contains the list");
         var single = section.Find("single")?.Choice(("output", true));
-        if (section.Has("member") == section.Has("single")) section.ReportMissing("member", "exactly one of \"member\" and \"single\" is required");
+        if (section.Has("member") == section.Has("single"))
+            section.ReportMissing("member", "exactly one of \"member\" and \"single\" is required");
         section.Close();
         if (field is not null) return new EnvelopeForm(EnvelopeKind.Member, field);
         return single is null ? null : new EnvelopeForm(EnvelopeKind.Output);
@@ -278,7 +288,8 @@ internal static class TopicReader
     // The value "record" selects the record timestamp, which is also the default.
     private static string? ReadTimeField(ConfigurationObject section)
     {
-        if (section.Find("time") is not { } value || value.Text("the name of the event-time field, or \"record\"") is not { } field) return null;
+        if (section.Find("time") is not { } value || value.Text("the name of the event-time field, or \"record\"") is not { } field)
+            return null;
         if (field == "record") return null;
         if (!IsPath(field)) value.Reject("must be a dot-separated field path without empty segments, or \"record\"");
         else value.WarnIfNearKeyword(field, "record");

@@ -3,8 +3,8 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Protocol;
 
 /// <summary>
-/// Converts routed station events to and from the protobuf messages that shards exchange. Few records need the conversion: those whose station is not
-/// in memory, and those that arrive in another shard's partition.
+/// Converts routed station events to and from the protobuf messages that shards exchange. Few records need the conversion: those whose
+/// station is not in memory, and those that arrive in another shard's partition.
 /// </summary>
 internal static class EventMessages
 {
@@ -23,7 +23,8 @@ internal static class EventMessages
         {
             var added = new RecordEvent
             {
-                Station = System.Text.Encoding.UTF8.GetString(stationEvent.Station.Span), Index = stationEvent.Index, Ordinal = stationEvent.Ordinal,
+                Station = System.Text.Encoding.UTF8.GetString(stationEvent.Station.Span), Index = stationEvent.Index,
+                Ordinal = stationEvent.Ordinal,
                 Removes = stationEvent.Removes,
                 OfKey = stationEvent.OfKey, Rejected = stationEvent.Rejected?.Clone(),
             };
@@ -56,9 +57,11 @@ internal static class EventMessages
             foreach (var batch in stationEvent.Batches) to.Batches.Add(batch);
             to.Events.Add(new RoutedEvents.Event
             {
-                Station = System.Text.Encoding.UTF8.GetBytes(stationEvent.Station), Index = stationEvent.Index, Ordinal = stationEvent.Ordinal,
+                Station = System.Text.Encoding.UTF8.GetBytes(stationEvent.Station), Index = stationEvent.Index,
+                Ordinal = stationEvent.Ordinal,
                 Removes = stationEvent.Removes,
-                OfKey = stationEvent.OfKey, Rejected = stationEvent.Rejected, Items = to.Items.Since(firstItem), ItemIndexes = to.ItemIndexes.Since(firstIndex),
+                OfKey = stationEvent.OfKey, Rejected = stationEvent.Rejected, Items = to.Items.Since(firstItem),
+                ItemIndexes = to.ItemIndexes.Since(firstIndex),
                 Batches = to.Batches.Since(firstOwn), ItemTopics = stationEvent.ItemTopics.Count == 0 ? null : [.. stationEvent.ItemTopics],
             });
         }

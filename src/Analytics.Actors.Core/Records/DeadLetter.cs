@@ -4,7 +4,9 @@ using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Core.Records;
 
-/// <summary>What the bytes of a rejection represent. The numeric values are persisted and sent between nodes, and must not change.</summary>
+/// <summary>
+/// What the bytes of a rejection represent. The numeric values are persisted and sent between nodes, and must not change.
+/// </summary>
 internal enum RejectedForm
 {
     /// <summary>Data that did not come from a source topic: an envelope, a result, an upload, or no bytes at all.</summary>
@@ -25,8 +27,8 @@ internal enum RejectedForm
 
 /// <summary>
 /// Data that could not be decoded, routed or applied, with its source and the reason. A dead letter is written as one JSON record to
-/// <c>&lt;group&gt;.dead-letters</c> and as one row in the store. It retains at most 64 KB of the bytes, along with the length and checksum of all of
-/// them. The dead letter of a batch handler retains all its bytes, because no producer can send the results again.
+/// <c>&lt;group&gt;.dead-letters</c> and as one row in the store. It retains at most 64 KB of the bytes, along with the length and checksum
+/// of all of them. The dead letter of a batch handler retains all its bytes, because no producer can send the results again.
 /// </summary>
 /// <param name="Index">The index of the item in its record, or 0 for a whole record.</param>
 /// <param name="Station">The station id. Empty if unknown.</param>
@@ -38,7 +40,9 @@ internal sealed record DeadLetter(
     /// <summary>The maximum number of bytes of the rejected value that a dead letter retains.</summary>
     public const int KeptBytesMax = 64 * 1024;
 
-    /// <summary>The reason of a batch handler call that failed. The bytes are the upload that the module would send without a handler.</summary>
+    /// <summary>
+    /// The reason of a batch handler call that failed. The bytes are the upload that the module would send without a handler.
+    /// </summary>
     public const string HandlerFailed = "handler-failed";
 
     // The detail may quote a module's exception message, which can have any length.
@@ -55,17 +59,22 @@ internal sealed record DeadLetter(
     /// <summary>The original dead letter, if this one comes from a replay that failed again.</summary>
     public DeadLetterId? ReplayOf { get; init; }
 
-    /// <summary>The trace context of the source record, or null. It goes into the header of the dead letter's Kafka record, and is not stored.</summary>
+    /// <summary>
+    /// The trace context of the source record, or null. It goes into the header of the dead letter's Kafka record, and is not stored.
+    /// </summary>
     public string? TraceParent { get; init; }
 
     /// <summary>True if only the first bytes of the value were retained.</summary>
     public bool IsTruncated => Bytes.Length < Length;
 
     /// <summary>Creates a dead letter from the complete bytes of a value.</summary>
-    public static DeadLetter Of(SourcePartition source, long offset, int index, string station, Rejection reason, ReadOnlyMemory<byte> bytes, long nowMs) =>
+    public static DeadLetter Of(
+        SourcePartition source, long offset, int index, string station, Rejection reason, ReadOnlyMemory<byte> bytes, long nowMs) =>
         new(source, offset, index, station, reason, bytes, bytes.Length, Records.Binary.Checksum.Of(bytes.Span), nowMs);
 
-    /// <summary>Returns a copy that any store accepts: it has the id, truncated bytes, and a truncated detail that is valid Unicode.</summary>
+    /// <summary>
+    /// Returns a copy that any store accepts: it has the id, truncated bytes, and a truncated detail that is valid Unicode.
+    /// </summary>
     public DeadLetter ForStorage(DeadLetterId id)
     {
         var detail = Reason.Detail.Length <= DetailMax ? Reason.Detail : Reason.Detail[..DetailMax];
@@ -80,8 +89,8 @@ internal sealed record DeadLetter(
     }
 
     /// <summary>
-    /// Serializes the dead letter as JSON with the fields topic, partition, incarnation, offset, index, station, reason, detail, length, crc32c,
-    /// bytes (base64), timestamp (Unix milliseconds), id and replay_of.
+    /// Serializes the dead letter as JSON with the fields topic, partition, incarnation, offset, index, station, reason, detail, length,
+    /// crc32c, bytes (base64), timestamp (Unix milliseconds), id and replay_of.
     /// </summary>
     public byte[] ToJson()
     {

@@ -47,8 +47,10 @@ internal static class DeadLetterReplay
     {
         "late-answer" => "It contains a module result that arrived after its batch had closed.",
         "call-failed" => "It reports a failed module call. The next trigger calls the module again.",
-        "upload-too-large" => "It contains an upload that exceeds the record size limit (maxRecordBytes). Reduce the size of the batch or of its results.",
-        "bad-envelope" or "bad-replay" => "It contains a record of an internal topic that was written by another application or for another store.",
+        "upload-too-large" =>
+            "It contains an upload that exceeds the record size limit (maxRecordBytes). Reduce the size of the batch or of its results.",
+        "bad-envelope" or "bad-replay" =>
+            "It contains a record of an internal topic that was written by another application or for another store.",
         _ => "It is informational only.",
     };
 }

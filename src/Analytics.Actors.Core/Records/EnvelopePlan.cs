@@ -7,14 +7,16 @@ using Analytics.Actors.Core.Records.Lenient;
 namespace Analytics.Actors.Core.Records;
 
 /// <summary>
-/// A topic's envelope forms and station id paths, compiled once per configuration for the record splitter. The rank of a form is its position in the
-/// configuration. The matching form with the lowest rank wins.
+/// A topic's envelope forms and station id paths, compiled once per configuration for the record splitter. The rank of a form is its
+/// position in the configuration. The matching form with the lowest rank wins.
 /// </summary>
 internal sealed class EnvelopePlan
 {
     public const int NoRank = int.MaxValue;
 
-    /// <summary>The maximum number of id paths whose working memory is allocated on the stack. Real configurations have fewer paths.</summary>
+    /// <summary>
+    /// The maximum number of id paths whose working memory is allocated on the stack. Real configurations have fewer paths.
+    /// </summary>
     public const int PathsOnStack = 8;
 
     private static readonly ConditionalWeakTable<TopicConfiguration, EnvelopePlan> Plans = new();
@@ -56,7 +58,8 @@ internal sealed class EnvelopePlan
         var subject = topic.Lookup is not null ? "device" : topic.Views.Count > 0 ? IDeviceProtocol.Instance.DeviceField : "station";
         NoId = new Rejection("no-id",
             $"No {subject} id was found in the item, the enclosing record or the record key (expected field: {string.Join(", ", StationPaths)}).");
-        NullId = new Rejection("invalid-id", $"The {subject} id is null, and no other id was found (expected field: {string.Join(", ", StationPaths)}).");
+        NullId = new Rejection(
+            "invalid-id", $"The {subject} id is null, and no other id was found (expected field: {string.Join(", ", StationPaths)}).");
         Order = topic.OrderField is null ? null : new FieldLocator([topic.OrderField]);
         var output = OutputRank == NoRank ? [] : new[] { "output"u8.ToArray() };
         Roles = [.. StationNames.Concat(listFields.Select(field => field.Name)).Concat(output).Select(RoleOf)
@@ -128,7 +131,8 @@ internal sealed class EnvelopePlan
     {
         var isList = AllowsList && ObjectRank == NoRank && OutputRank == NoRank && listFields.Count == 0;
         if (isList) return ListSchema(0);
-        var record = new ValueSchema(FieldType.Object) { ListForm = !IsGlobal && (AllowsList || ObjectRank != NoRank) ? ListSchema(0) : null };
+        var record = new ValueSchema(
+            FieldType.Object) { ListForm = !IsGlobal && (AllowsList || ObjectRank != NoRank) ? ListSchema(0) : null };
         foreach (var (name, rank) in listFields) record.GetOrAddField(name, ListSchema(rank));
         if (OutputRank != NoRank) record.Add("output", FieldType.Object);
         if (!IsGlobal) AddStations(record);

@@ -22,7 +22,9 @@ internal static class MarkedFrame
         return isMarked;
     }
 
-    /// <summary>Returns the content of a JSON string, or else the value itself. Gateways often store a WebSocket message as a string.</summary>
+    /// <summary>
+    /// Returns the content of a JSON string, or else the value itself. Gateways often store a WebSocket message as a string.
+    /// </summary>
     public static ReadOnlyMemory<byte> Unquote(ReadOnlyMemory<byte> json) =>
         json.Span.TrimStart(" \t\r\n"u8) is [(byte)'"', ..] && JsonTokens.Parse(json.Span) is JValue { Value: string { Length: > 0 } text }
             ? Encoding.UTF8.GetBytes(text)

@@ -6,9 +6,9 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Records;
 
 /// <summary>
-/// The single-pass parser behind <see cref="RecordSplitter"/>. It finds a record's items according to the topic's envelope, and the station of each
-/// item. Several envelope forms may match until the record ends, so the parser collects items at the first list and discards them if a better form
-/// follows. Parsing stops at input that <see cref="JsonScanner"/> rejects, which needs lenient parsing first.
+/// The single-pass parser behind <see cref="RecordSplitter"/>. It finds a record's items according to the topic's envelope, and the station
+/// of each item. Several envelope forms may match until the record ends, so the parser collects items at the first list and discards them
+/// if a better form follows. Parsing stops at input that <see cref="JsonScanner"/> rejects, which needs lenient parsing first.
 /// </summary>
 /// <param name="key">The record key. It provides the station for items when neither the item nor its envelope names one.</param>
 internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record, SplitRecord into, ReadOnlyMemory<byte> key, int itemsMax)
@@ -93,16 +93,19 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
         {
             RejectEnvelope();
         }
-        else if (FindConflict(walk.Duplicate, best == plan.ObjectRank, best == outputRank && repeatInOutput is not null ? output : default) is { } conflict)
+        else if (FindConflict(
+            walk.Duplicate, best == plan.ObjectRank, best == outputRank && repeatInOutput is not null ? output : default) is { } conflict)
         {
             Reject(conflict);
-            if (!plan.IsGlobal && FindStation(ids, whole, out var station) is null) into.Rejected[0] = into.Rejected[0] with { Station = station };
+            if (!plan.IsGlobal && FindStation(ids, whole, out var station) is null)
+                into.Rejected[0] = into.Rejected[0] with { Station = station };
         }
         else if (best == listRank || plan.IsGlobal)
         {
             // The station id may follow the list, be in a sibling object, or be only in the key.
             isKeyLater = false;
-            if (envelopeStation.IsEmpty && !hasVariant && LacksStation() && (FindStation(ids, whole, out envelopeStation) is null || !key.IsEmpty))
+            if (envelopeStation.IsEmpty && !hasVariant && LacksStation()
+                && (FindStation(ids, whole, out envelopeStation) is null || !key.IsEmpty))
                 Items(listStart, level: 2);
             Finish(hasRepeats: walk.Duplicate is not null);
         }
@@ -113,8 +116,10 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
             isKeyLater = false;
             var item = best == plan.ObjectRank ? whole : output;
             if (item.Kind != JsonTokenType.StartObject)
-                Reject(new Rejection("item-not-object", $"The field 'output' is {JsonText.KindName(item.Kind)}, but an object is expected."));
-            else if (Add(0, ids, whole, item, hasVariant, (best == plan.ObjectRank ? walk.Duplicate : repeatInOutput) is not null) is { } reason)
+                Reject(new Rejection(
+                    "item-not-object", $"The field 'output' is {JsonText.KindName(item.Kind)}, but an object is expected."));
+            else if (Add(
+                0, ids, whole, item, hasVariant, (best == plan.ObjectRank ? walk.Duplicate : repeatInOutput) is not null) is { } reason)
                 Reject(reason);
         }
 
@@ -170,7 +175,8 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
 
     /// <summary>Scans an object and records the positions of its ids. Returns the position after the object, or -1.</summary>
     /// <param name="hasVariant">True if the object may have a wanted field in another spelling.</param>
-    private readonly int Object(int at, FieldNameCache names, scoped Span<JsonSlice> ids, int level, out string? repeat, out bool hasVariant)
+    private readonly int Object(
+        int at, FieldNameCache names, scoped Span<JsonSlice> ids, int level, out string? repeat, out bool hasVariant)
     {
         repeat = null;
         hasVariant = false;
@@ -192,10 +198,12 @@ internal ref struct RecordReader(EnvelopePlan plan, ReadOnlyMemory<byte> record,
     /// <summary>Adds an item to the event of its station.</summary>
     /// <param name="ids">The positions of the top-level id fields, in the order of the paths.</param>
     /// <param name="owner">The object that holds the ids.</param>
-    /// <param name="hasVariant">True if the item may have an id field in another spelling, which takes precedence over the envelope and the key.</param>
+    /// <param name="hasVariant">True if the item may have an id field in another spelling, which takes precedence over the envelope and the
+    /// key.</param>
     /// <param name="hasRepeats">True if the item has a repeated field that is not ambiguous.</param>
     /// <returns>Null on success; otherwise the reason why the item has no station.</returns>
-    private readonly Rejection? Add(int index, scoped ReadOnlySpan<JsonSlice> ids, JsonSlice owner, JsonSlice item, bool hasVariant, bool hasRepeats)
+    private readonly Rejection? Add(
+        int index, scoped ReadOnlySpan<JsonSlice> ids, JsonSlice owner, JsonSlice item, bool hasVariant, bool hasRepeats)
     {
         if (FindStation(ids, owner, out var station) is { } reason)
         {

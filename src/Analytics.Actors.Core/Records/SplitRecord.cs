@@ -14,14 +14,17 @@ internal readonly record struct Rejection(string Code, string Detail)
     public override string ToString() => Detail.Length == 0 ? Code : $"{Code}: {Detail}";
 }
 
-/// <summary>A station event: the items that one record holds for one station. The items are stored in the owning <see cref="SplitRecord"/>.</summary>
+/// <summary>
+/// A station event: the items that one record holds for one station. The items are stored in the owning <see cref="SplitRecord"/>.
+/// </summary>
 /// <param name="Station">The station id in UTF-8, usually a slice of the record. Empty for the single event of a global record.</param>
 /// <param name="Index">The index in the record of the event's first item.</param>
 /// <param name="Ordinal">The ordinal of the station in that item. 0 unless the item names several stations.</param>
 /// <param name="FirstItem">The index of the first item in <see cref="SplitRecord.Items"/>.</param>
 /// <param name="ItemCount">The number of items.</param>
 /// <param name="IsScattered">True if the items' indexes in the record are not consecutive from <paramref name="Index"/>.</param>
-internal readonly record struct SplitEvent(ReadOnlyMemory<byte> Station, int Index, int Ordinal, int FirstItem, int ItemCount, bool IsScattered)
+internal readonly record struct SplitEvent(
+    ReadOnlyMemory<byte> Station, int Index, int Ordinal, int FirstItem, int ItemCount, bool IsScattered)
 {
     /// <summary>The station id as a string.</summary>
     public string StationText => Encoding.UTF8.GetString(Station.Span);
@@ -36,8 +39,8 @@ internal sealed record RejectedItem(int Index, Rejection Reason, ReadOnlyMemory<
 }
 
 /// <summary>
-/// The result of splitting a record: one station event per station, ordered by <see cref="SplitEvent.Index"/>, and the rejections in the same order.
-/// Items and station ids are slices of the record. The instance is reused, so its content is valid only until the next split.
+/// The result of splitting a record: one station event per station, ordered by <see cref="SplitEvent.Index"/>, and the rejections in the
+/// same order. Items and station ids are slices of the record. The instance is reused, so its content is valid only until the next split.
 /// </summary>
 internal sealed class SplitRecord
 {
@@ -94,7 +97,8 @@ internal sealed class SplitRecord
         Rejected.Clear();
         Items.Clear();
         if (IsGlobal) Events.Clear();
-        foreach (ref var splitEvent in CollectionsMarshal.AsSpan(Events)) splitEvent = splitEvent with { FirstItem = 0, ItemCount = 0, IsScattered = false };
+        foreach (ref var splitEvent in CollectionsMarshal.AsSpan(Events))
+            splitEvent = splitEvent with { FirstItem = 0, ItemCount = 0, IsScattered = false };
     }
 
     /// <summary>Adds an item to the event of its station. The first item of a station creates the event.</summary>
@@ -138,7 +142,9 @@ internal sealed class SplitRecord
         if (list.Capacity > KeptMax) list.Capacity = 0;
     }
 
-    /// <summary>Finds the event of a station. Most records group their items by station, so the last event is checked before the dictionary.</summary>
+    /// <summary>
+    /// Finds the event of a station. Most records group their items by station, so the last event is checked before the dictionary.
+    /// </summary>
     private int Find(ReadOnlyMemory<byte> station)
     {
         if (Events.Count == 0) return -1;
@@ -210,7 +216,8 @@ internal sealed class SplitRecord
 
     // Only the relative order within one record matters, so any time zone works for times without an offset.
     private static long TimeOf(FieldLocator order, ReadOnlySpan<byte> item) =>
-        order.First(item) is { IsPresent: true } found && EventTime.TryRead(found.Of(item), LocalClock.Utc, out var timeMs) ? timeMs : long.MinValue;
+        order.First(item) is { IsPresent: true } found && EventTime.TryRead(found.Of(item), LocalClock.Utc, out var timeMs)
+            ? timeMs : long.MinValue;
 
     private sealed class ByBytes : IEqualityComparer<ReadOnlyMemory<byte>>
     {

@@ -12,10 +12,14 @@ namespace Analytics.Actors.Core.Routing;
 /// <param name="Effect">The effect on windows, calls, batches, routing and consumption.</param>
 internal sealed record PlannedChange(string What, string Change, string Effect);
 
-/// <summary>Describes what would happen if the running group switched to another pipeline. The plan is a pure comparison of two valid pipelines.</summary>
-/// <param name="Refused">The changes that a running group cannot apply, each with an alternative. If there are any, nothing is applied.</param>
+/// <summary>
+/// Describes what would happen if the running group switched to another pipeline. The plan is a pure comparison of two valid pipelines.
+/// </summary>
+/// <param name="Refused">The changes that a running group cannot apply, each with an alternative. If there are any, nothing is
+/// applied.</param>
 /// <param name="Rerouted">The routing rules that change. They take effect at a specific offset in each source partition.</param>
-internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, IReadOnlyList<PlannedChange> Refused, IReadOnlyList<ChangedRule> Rerouted)
+internal sealed record ConfigurationPlan(
+    IReadOnlyList<PlannedChange> Changes, IReadOnlyList<PlannedChange> Refused, IReadOnlyList<ChangedRule> Rerouted)
 {
     public static ConfigurationPlan Of(PipelineConfiguration from, PipelineConfiguration to)
     {
@@ -47,9 +51,11 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             }
         }
 
-        foreach (var window in from.DeviceWindows.Values.Concat(to.DeviceWindows.Values).Where(window => window.Lookup is not null).DistinctBy(w => w.Name))
+        foreach (var window in from.DeviceWindows.Values.Concat(to.DeviceWindows.Values).Where(window => window.Lookup is not null)
+            .DistinctBy(w => w.Name))
         {
-            var (before, after) = (SectionDiff.Section(old, "lookups", window.Lookup!.Name), SectionDiff.Section(given, "lookups", window.Lookup.Name));
+            var (before, after) = (SectionDiff.Section(old, "lookups", window.Lookup!.Name), SectionDiff.Section(
+                given, "lookups", window.Lookup.Name));
             var isAdded = before.ValueKind == JsonValueKind.Undefined;
             var isRemoved = after.ValueKind == JsonValueKind.Undefined;
             if (!isAdded && !isRemoved && JsonElement.DeepEquals(before, after)) continue;
@@ -70,7 +76,8 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             var what = $"module {name}";
             // Retention also applies to a module that is disabled or removed.
             if (before is not null && before.HistoryMs != after?.HistoryMs)
-                changes.Add(new(what, after is null ? "history" : Written("modules", name).Of("history"), DescribeHistoryChange(after?.HistoryMs, to)));
+                changes.Add(new(
+                    what, after is null ? "history" : Written("modules", name).Of("history"), DescribeHistoryChange(after?.HistoryMs, to)));
             if (!ran && runs)
                 changes.Add(new(what, before is null ? "added" : "enabled",
                     $"calls start with {Topics(after!)}; {Batches(after!)}; results are written to {after!.OutputTopic}"
@@ -78,13 +85,15 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
             else if (ran && !runs)
                 changes.Add(new(what, after is null ? "removed" : "disabled",
                     "calls stop. Each pending call completes once with no result, and the module's open batches close without those results"
-                    + (before!.Handler is null ? "" : ". Each pending handler call becomes a dead letter (handler-failed) that holds its results")));
+                    + (before!.Handler is null
+                        ? "" : ". Each pending handler call becomes a dead letter (handler-failed) that holds its results")));
             else if (before is not null && after is not null) CompareModules(before, after, Written("modules", name), changes);
         }
 
         return new ConfigurationPlan(changes, refused, RoutingRules.Changes(from, to));
 
-        SectionDiff Written(string section, string name) => new(SectionDiff.Section(old, section, name), SectionDiff.Section(given, section, name));
+        SectionDiff Written(string section, string name) =>
+            new(SectionDiff.Section(old, section, name), SectionDiff.Section(given, section, name));
     }
 
     private static string DescribeSource(TopicConfiguration topic, PipelineConfiguration pipeline) => topic.OutputOf is not { } module
@@ -150,17 +159,21 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
                 "applies to new timestamps without a time zone. Timestamps that are already in windows do not change"));
         if (before.TtlMs != after.TtlMs) changes.Add(new(what, written.Of("ttl"), "entries older than the ttl are dropped"));
         if (before.Triggers != after.Triggers)
-            changes.Add(new(what, written.Of("triggers"), after.Triggers ? "its records trigger module calls" : "its records stop triggering module calls"));
+            changes.Add(new(what, written.Of("triggers"),
+                after.Triggers ? "its records trigger module calls" : "its records stop triggering module calls"));
         if (before.OutOfRange != after.OutOfRange || before.Start != after.Start)
-            changes.Add(new(what, written.Of("start", "outOfRange"), "applies when a partition has no stored offset or its offset is out of range"));
+            changes.Add(new(
+                what, written.Of("start", "outOfRange"), "applies when a partition has no stored offset or its offset is out of range"));
         if (before.WarmMs != after.WarmMs)
-            changes.Add(new(what, written.Of("warm"), "applies only if the topic has no stored offset. A topic that is already consumed reads no history"));
+            changes.Add(new(what, written.Of("warm"),
+                "applies only if the topic has no stored offset. A topic that is already consumed reads no history"));
         if (ShapeText(before) != ShapeText(after))
             changes.Add(new(what, written.Of(["fields", "fill", "pad", "absent", "orderBy", .. isOtherShape ? [] : new[] { "shape" }]),
                 "applies from the next module call. Windows keep the data that is still compatible"));
     }
 
-    private static void CompareModules(ModuleConfiguration before, ModuleConfiguration after, SectionDiff written, List<PlannedChange> changes)
+    private static void CompareModules(
+        ModuleConfiguration before, ModuleConfiguration after, SectionDiff written, List<PlannedChange> changes)
     {
         var what = $"module {before.Name}";
         if (!before.Topics.SequenceEqual(after.Topics))
@@ -171,15 +184,18 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
                 ? $"subsequent calls receive up to {after.MaxStations} stations at once, so the code must be vectorized. Pending calls are kept"
                 : "subsequent calls receive one station, so the code must not be vectorized. Pending calls are kept"));
         if (before.UsesNumPy != after.UsesNumPy)
-            changes.Add(new(what, written.Of("arrays"), $"subsequent calls receive numeric series as {(after.UsesNumPy ? "NumPy arrays" : "lists")}"));
+            changes.Add(new(
+                what, written.Of("arrays"), $"subsequent calls receive numeric series as {(after.UsesNumPy ? "NumPy arrays" : "lists")}"));
         if (before.OutputTopic != after.OutputTopic)
-            changes.Add(new(what, written.Of("output"), "new results are written to the new topic. Results in the outbox still go to the previous topic"));
+            changes.Add(new(what, written.Of("output"),
+                "new results are written to the new topic. Results in the outbox still go to the previous topic"));
         if (before.Code != after.Code || before.Python != after.Python)
             changes.Add(new(what, written.Of("code", "python"), "subsequent calls use the new code or interpreter"));
         // The values of settings may be secret, so they are not shown.
         if (before.Settings != after.Settings) changes.Add(new(what, "settings", "subsequent calls use the new settings"));
         if (!HasSameCallOptions(before, after))
-            changes.Add(new(what, written.Except("enabled", "topics", "batch", "output", "code", "python", "settings", "vectorized", "arrays", "history"),
+            changes.Add(new(what,
+                written.Except("enabled", "topics", "batch", "output", "code", "python", "settings", "vectorized", "arrays", "history"),
                 "applies to subsequent calls. Pending calls are kept"));
     }
 
@@ -194,8 +210,10 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
         List<string> effects = [];
         if (before with { HasHandler = after.HasHandler, HandlerCode = after.HandlerCode } != after)
             effects.Add("open batches close according to the new lengths and deadlines");
-        if (!before.HasHandler && after.HasHandler) effects.Add("batches that end from now on call the handler, which returns the upload's value");
-        else if (before.HasHandler && !after.HasHandler) effects.Add("pending handler calls and new batches are uploaded in the standard format");
+        if (!before.HasHandler && after.HasHandler)
+            effects.Add("batches that end from now on call the handler, which returns the upload's value");
+        else if (before.HasHandler && !after.HasHandler)
+            effects.Add("pending handler calls and new batches are uploaded in the standard format");
         else if (before.HandlerCode != after.HandlerCode) effects.Add("pending and subsequent handler calls use the new handler");
         return string.Join("; ", effects);
     }
@@ -205,11 +223,13 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
     {
         return after == before with
         {
-            Topics = after.Topics, Batch = after.Batch, OutputTopic = after.OutputTopic, Code = after.Code, Python = after.Python, Settings = after.Settings,
+            Topics = after.Topics, Batch = after.Batch, OutputTopic = after.OutputTopic, Code = after.Code, Python = after.Python,
+            Settings = after.Settings,
             DependsOn = ReuseIfEqual(before.DependsOn, after.DependsOn)!, NotAwaited = ReuseIfEqual(before.NotAwaited, after.NotAwaited)!,
             RequiredTopics = ReuseIfEqual(before.RequiredTopics, after.RequiredTopics)!,
             TriggerTopics = ReuseIfEqual(before.TriggerTopics, after.TriggerTopics),
-            Files = ReuseIfEqual(before.Files, after.Files)!, Handler = after.Handler, MaxStations = after.MaxStations, UsesNumPy = after.UsesNumPy,
+            Files = ReuseIfEqual(before.Files, after.Files)!, Handler = after.Handler, MaxStations = after.MaxStations,
+            UsesNumPy = after.UsesNumPy,
             HistoryMs = after.HistoryMs, Arrays = after.Arrays, SharesSettings = after.SharesSettings,
         };
 
@@ -227,9 +247,11 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
     }
 
     private static string ShapeText(TopicConfiguration topic) => string.Join("|",
-        topic.ShapeField, topic.ColumnsField, topic.Fill, topic.Pad, topic.Absent, topic.OrderField, topic.Tariff, string.Join(",", topic.Fields),
+        topic.ShapeField, topic.ColumnsField, topic.Fill, topic.Pad, topic.Absent, topic.OrderField, topic.Tariff,
+        string.Join(",", topic.Fields),
         string.Join("/", topic.Grid?.KeyParts ?? []),
-        topic.Grid is { } grid ? $"{grid.Keys} {grid.KeysName} {grid.TimesName} {string.Join(",", grid.KeyedSeries)} {string.Join(",", grid.RowSeries)}" : "",
+        topic.Grid is { } grid
+            ? $"{grid.Keys} {grid.KeysName} {grid.TimesName} {string.Join(",", grid.KeyedSeries)} {string.Join(",", grid.RowSeries)}" : "",
         topic.Aligned is { } aligned ? $"{aligned.Keys} {aligned.KeysName} {aligned.TimesName} {string.Join(",", aligned.Series)}" : "");
 
     // Mirrors the window types that TopicWindows creates.
@@ -251,7 +273,8 @@ internal sealed record ConfigurationPlan(IReadOnlyList<PlannedChange> Changes, I
     private static string Duration(long? ms) => ms is { } known ? DurationText.Of(known) : "none";
 
     private static bool SameTables(
-        IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> one, IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> other) =>
+        IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> one,
+        IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>> other) =>
         one.Keys.Order(StringComparer.Ordinal).SequenceEqual(other.Keys.Order(StringComparer.Ordinal))
         && one.All(table => table.Value.OrderBy(code => code.Key, StringComparer.Ordinal)
             .SequenceEqual(other[table.Key].OrderBy(code => code.Key, StringComparer.Ordinal)));

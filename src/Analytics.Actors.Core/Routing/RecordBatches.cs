@@ -10,8 +10,8 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Routing;
 
 /// <summary>
-/// Assigns the records of one topic to the batches of the modules that they trigger: one batch per record, or one per event-time window. Not
-/// thread-safe.
+/// Assigns the records of one topic to the batches of the modules that they trigger: one batch per record, or one per event-time window.
+/// Not thread-safe.
 /// </summary>
 internal sealed class TopicBatches
 {
@@ -21,10 +21,12 @@ internal sealed class TopicBatches
     private readonly LocalClock clock;
     private RecordBatches? current;
 
-    /// <param name="topics">The declarations that receive items of the same record. The first one with a window batch provides the event time.</param>
+    /// <param name="topics">The declarations that receive items of the same record. The first one with a window batch provides the event
+    /// time.</param>
     public TopicBatches(IReadOnlyList<TopicConfiguration> topics, ShardSettings settings)
     {
-        var topic = topics.FirstOrDefault(topic => ModulesOf(topic, settings.Pipeline).Any(module => module.Batch.Kind == BatchKind.Window));
+        var topic = topics.FirstOrDefault(
+            topic => ModulesOf(topic, settings.Pipeline).Any(module => module.Batch.Kind == BatchKind.Window));
         this.settings = settings;
         clock = topic?.TimeZone ?? settings.Pipeline.TimeZone;
         var modules = topics.SelectMany(topic => ModulesOf(topic, settings.Pipeline)).DistinctBy(module => module.Name).ToList();
@@ -40,8 +42,8 @@ internal sealed class TopicBatches
         : [];
 
     /// <summary>
-    /// Begins a record, which announces its batches in <paramref name="into"/>. Returns null if no module batches the topic. The returned object is
-    /// valid until the next call.
+    /// Begins a record, which announces its batches in <paramref name="into"/>. Returns null if no module batches the topic. The returned
+    /// object is valid until the next call.
     /// </summary>
     public RecordBatches? Begin(in LogRecord record, int incarnation, RoutedRecord into) =>
         byRecord.Count + byWindow.Count == 0 ? null : (current ??= new RecordBatches(this)).Begin(record, incarnation, into);
@@ -67,11 +69,14 @@ internal sealed class TopicBatches
             windows.Clear();
             batchId = topic.byRecord.Count == 0 ? "" : next.Origin is { Length: > 0 } origin
                 ? $"{next.Partition.Topic}:{origin}"
-                : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{next.Partition.Topic}:{next.Partition.Partition}:{next.Offset}");
+                : string.Create(
+                    System.Globalization.CultureInfo.InvariantCulture, $"{next.Partition.Topic}:{next.Partition.Partition}:{next.Offset}");
             return this;
         }
 
-        /// <summary>True if the record alone determines the event-time windows of the station event. Always true if no module batches by window.</summary>
+        /// <summary>
+        /// True if the record alone determines the event-time windows of the station event. Always true if no module batches by window.
+        /// </summary>
         public bool CanAdd(ReadOnlySpan<ReadOnlyMemory<byte>> items)
         {
             if (topic.byWindow.Count == 0) return true;
@@ -100,14 +105,16 @@ internal sealed class TopicBatches
         }
 
         /// <summary>
-        /// Returns the batches that the record opened for all of its stations. Call this after the last station event. A batch of one station lives
-        /// on that station's shard, which needs no message. A batch of several stations is announced to the shard that its id hashes to.
+        /// Returns the batches that the record opened for all of its stations. Call this after the last station event. A batch of one
+        /// station lives on that station's shard, which needs no message. A batch of several stations is announced to the shard that its id
+        /// hashes to.
         /// </summary>
         public RoutedEvents.RowRange Complete()
         {
             var references = into.Events.Batches;
             var first = references.Count;
-            foreach (var module in topic.byRecord) references.Add(new BatchReference { Module = module.Name, BatchId = batchId, Home = stations.Count == 1 });
+            foreach (var module in topic.byRecord)
+                references.Add(new BatchReference { Module = module.Name, BatchId = batchId, Home = stations.Count == 1 });
             if (topic.byRecord.Count > 0 && stations.Count > 1)
             {
                 var manifest = ManifestTo(Murmur2.Partition(batchId, topic.settings.ShardCount));
@@ -122,7 +129,8 @@ internal sealed class TopicBatches
         private (WindowAddition Addition, string BatchId) WindowOf(string module, long startMs)
         {
             if (windows.TryGetValue((module, startMs), out var known)) return known;
-            var added = (Addition: new WindowAddition { Module = module, StartMs = startMs }, EventWindow.BatchId(record.Partition.Topic, startMs));
+            var added = (Addition: new WindowAddition { Module = module, StartMs = startMs }, EventWindow.BatchId(
+                record.Partition.Topic, startMs));
             windows.Add((module, startMs), added);
             ManifestTo(EventWindow.ShardOf(record.Partition.Topic, module, topic.settings.ShardCount)).Windows.Add(added.Addition);
             return added;
@@ -149,8 +157,8 @@ internal sealed class TopicBatches
             return manifest;
         }
 
-        // Returns the newest time of the event's items, or else the record's timestamp. A time after the record's timestamp is capped, because it would
-        // close the windows of all other stations. Times before 1970 count as 1970.
+        // Returns the newest time of the event's items, or else the record's timestamp. A time after the record's timestamp is capped,
+        // because it would close the windows of all other stations. Times before 1970 count as 1970.
         private long TimeOf(ReadOnlySpan<ReadOnlyMemory<byte>> items)
         {
             long? newest = null;
@@ -158,7 +166,8 @@ internal sealed class TopicBatches
             {
                 foreach (var item in items)
                 {
-                    if (topic.time.First(item.Span) is { HasValue: true } found && EventTime.TryRead(found.Of(item.Span), topic.clock, out var itemMs)
+                    if (topic.time.First(item.Span) is { HasValue: true } found
+                        && EventTime.TryRead(found.Of(item.Span), topic.clock, out var itemMs)
                         && !(newest > itemMs)) newest = itemMs;
                 }
             }

@@ -11,8 +11,8 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Routing;
 
 /// <summary>
-/// The result of routing one record: station events for their shards, and at most one manifest for each shard that owns one of the record's batches.
-/// The instance is reused for the next record, and its bytes are slices of the record.
+/// The result of routing one record: station events for their shards, and at most one manifest for each shard that owns one of the record's
+/// batches. The instance is reused for the next record, and its bytes are slices of the record.
 /// </summary>
 internal sealed class RoutedRecord
 {
@@ -28,8 +28,8 @@ internal sealed class RoutedRecord
 }
 
 /// <summary>
-/// Routes source records to shards. Routing is a pure function of the pipeline, the shard count and the record. A record that is routed twice under
-/// the same rules yields the same station events, so deduplication recognizes them. Not thread-safe.
+/// Routes source records to shards. Routing is a pure function of the pipeline, the shard count and the record. A record that is routed
+/// twice under the same rules yields the same station events, so deduplication recognizes them. Not thread-safe.
 /// </summary>
 internal sealed class RecordRouting
 {
@@ -67,15 +67,16 @@ internal sealed class RecordRouting
     public string ReplayTopic => replayTopic;
 
     /// <summary>
-    /// True if this cluster wrote the record and has already applied the result in the station that produced it. Such records are consumed when other
-    /// producers write to the same output topic.
+    /// True if this cluster wrote the record and has already applied the result in the station that produced it. Such records are consumed
+    /// when other producers write to the same output topic.
     /// </summary>
     public bool IsApplied(TopicPartition partition, in Origin origin) =>
         (origin.Store == settings.StoreId || settings.EarlierStores.Contains(origin.Store)) && routes.ContainsKey(partition.Topic)
         && settings.Pipeline.IsLocalOutput(partition.Topic);
 
     /// <summary>
-    /// Adds the record's station events and manifests to <paramref name="into"/>. If an exception occurs, the whole record becomes a dead letter.
+    /// Adds the record's station events and manifests to <paramref name="into"/>. If an exception occurs, the whole record becomes a dead
+    /// letter.
     /// </summary>
     /// <exception cref="RecordFailedException">The failure might not occur on other nodes, so the record cannot safely become a dead
     /// letter.</exception>
@@ -85,7 +86,8 @@ internal sealed class RecordRouting
         splitter = null;
         if (settings.Skipped.Find(record, incarnation) is { } skipped)
         {
-            RouteRejected(source with { DeadLetterShard = settings.DeadLetterOwnerOf(skipped.Shard) }, skipped.Reason, RejectedForm.Record, into);
+            RouteRejected(
+                source with { DeadLetterShard = settings.DeadLetterOwnerOf(skipped.Shard) }, skipped.Reason, RejectedForm.Record, into);
             return;
         }
 
@@ -97,7 +99,8 @@ internal sealed class RecordRouting
         }
         catch (Exception cause)
         {
-            if (!RecordFault.IsDeterministic(cause)) throw new RecordFailedException(new RecordAddress(record.Partition, record.Offset), cause);
+            if (!RecordFault.IsDeterministic(cause))
+                throw new RecordFailedException(new RecordAddress(record.Partition, record.Offset), cause);
             splitter = null;
             into.Events.Truncate(eventsSize);
             into.Manifests.RemoveRange(manifests, into.Manifests.Count - manifests);
@@ -141,7 +144,8 @@ internal sealed class RecordRouting
         }
     }
 
-    // Fast path. Nearly every record is one object, which is the only item of one station. Such a record needs no splitting or grouping tables.
+    // Fast path. Nearly every record is one object, which is the only item of one station. Such a record needs no splitting or grouping
+    // tables.
     private bool TryRouteFast(in Source source, FastItemReader item, RoutedEvents into)
     {
         var value = source.Record.Value;
@@ -160,11 +164,12 @@ internal sealed class RecordRouting
 
     // The fast path is unavailable if modules batch the topic's records, because each record must announce its stations to the batches.
     private FastItemReader? FastReaderOf(TopicConfiguration topic) =>
-        topic.Scope == TopicScope.Global || TopicBatches.ModulesOf(topic, settings.Pipeline).Any() ? null : new FastItemReader(topic, NoFields);
+        topic.Scope == TopicScope.Global || TopicBatches.ModulesOf(topic, settings.Pipeline).Any()
+            ? null : new FastItemReader(topic, NoFields);
 
-    // A replay is routed as a record of the dead letter's topic, but keeps the identity of the replay record. If the dead letter holds one item,
-    // that item is the whole record. An item without a station id, such as a module output, goes to the dead letter's station. Batch ids use the
-    // replay topic's name, because the original topic and this origin may already identify another batch.
+    // A replay is routed as a record of the dead letter's topic, but keeps the identity of the replay record. If the dead letter holds one
+    // item, that item is the whole record. An item without a station id, such as a module output, goes to the dead letter's station. Batch
+    // ids use the replay topic's name, because the original topic and this origin may already identify another batch.
     private void RouteReplay(ref Source source, RoutedRecord into)
     {
         if (ReadReplay(source.Record, out var problem) is not { } replayed)
@@ -267,8 +272,8 @@ internal sealed class RecordRouting
         RouteStations(source, null, into);
     }
 
-    // A removal opens no batch, because it has no data for a module call. It applies to the stations in the record, or else to the station in the
-    // key.
+    // A removal opens no batch, because it has no data for a module call. It applies to the stations in the record, or else to the station
+    // in the key.
     private void RouteRemoval(in Source source, TopicConfiguration topic, RoutedEvents into)
     {
         var firstEvent = into.Events.Count;
@@ -341,14 +346,16 @@ internal sealed class RecordRouting
             {
                 var tooLarge = new Rejection("too-large",
                     $"The station's items total {bytes} bytes, which exceeds the limit of {settings.RecordBytesMax - EnvelopeBytes} bytes (maxRecordBytes).");
-                AddRejected(source, new RejectedItem(splitEvent.Index, tooLarge, split.Items[splitEvent.FirstItem]) { Station = splitEvent.Station },
+                AddRejected(source,
+                    new RejectedItem(splitEvent.Index, tooLarge, split.Items[splitEvent.FirstItem]) { Station = splitEvent.Station },
                     into.Events);
                 continue;
             }
 
             if (batches?.CanAdd(split.ItemsOf(splitEvent)) == false)
             {
-                var noTime = new RejectedItem(splitEvent.Index, RecordTimestamp.NoTime, split.Items[splitEvent.FirstItem]) { Station = splitEvent.Station };
+                var noTime = new RejectedItem(
+                    splitEvent.Index, RecordTimestamp.NoTime, split.Items[splitEvent.FirstItem]) { Station = splitEvent.Station };
                 AddRejected(source, noTime, into.Events);
                 continue;
             }
@@ -415,8 +422,8 @@ internal sealed class RecordRouting
         return ref added;
     }
 
-    // A rejection goes to one fixed shard, whose deduplication offset and outbox ensure that the dead letter is written once. For a keyed topic,
-    // this is the shard that reads the partition. Otherwise a hash of the topic and partition selects the shard.
+    // A rejection goes to one fixed shard, whose deduplication offset and outbox ensure that the dead letter is written once. For a keyed
+    // topic, this is the shard that reads the partition. Otherwise a hash of the topic and partition selects the shard.
     private void AddRejected(in Source source, RejectedItem rejected, RoutedEvents into)
     {
         AddSortKey(source.DeadLetterShard?.Value ?? ShardOfRejected(source.Record.Partition));

@@ -9,7 +9,9 @@ using Newtonsoft.Json.Linq;
 
 namespace Analytics.Actors.Core.Routing;
 
-/// <summary>Applies the transforms of a source's readers to one record at a time, within one <see cref="MemoryBudget"/>. Not thread-safe.</summary>
+/// <summary>
+/// Applies the transforms of a source's readers to one record at a time, within one <see cref="MemoryBudget"/>. Not thread-safe.
+/// </summary>
 internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers, int recordBytesMax, MemoryBudget memory)
 {
     public const int ItemsMax = 250_000;
@@ -21,7 +23,8 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     private const int BufferFactor = 4;
     private const int SmallValueBytes = (int)(MemoryBudget.StepBytes / BufferFactor);
 
-    private readonly Transform?[] transforms = [.. readers.Select(reader => reader.Transform is { } text ? new Transform(text, memory) : null)];
+    private readonly Transform?[] transforms =
+        [.. readers.Select(reader => reader.Transform is { } text ? new Transform(text, memory) : null)];
     private readonly int unwrappedBytesMax = Math.Min(recordBytesMax, Transform.ExpandedBytesMax);
 
     // The document of the last value that was parsed. Most readers of a source unwrap the same value.
@@ -63,7 +66,8 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
         var reader = readers[index];
         if (value.Length > Transform.ValueBytesMax) return new Result(default, Reason: TooLong);
         var isParsed = parsed is { } last && last.Value.Equals(value) && last.IsText == reader.ReadsText;
-        if (!isParsed && (reader.ReadsText ? ReadText(record, value) : Parse(reader, record, value)) is { } reason) return new Result(default, Reason: reason);
+        if (!isParsed && (reader.ReadsText ? ReadText(record, value) : Parse(reader, record, value)) is { } reason)
+            return new Result(default, Reason: reason);
 
         var (_, _, document, documentBytes) = parsed!.Value;
         var result = transforms[index]!.Evaluate(document, record.Value.Length + value.Length, resultBytes + documentBytes);
@@ -78,10 +82,13 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
         return new Result(json, isFrame);
     }
 
-    /// <summary>Counts the memory of the items of the last result until the record ends. <see cref="Apply"/> has made room for them.</summary>
+    /// <summary>
+    /// Counts the memory of the items of the last result until the record ends. <see cref="Apply"/> has made room for them.
+    /// </summary>
     public void KeepItems(int count) => Keep((long)ItemBytes * count);
 
-    private static Rejection TooLong => new("too-large", $"The value exceeds the limit of {Transform.ValueBytesMax} bytes for a transform.");
+    private static Rejection TooLong =>
+        new("too-large", $"The value exceeds the limit of {Transform.ValueBytesMax} bytes for a transform.");
 
     private static Rejection NeedsTooMuchMemory => new("too-large",
         $"The record has too many values for a transform: it needs more than {MemoryBudget.BytesMax >> 20} MB of memory. "
@@ -90,7 +97,8 @@ internal sealed class RecordTransforms(IReadOnlyList<TopicConfiguration> readers
     // "condition && item" returns the condition itself if it is false, so every value that JMESPath treats as false selects nothing.
     private static bool IsSomething(JToken token) => token is not (JValue { Value: null or false or "" } or JContainer { Count: 0 });
 
-    // Lenient parsing also finds items inside strings, so only the split knows their number. Each further item needs a comma, a brace or an escape.
+    // Lenient parsing also finds items inside strings, so only the split knows their number. Each further item needs a comma, a brace or an
+    // escape.
     private static int ItemCountBound(ReadOnlySpan<byte> json) =>
         Math.Min(ItemsMax, 1 + json.Count((byte)',') + json.Count((byte)'{') + json.Count((byte)'\\'));
 

@@ -4,18 +4,20 @@ using Analytics.Actors.Core.Pipeline;
 namespace Analytics.Actors.Core.Routing;
 
 /// <summary>
-/// Extracts the parts of the configuration that determine how a record is split and announced to batches. A record that is routed again after a crash
-/// must follow the same rules, or deduplication would lose or duplicate its station events. A configuration version that changes a rule therefore
-/// takes effect at a specific offset in each source partition (see <see cref="Checkpoints.IConfigurationStore"/>).
+/// Extracts the parts of the configuration that determine how a record is split and announced to batches. A record that is routed again
+/// after a crash must follow the same rules, or deduplication would lose or duplicate its station events. A configuration version that
+/// changes a rule therefore takes effect at a specific offset in each source partition (see <see cref="Checkpoints.IConfigurationStore"/>).
 /// </summary>
 internal static class RoutingRules
 {
     public static IReadOnlyList<RoutingRule> Of(PipelineConfiguration pipeline, int maxRecordBytes)
     {
         List<RoutingRule> rules = [SizeLimit(maxRecordBytes)];
-        foreach (var topic in pipeline.Topics.Values.Concat(pipeline.DeviceWindows.Values).OrderBy(topic => topic.Name, StringComparer.Ordinal))
+        foreach (var topic in pipeline.Topics.Values.Concat(pipeline.DeviceWindows.Values)
+            .OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
-            var envelope = string.Join(" or ", topic.Envelope.Select(form => form.Member is null ? form.Kind.ToString() : $"{form.Kind} {form.Member}"));
+            var envelope = string.Join(
+                " or ", topic.Envelope.Select(form => form.Member is null ? form.Kind.ToString() : $"{form.Kind} {form.Member}"));
             // Without unwrapping, the text must match the text that earlier releases pinned in their stores.
             var unwrap = topic.Unwrap.Count == 0 ? "" : $"; unwrap {string.Join(", ", topic.Unwrap.Select(Wrappings.NameOf))}";
             var idCase = topic.IdCase == IdCase.Sensitive ? "" : $"; ids {topic.IdCase}";
@@ -39,8 +41,10 @@ internal static class RoutingRules
         // The time field and the time zone determine the event-time window of a station event.
         foreach (var topic in pipeline.Topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
-            if (!pipeline.Modules.Values.Any(module => module.Batch.Kind == BatchKind.Window && module.Topics.Contains(topic.Name))) continue;
-            rules.Add(new($"windows of {topic.Name}", $"time {topic.TimeField ?? "of the record"}; time zone {topic.TimeZone ?? pipeline.TimeZone}"));
+            if (!pipeline.Modules.Values.Any(module => module.Batch.Kind == BatchKind.Window && module.Topics.Contains(topic.Name)))
+                continue;
+            rules.Add(new(
+                $"windows of {topic.Name}", $"time {topic.TimeField ?? "of the record"}; time zone {topic.TimeZone ?? pipeline.TimeZone}"));
         }
 
         return rules;
@@ -56,8 +60,8 @@ internal static class RoutingRules
         + "Use a different topic name, or start with a new consumer group and a new database";
 
     /// <summary>
-    /// Returns the rules that define which shards read each source topic. They stay pinned even after a topic is removed. Keyed and unkeyed topics use
-    /// different deduplication offsets, so a change would lose or duplicate records.
+    /// Returns the rules that define which shards read each source topic. They stay pinned even after a topic is removed. Keyed and unkeyed
+    /// topics use different deduplication offsets, so a change would lose or duplicate records.
     /// </summary>
     public static IEnumerable<RoutingRule> Readers(PipelineConfiguration pipeline) => pipeline.KafkaTopics
         .OrderBy(topic => topic.Name, StringComparer.Ordinal)
@@ -68,11 +72,12 @@ internal static class RoutingRules
 
     /// <summary>Returns the keyed topics among the pinned <see cref="Readers"/> rules of all past configurations.</summary>
     public static IEnumerable<string> KeyedTopics(IEnumerable<RoutingRule> pinned) =>
-        pinned.Where(rule => rule.Name.StartsWith(Reading, StringComparison.Ordinal) && rule.Rule == ByShards).Select(rule => rule.Name[Reading.Length..]);
+        pinned.Where(rule => rule.Name.StartsWith(Reading, StringComparison.Ordinal) && rule.Rule == ByShards)
+            .Select(rule => rule.Name[Reading.Length..]);
 
     /// <summary>
-    /// Returns the routing rules that differ between two pipelines. An added rule has an empty stored text, and a removed rule has an empty given text. The
-    /// comparison also covers the fields that each topic reads, and the ordered list of modules that batch its records.
+    /// Returns the routing rules that differ between two pipelines. An added rule has an empty stored text, and a removed rule has an empty
+    /// given text. The comparison also covers the fields that each topic reads, and the ordered list of modules that batch its records.
     /// </summary>
     public static IReadOnlyList<ChangedRule> Changes(PipelineConfiguration from, PipelineConfiguration to)
     {
@@ -82,18 +87,22 @@ internal static class RoutingRules
             .Select(name => new ChangedRule(name, before.GetValueOrDefault(name, ""), after.GetValueOrDefault(name, "")))
             .Where(rule => rule.Stored != rule.Given).ToList();
         // A repeated field rejects an item only if the topic reads that field. A topic that has changed anyway is not listed twice.
-        var fields = to.Topics.Values.Where(topic => from.Topics.ContainsKey(topic.Name) && !changed.Exists(rule => rule.Name == $"topic {topic.Name}"))
-            .Select(topic => new ChangedRule($"fields of {topic.Name}", ReadFields.Of(from.Topics[topic.Name]).ToString(), ReadFields.Of(topic).ToString()));
+        var fields = to.Topics.Values.Where(
+            topic => from.Topics.ContainsKey(topic.Name) && !changed.Exists(rule => rule.Name == $"topic {topic.Name}"))
+            .Select(topic => new ChangedRule(
+                $"fields of {topic.Name}", ReadFields.Of(from.Topics[topic.Name]).ToString(), ReadFields.Of(topic).ToString()));
         return [.. changed, .. fields.Where(rule => rule.Stored != rule.Given)];
     }
 
     private static IEnumerable<RoutingRule> WithBatchRules(PipelineConfiguration pipeline) => Of(pipeline, 0).Concat(pipeline.Topics.Values
         .Select(topic =>
-            new RoutingRule($"batches of {topic.Name}", string.Join(", ", TopicBatches.ModulesOf(topic, pipeline).Select(module => module.Name)))));
+            new RoutingRule(
+                $"batches of {topic.Name}", string.Join(", ", TopicBatches.ModulesOf(topic, pipeline).Select(module => module.Name)))));
 
     /// <summary>Returns the error message for a configuration that changes pinned rules.</summary>
     public static string Explain(IReadOnlyList<ChangedRule> changed) =>
         "The routing rules of this consumer group cannot change, because records could be lost or duplicated: "
-        + string.Join("; ", changed.Select(rule => $"{rule.Name} is \"{rule.Stored}\" in the store and \"{rule.Given}\" in the configuration"))
+        + string.Join(
+            "; ", changed.Select(rule => $"{rule.Name} is \"{rule.Stored}\" in the store and \"{rule.Given}\" in the configuration"))
         + ". Revert the change, or start with a new consumer group and a new database.";
 }

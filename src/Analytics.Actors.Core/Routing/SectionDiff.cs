@@ -3,7 +3,8 @@ using System.Text.Json;
 namespace Analytics.Actors.Core.Routing;
 
 /// <summary>
-/// Compares the section of one topic or module in two versions of the pipeline file, and describes the changes with the keys and values as written.
+/// Compares the section of one topic or module in two versions of the pipeline file, and describes the changes with the keys and values as
+/// written.
 /// </summary>
 /// <param name="before">The old section. Undefined if the file does not have it.</param>
 internal sealed class SectionDiff(JsonElement before, JsonElement after)
@@ -24,7 +25,8 @@ internal sealed class SectionDiff(JsonElement before, JsonElement after)
 
     /// <summary>Lists each changed key with its old and new value. If only an inherited setting changed, lists just the keys.</summary>
     public string Of(params IReadOnlyList<string> keys) =>
-        string.Join(", ", keys.SelectMany(key => Changed(key, Field(before, key), Field(after, key))).DefaultIfEmpty(string.Join(", ", keys)));
+        string.Join(", ",
+            keys.SelectMany(key => Changed(key, Field(before, key), Field(after, key))).DefaultIfEmpty(string.Join(", ", keys)));
 
     /// <summary>Describes the changes of all keys except the given ones.</summary>
     public string Except(params IReadOnlyList<string> keys) => Of([.. Names(before).Union(Names(after)).Except(keys)]);

@@ -44,8 +44,8 @@ internal sealed record ShardSettings
     public int OutputBytesMax { get; init; } = int.MaxValue;
 
     /// <summary>
-    /// How far a timestamp may be ahead of the clock, in milliseconds, unless its topic sets a limit. A later timestamp is implausible. The default equals
-    /// the default limit of Kafka brokers.
+    /// How far a timestamp may be ahead of the clock, in milliseconds, unless its topic sets a limit. A later timestamp is implausible. The
+    /// default equals the default limit of Kafka brokers.
     /// </summary>
     public long TimestampAheadMaxMs { get; init; } = 3_600_000;
 
@@ -68,47 +68,58 @@ internal sealed record ShardSettings
     public int DeadLettersMax { get; init; } = 10_000;
 
     /// <summary>
-    /// The maximum number of stations that a shard retains for late outcomes, across all closed batches. Above this limit, the oldest batches are dropped
-    /// regardless of their module's retention. The newest batch is always retained.
+    /// The maximum number of stations that a shard retains for late outcomes, across all closed batches. Above this limit, the oldest
+    /// batches are dropped regardless of their module's retention. The newest batch is always retained.
     /// </summary>
     public int RetainedStationsMax { get; init; } = 100_000;
 
-    /// <summary>A batch up to this size in bytes is rewritten completely on every change. A larger batch is written incrementally.</summary>
+    /// <summary>
+    /// A batch up to this size in bytes is rewritten completely on every change. A larger batch is written incrementally.
+    /// </summary>
     public int WholeBatchBytesMax { get; init; } = 4096;
 
     /// <summary>
-    /// The maximum number of stations that a shard keeps in memory. The least recently used stations are passivated, except those with pending calls.
+    /// The maximum number of stations that a shard keeps in memory. The least recently used stations are passivated, except those with
+    /// pending calls.
     /// </summary>
     public int StationsMax { get; init; } = 10_000;
 
     /// <summary>The idle time in milliseconds after which a station is passivated.</summary>
     public long PassivateAfterMs { get; init; } = 600_000;
 
-    /// <summary>False if checkpoints are discarded, as in an offline run. A checkpoint then omits the state of windows, stations and batches.</summary>
+    /// <summary>
+    /// False if checkpoints are discarded, as in an offline run. A checkpoint then omits the state of windows, stations and batches.
+    /// </summary>
     public bool HasStore { get; init; } = true;
 
-    /// <summary>The number of records, and their total bytes, that may wait for stations to load before the shard applies backpressure.</summary>
+    /// <summary>
+    /// The number of records, and their total bytes, that may wait for stations to load before the shard applies backpressure.
+    /// </summary>
     public int ArrivalsMax { get; init; } = 10_000;
     public long ArrivalBytesMax { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// True if the host periodically reports log end offsets. The event-time window of an idle station then closes only after the shard has read
-    /// everything that the station could have sent. If false, the shard assumes that it is caught up.
+    /// True if the host periodically reports log end offsets. The event-time window of an idle station then closes only after the shard has
+    /// read everything that the station could have sent. If false, the shard assumes that it is caught up.
     /// </summary>
     public bool ReportsLogEnds { get; init; }
 
     /// <summary>Returns the latest record timestamp that is plausible for a topic.</summary>
     public long LatestMsOf(string topic, long nowMs) => nowMs + Math.Min(AheadMaxMsOf(topic), long.MaxValue / 2);
 
-    /// <summary>True to raise an event for every applied station event instead of only counting it. Traces, tests and checkers use this.</summary>
+    /// <summary>
+    /// True to raise an event for every applied station event instead of only counting it. Traces, tests and checkers use this.
+    /// </summary>
     public bool DetailedEvents { get; init; }
 
-    /// <summary>True to raise the items of views as events instead of applying them to stations. Only an offline run without modules sets it.</summary>
+    /// <summary>
+    /// True to raise the items of views as events instead of applying them to stations. Only an offline run without modules sets it.
+    /// </summary>
     public bool DivertsViewItems { get; init; }
 
     /// <summary>
-    /// Returns how often a station event is applied. Self-tests use it to drop (0) or duplicate (2) a record after deduplication, to verify that the checks
-    /// detect the fault. Null in all other uses, which applies each event once.
+    /// Returns how often a station event is applied. Self-tests use it to drop (0) or duplicate (2) a record after deduplication, to verify
+    /// that the checks detect the fault. Null in all other uses, which applies each event once.
     /// </summary>
     public Func<SourcePartition, EventOffset, int>? ApplyTimes { get; init; }
 
@@ -120,8 +131,8 @@ internal sealed record ShardSettings
     public static string BatchTopicOf(string group) => $"{group}.batch-results";
 
     /// <summary>
-    /// Returns the consumer group whose offsets show the progress of the slowest shard. The group has no members. Its name comes from the first release and
-    /// must not change, because broker ACLs refer to it.
+    /// Returns the consumer group whose offsets show the progress of the slowest shard. The group has no members. Its name comes from the
+    /// first release and must not change, because broker ACLs refer to it.
     /// </summary>
     public static string PositionsGroupOf(string group) => $"{group}.router";
 
@@ -144,14 +155,18 @@ internal sealed record ShardSettings
 
     /// <summary>Returns the shard whose node reports the consumption progress of a source partition.</summary>
     public ShardId ReporterOf(TopicPartition source) =>
-        ReaderOf(source) ?? new((int)((uint)(Records.Binary.Murmur2.Partition(source.Topic, ShardCount) + source.Partition) % (uint)ShardCount));
+        ReaderOf(source)
+            ?? new((int)((uint)(Records.Binary.Murmur2.Partition(source.Topic, ShardCount) + source.Partition) % (uint)ShardCount));
 
-    /// <summary>Returns the shard that closes a shard's dead letters: the shard itself, or another shard if resharding removed it.</summary>
+    /// <summary>
+    /// Returns the shard that closes a shard's dead letters: the shard itself, or another shard if resharding removed it.
+    /// </summary>
     public ShardId DeadLetterOwnerOf(ShardId writer) => new(writer.Value % ShardCount);
 
     /// <summary>Returns the limit for the combined size of an upload's key, value and batch.</summary>
     public int UploadBytesMax(string topic) =>
-        Math.Min(Math.Min(RecordBytesMax, OutputBytesMax), TopicBytesMax.TryGetValue(topic, out var limit) ? limit - BatchOverheadBytes : int.MaxValue);
+        Math.Min(Math.Min(RecordBytesMax, OutputBytesMax),
+            TopicBytesMax.TryGetValue(topic, out var limit) ? limit - BatchOverheadBytes : int.MaxValue);
 
     public int PartitionsOf(string topic) =>
         PartitionCounts.TryGetValue(topic, out var count) ? count : 1;

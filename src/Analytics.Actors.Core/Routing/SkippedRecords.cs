@@ -36,7 +36,8 @@ internal sealed class SkippedRecords(IEnumerable<SkippedRecord> records)
 {
     public static readonly SkippedRecords None = new([]);
 
-    private readonly Dictionary<(SourcePartition Source, long Offset), SkippedRecord> all = records.ToDictionary(record => (record.Source, record.Offset));
+    private readonly Dictionary<(SourcePartition Source, long Offset), SkippedRecord> all = records.ToDictionary(
+        record => (record.Source, record.Offset));
 
     public SkippedRecord? Find(SourcePartition source, long offset) => all.Count == 0 ? null : all.GetValueOrDefault((source, offset));
 

@@ -10,8 +10,8 @@ using Analytics.Actors.Core.Windows.Devices;
 namespace Analytics.Actors.Core.Routing;
 
 /// <summary>
-/// Splits the records of one Kafka topic for all of its derived readers. The items of all readers are grouped by the station or device that they go to,
-/// so one record gives one event per station. A failure affects only its own reader. Not thread-safe.
+/// Splits the records of one Kafka topic for all of its derived readers. The items of all readers are grouped by the station or device that
+/// they go to, so one record gives one event per station. A failure affects only its own reader. Not thread-safe.
 /// </summary>
 internal sealed class SourceSplitter(SourceConfiguration source, int recordBytesMax, ITransformMemory? sharedMemory = null)
 {
@@ -82,7 +82,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
 
     private static ulong BitOf(int index) => 1UL << Math.Min(index, 63);
 
-    private static JsonTokenType ItemKind(ReadOnlyMemory<byte> json) => JsonScanner.Kind(JsonScanner.At(json.Span, JsonScanner.SkipSpace(json.Span, 0)));
+    private static JsonTokenType ItemKind(ReadOnlyMemory<byte> json) =>
+        JsonScanner.Kind(JsonScanner.At(json.Span, JsonScanner.SkipSpace(json.Span, 0)));
 
     private void Begin(SplitRecord result)
     {
@@ -102,7 +103,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         }
 
         var content = reader.Unwrap.Count == 0 ? new Unwrapping.Content(record.Value)
-            : reader.Transform is null ? Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax) : transforms.Unwrap(reader, record.Value);
+            : reader.Transform is null
+            ? Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax) : transforms.Unwrap(reader, record.Value);
         if (content.Reason is { } wrapped) RejectRecord(reader, record, wrapped);
         else if (content is { Removes: true, Value.IsEmpty: true }) Remove(reader, record);
         else if (reader.Transform is not null) ReadTransformed(index, record, content);
@@ -128,12 +130,14 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         }
         catch (TooManyItemsException)
         {
-            RejectTransform(reader, record, $"the result has more than {RecordTransforms.ItemsMax} items. Send the data in several smaller records");
+            RejectTransform(
+                reader, record, $"the result has more than {RecordTransforms.ItemsMax} items. Send the data in several smaller records");
         }
     }
 
     private void RejectTransform(TopicConfiguration reader, in LogRecord record, string cause) => RejectRecord(
-        reader, record, new Rejection("transform-failed", $"The transform of {NameOf(reader)} failed: {cause}. Expression: {reader.Transform}"));
+        reader, record,
+        new Rejection("transform-failed", $"The transform of {NameOf(reader)} failed: {cause}. Expression: {reader.Transform}"));
 
     private void SplitValue(TopicConfiguration reader, in LogRecord record, Unwrapping.Content content)
     {
@@ -143,7 +147,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         // If the expression yields no id, a replay must evaluate the corrected expression, so the dead letter holds the record.
         if (own is { Events: [], Rejected: [var first, ..] } && (reader.Transform is not null || first.Form == RejectedForm.Record))
         {
-            var result = reader.Transform is null ? "" : $" The transform of {NameOf(reader)} returned {JsonText.Display(content.Value.Span)}.";
+            var result = reader.Transform is null
+                ? "" : $" The transform of {NameOf(reader)} returned {JsonText.Display(content.Value.Span)}.";
             RejectRecord(reader, record, first.Reason with { Detail = first.Reason.Detail + result });
             return;
         }
@@ -188,7 +193,8 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         ReadOnlySpan<byte> station = default;
         var problem = !found.IsPresent ? "The field is absent. Set it to null to remove an entry."
             : found.HasValue ? StationIds.ReadStation(found.Of(item.Span), found.Kind, lookup.AllowsZeroId, out station) : null;
-        if (problem is null) Add(lookup, device, LookupItems.Assignment(StationIds.InCase(Encoding.UTF8.GetString(station), lookup.IdCase), owner));
+        if (problem is null)
+            Add(lookup, device, LookupItems.Assignment(StationIds.InCase(Encoding.UTF8.GetString(station), lookup.IdCase), owner));
         else Reject(lookup, new RejectedItem(0, new Rejection("invalid-id", $"{LookupReader.StationField}: {problem}"), item));
     }
 

@@ -13,7 +13,9 @@ internal enum ArrivalKind
     /// <summary>A source record that <see cref="RunBuilder"/> has already split by station, once for all shards of the node.</summary>
     RoutedRecord,
 
-    /// <summary>A record of a topic that is keyed by station. Only this shard reads the partition, so the shard splits the record itself.</summary>
+    /// <summary>
+    /// A record of a topic that is keyed by station. Only this shard reads the partition, so the shard splits the record itself.
+    /// </summary>
     KeyedRecord,
 
     /// <summary>Station events that another shard has forwarded in a message.</summary>
@@ -21,8 +23,8 @@ internal enum ArrivalKind
 }
 
 /// <summary>
-/// The record that a shard is about to apply, with its station events and the stations that they need. One instance is reused for all records,
-/// to avoid an allocation per record.
+/// The record that a shard is about to apply, with its station events and the stations that they need. One instance is reused for all
+/// records, to avoid an allocation per record.
 /// </summary>
 internal sealed class Arrival
 {
@@ -32,7 +34,9 @@ internal sealed class Arrival
 
     public LogRecord Record { get; private set; }
 
-    /// <summary>The routing result for all shards of a record that this shard splits itself. For an envelope, all events belong to this shard.</summary>
+    /// <summary>
+    /// The routing result for all shards of a record that this shard splits itself. For an envelope, all events belong to this shard.
+    /// </summary>
     public RoutedRecord Routed { get; } = new();
 
     /// <summary>The tables that hold the record's station events.</summary>
@@ -64,7 +68,9 @@ internal sealed class Arrival
     /// <summary>For <see cref="ArrivalKind.RoutedRecord"/>: the batches that the record opens in this shard, if any.</summary>
     public Manifest? Announced { get; private set; }
 
-    /// <summary>For <see cref="ArrivalKind.RoutedRecord"/>: the shard that produced the record, if the record is an output of this pipeline.</summary>
+    /// <summary>
+    /// For <see cref="ArrivalKind.RoutedRecord"/>: the shard that produced the record, if the record is an output of this pipeline.
+    /// </summary>
     public Origin? WrittenBy { get; private set; }
 
     /// <summary>Loads a <see cref="ArrivalKind.RoutedRecord"/>.</summary>
@@ -151,14 +157,16 @@ internal sealed class Arrival
         var isKeyed = Kind == ArrivalKind.KeyedRecord;
         var record = Record with
         {
-            Value = isKeyed ? Record.Value.ToArray() : default, Key = isKeyed && Record.Key is { } key ? key.ToArray() : default(ReadOnlyMemory<byte>?),
+            Value = isKeyed ? Record.Value.ToArray() : default,
+            Key = isKeyed && Record.Key is { } key ? key.ToArray() : default(ReadOnlyMemory<byte>?),
             Chunk = null,
         };
         List<RecordEvents> messages = [];
         if (!isKeyed) foreach (ref readonly var own in Own) messages.Add(EventMessages.Of(Events, own));
         return new WaitingRecord(Kind, record, messages, StationIds())
         {
-            IsGlobal = IsGlobal, Incarnation = Incarnation, Failure = Failure, Announced = Announced, WrittenBy = WrittenBy, Channel = Channel,
+            IsGlobal = IsGlobal, Incarnation = Incarnation, Failure = Failure, Announced = Announced, WrittenBy = WrittenBy,
+            Channel = Channel,
             Bytes = record.Value.Length + messages.Sum(message => (long)message.CalculateSize()),
         };
     }
@@ -187,8 +195,11 @@ internal sealed class Arrival
     }
 }
 
-/// <summary>A copy of an <see cref="Arrival"/> that is buffered until its stations are loaded. Properties of the same name have the same meaning.</summary>
-/// <param name="Record">Holds the key and value only for a <see cref="ArrivalKind.KeyedRecord"/>. The other kinds use <paramref name="Events"/>.</param>
+/// <summary>
+/// A copy of an <see cref="Arrival"/> that is buffered until its stations are loaded. Properties of the same name have the same meaning.
+/// </summary>
+/// <param name="Record">Holds the key and value only for a <see cref="ArrivalKind.KeyedRecord"/>. The other kinds use
+/// <paramref name="Events"/>.</param>
 internal sealed record WaitingRecord(ArrivalKind Kind, LogRecord Record, IReadOnlyList<RecordEvents> Events, IReadOnlyList<string> Stations)
 {
     public required bool IsGlobal { get; init; }

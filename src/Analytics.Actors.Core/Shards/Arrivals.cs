@@ -9,9 +9,9 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>
-/// A shard's ordered intake of records from runs and from other shards. A record is applied immediately if its stations are in memory. Otherwise it
-/// is buffered while they are loaded, or until the shard's next turn. A buffered record blocks all later records of every partition, because positions
-/// and deduplication offsets must cover a prefix of the input.
+/// A shard's ordered intake of records from runs and from other shards. A record is applied immediately if its stations are in memory.
+/// Otherwise it is buffered while they are loaded, or until the shard's next turn. A buffered record blocks all later records of every
+/// partition, because positions and deduplication offsets must cover a prefix of the input.
 /// </summary>
 internal sealed class Arrivals(
     ShardSettings settings, ShardOutputs outputs, ShardStations stations, ShardBacklog backlog, EventDispatcher dispatcher,
@@ -26,8 +26,9 @@ internal sealed class Arrivals(
     private readonly Arrival arrival = new();
 
     /// <summary>
-    /// Processes the shard's share of a run from the shard's position on, if the run contains that position. The bytes are valid only during the
-    /// call. Returns false if the shard stopped before the end of the run, because its turn is over or it has reached <paramref name="fullnessMax"/>.
+    /// Processes the shard's share of a run from the shard's position on, if the run contains that position. The bytes are valid only
+    /// during the call. Returns false if the shard stopped before the end of the run, because its turn is over or it has reached
+    /// <paramref name="fullnessMax"/>.
     /// </summary>
     public bool Take(RoutedRun run, double fullnessMax, long nowMs)
     {
@@ -36,7 +37,8 @@ internal sealed class Arrivals(
         foreach (var observer in observers) observer.Observe(run, from, nowMs);
         backlog.AttributeCalls(run.Partition.Topic);
         var isComplete = MayContinue(fullnessMax)
-            && (run.Opening.Reader is null ? TakeEvents(run, partition, fullnessMax, nowMs) : TakeRecords(run, partition, fullnessMax, nowMs));
+            && (run.Opening.Reader is null
+                ? TakeEvents(run, partition, fullnessMax, nowMs) : TakeRecords(run, partition, fullnessMax, nowMs));
         backlog.AttributeCalls(null);
         if (partition.Received > from) backlog.SourceRecordsRead();
         partition.HasBacklog = !isComplete || run.Behind > 0;
@@ -46,8 +48,8 @@ internal sealed class Arrivals(
     }
 
     /// <summary>
-    /// Processes station events that another shard forwarded. Returns false if they were routed by a configuration version that this shard does not
-    /// have.
+    /// Processes station events that another shard forwarded. Returns false if they were routed by a configuration version that this shard
+    /// does not have.
     /// </summary>
     public bool Take(InboundChannel channel, MessageEntry entry, long nowMs)
     {
@@ -57,11 +59,14 @@ internal sealed class Arrivals(
         return true;
     }
 
-    /// <summary>Continues after a load of stations or in a new turn. Fires the due timers first, then applies the buffered records.</summary>
+    /// <summary>
+    /// Continues after a load of stations or in a new turn. Fires the due timers first, then applies the buffered records.
+    /// </summary>
     public void Resume(long nowMs)
     {
         stations.FireTimers(nowMs);
-        while (!turn.IsSpent && backlog.Oldest is { } next && (!next.IsGlobal || stations.IsScanned) && next.Stations.All(residents.IsResident))
+        while (!turn.IsSpent && backlog.Oldest is { } next && (!next.IsGlobal || stations.IsScanned)
+            && next.Stations.All(residents.IsResident))
         {
             if (next.Kind == ArrivalKind.KeyedRecord) keyed.Read(next.Record, next.Incarnation, arrival);
             else arrival.ReadAgain(next);
@@ -92,17 +97,20 @@ internal sealed class Arrivals(
         {
             // A record's manifest and its station events are processed together.
             while (nextRow < rows.Length && run.Events.Records[rows[nextRow]].Offset < from) nextRow++;
-            while (nextManifest < run.Manifests.Count && (run.Manifests[nextManifest].Shard != shard || run.Manifests[nextManifest].Manifest.Offset < from))
+            while (nextManifest < run.Manifests.Count
+                && (run.Manifests[nextManifest].Shard != shard || run.Manifests[nextManifest].Manifest.Offset < from))
                 nextManifest++;
             while (nextOutput < run.Outputs.Count && run.Outputs[nextOutput].Offset < from) nextOutput++;
             var row = nextRow < rows.Length ? rows[nextRow] : (int?)null;
             var manifest = nextManifest < run.Manifests.Count ? run.Manifests[nextManifest].Manifest : null;
             var output = nextOutput < run.Outputs.Count ? run.Outputs[nextOutput] : (Offset: long.MaxValue, Origin: default);
-            var offset = Math.Min(Math.Min(row is { } at ? run.Events.Records[at].Offset : long.MaxValue, manifest?.Offset ?? long.MaxValue), output.Offset);
+            var offset = Math.Min(
+                Math.Min(row is { } at ? run.Events.Records[at].Offset : long.MaxValue, manifest?.Offset ?? long.MaxValue), output.Offset);
             if (offset == long.MaxValue) return true;
             if (!MayContinue(fullnessMax)) return false;
             arrival.ReadRun(
-                run, offset, row is { } own && run.Events.Records[own].Offset == offset ? own : null, manifest?.Offset == offset ? manifest : null,
+                run, offset, row is { } own && run.Events.Records[own].Offset == offset ? own : null,
+                manifest?.Offset == offset ? manifest : null,
                 output.Offset == offset ? output.Origin : null);
             partition.Received = from = offset + 1;
             ApplyOrWait(null, nowMs);

@@ -4,7 +4,8 @@ using Analytics.Actors.Core.Pipeline;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>
-/// Schedules a slow scan of a shard's stored windows. A passivated station has no timer for its ttl, so only this scan finds its expired rows.
+/// Schedules a slow scan of a shard's stored windows. A passivated station has no timer for its ttl, so only this scan finds its expired
+/// rows.
 /// </summary>
 internal sealed class ExpiryScan
 {

@@ -39,7 +39,9 @@ internal sealed class PartitionCursor(TopicPartition partition)
         pendingSkip = (-1, -1, null);
     }
 
-    /// <summary>Records that everything before this offset has been applied. The digest of the preceding record is set later from its run.</summary>
+    /// <summary>
+    /// Records that everything before this offset has been applied. The digest of the preceding record is set later from its run.
+    /// </summary>
     public void Advance(long next)
     {
         Next = next;
@@ -48,13 +50,15 @@ internal sealed class PartitionCursor(TopicPartition partition)
     }
 
     /// <summary>
-    /// Skips to an offset when no record for the shard lies before it. The digest of the preceding record stays valid unless the log is replaced.
+    /// Skips to an offset when no record for the shard lies before it. The digest of the preceding record stays valid unless the log is
+    /// replaced.
     /// </summary>
     /// <param name="before">The last record before the offset, if it differs from the last record received.</param>
     /// <returns>True if the position moved; false if it moves after the buffered records are applied.</returns>
     public bool SkipTo(long next, RecordDigest? before)
     {
-        pendingSkip = (pendingSkip.To == Received ? pendingSkip.From : Received, next, before ?? (pendingSkip.To == Received ? pendingSkip.Last : null));
+        pendingSkip = (pendingSkip.To == Received
+            ? pendingSkip.From : Received, next, before ?? (pendingSkip.To == Received ? pendingSkip.Last : null));
         Received = next;
         return CatchUp();
     }

@@ -12,12 +12,12 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>
-/// Redistributes the rows of a store over a different number of shards. Stations and batches move to the shard that records will be routed to, and
-/// shared state is copied to every shard.
+/// Redistributes the rows of a store over a different number of shards. Stations and batches move to the shard that records will be routed
+/// to, and shared state is copied to every shard.
 /// </summary>
-/// <remarks>Invariants: All shards must have the same position in every source that they all read, and empty outboxes. Otherwise data could be lost
-/// or duplicated, so nothing is changed. A shard's sequence numbers are never reused: the row of a removed shard is kept, and the shard continues
-/// from it if it is added again.</remarks>
+/// <remarks>Invariants: All shards must have the same position in every source that they all read, and empty outboxes. Otherwise data could
+/// be lost or duplicated, so nothing is changed. A shard's sequence numbers are never reused: the row of a removed shard is kept, and the
+/// shard continues from it if it is added again.</remarks>
 internal sealed class Resharding
 {
     private const int PageSize = 500;
@@ -56,10 +56,11 @@ internal sealed class Resharding
 
     /// <summary>Changes the number of shards, or reports why the change is not possible yet.</summary>
     /// <param name="pipeline">The newest configuration version.</param>
-    /// <param name="skippedTopics">Unreadable topics to skip. If the shards are at different offsets in such a topic, all resume at the highest
-    /// offset.</param>
+    /// <param name="skippedTopics">Unreadable topics to skip. If the shards are at different offsets in such a topic, all resume at the
+    /// highest offset.</param>
     /// <returns>One line for each unmet precondition. Empty if the number of shards was changed.</returns>
-    public static IReadOnlyList<string> Run(IShardRows rows, PipelineConfiguration pipeline, int count, params IReadOnlyCollection<string> skippedTopics)
+    public static IReadOnlyList<string> Run(
+        IShardRows rows, PipelineConfiguration pipeline, int count, params IReadOnlyCollection<string> skippedTopics)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
         var resharding = new Resharding(rows.Read(), pipeline, count, skippedTopics);
@@ -81,7 +82,8 @@ internal sealed class Resharding
                     isLast = page.Count < PageSize;
                     if (page.Count == 0) break;
                     after = page[^1].Key;
-                    var moved = page.Select(row => resharding.Place(row, shard, homes)).Where(row => row.To != shard || row.State is not null).ToList();
+                    var moved = page.Select(row => resharding.Place(row, shard, homes))
+                        .Where(row => row.To != shard || row.State is not null).ToList();
                     if (moved.Count > 0) rows.Move(shard, moved);
                 }
             }
@@ -114,7 +116,8 @@ internal sealed class Resharding
     {
         if (stored.Waiting > 0) yield return $"{stored.Waiting} output records and messages between shards have not been sent yet.";
         foreach (var positions in stored.Positions.Where(position => !IsPerShard(position.Position.Partition.Topic)
-            && !skippedTopics.Contains(position.Position.Partition.Topic)).GroupBy(position => position.Position.Partition).OrderBy(group => group.Key))
+            && !skippedTopics.Contains(position.Position.Partition.Topic)).GroupBy(position => position.Position.Partition)
+            .OrderBy(group => group.Key))
         {
             var places = positions.Select(position => (position.Position.Incarnation, position.Position.Next)).Distinct().ToList();
             if (places.Count > 1 || positions.Count() < stored.Count)
@@ -134,7 +137,8 @@ internal sealed class Resharding
     }
 
     // An upgrade may have left positions in internal topics that are not consumed any more.
-    private bool IsPerShard(string topic) => keyed.Contains(topic) || settings.IsKeyed(topic) || topic == settings.EventsTopic || topic == settings.BatchTopic;
+    private bool IsPerShard(string topic) =>
+        keyed.Contains(topic) || settings.IsKeyed(topic) || topic == settings.EventsTopic || topic == settings.BatchTopic;
 
     private MovedEntity Place(EntityState row, ShardId from, Dictionary<string, int> homes)
     {
@@ -144,16 +148,19 @@ internal sealed class Resharding
                 var isStation = pipeline.DeviceWindows.Count == 0 || !StationRows.HasOnlyWakeTime(row);
                 return new MovedEntity(row.Kind, row.Key, ShardOf(row.Key, isStation), MoveCalls(row, from));
             case EntityKind.Window:
-                return new MovedEntity(row.Kind, row.Key, ShardOf(StationRows.StationOf(row.Key), !StationRows.IsDeviceRow(pipeline, row)), null);
+                return new MovedEntity(
+                    row.Kind, row.Key, ShardOf(StationRows.StationOf(row.Key), !StationRows.IsDeviceRow(pipeline, row)), null);
             case EntityKind.HandlerCall:
-                // A call follows its batch, so that it stays ahead of the batch's later revisions. The row of its attempts comes after its own row.
+                // A call follows its batch, so that it stays ahead of the batch's later revisions. The row of its attempts comes after its
+                // own row.
                 var (call, isAttempts) = HandlerRows.CallOf(row.Key);
                 if (!isAttempts) homes[call] = HomeOf(HandlerCallState.Parser.ParseFrom(row.State));
                 return new MovedEntity(row.Kind, row.Key, new ShardId(homes[call]), null);
             default:
                 // The additional rows of a batch follow its first row and move to the same shard.
                 var (batch, isFurther) = BatchStateMessage.BatchOf(row.Key);
-                if (!isFurther || !homes.TryGetValue(batch, out var home)) homes[batch] = home = HomeOf(BatchState.Parser.ParseFrom(row.State));
+                if (!isFurther || !homes.TryGetValue(batch, out var home))
+                    homes[batch] = home = HomeOf(BatchState.Parser.ParseFrom(row.State));
                 return new MovedEntity(row.Kind, row.Key, new ShardId(home), null);
         }
     }
@@ -182,18 +189,20 @@ internal sealed class Resharding
         foreach (var trigger in state.Triggers)
         {
             trigger.Id = numbers[trigger.Id];
-            for (var index = 0; index < trigger.Awaits.Count; index++) trigger.Awaits[index] = numbers.GetValueOrDefault(trigger.Awaits[index]);
+            for (var index = 0; index < trigger.Awaits.Count; index++)
+                trigger.Awaits[index] = numbers.GetValueOrDefault(trigger.Awaits[index]);
             foreach (var captured in trigger.Topics) Keep(captured, trigger.CapturedMs, from);
         }
 
         return state.ToByteArray();
     }
 
-    // A captured input that refers to a global window must not change. The shards' copies of that window can differ if the topic was re-created or lost
-    // records, so the input then stores its own copy.
+    // A captured input that refers to a global window must not change. The shards' copies of that window can differ if the topic was
+    // re-created or lost records, so the input then stores its own copy.
     private void Keep(CapturedTopic captured, long capturedMs, ShardId from)
     {
-        if (captured.Superseded || captured.Status != (int)Stations.TopicStatus.Available || !globals.TryGetValue((from, captured.Topic), out var own)
+        if (captured.Superseded || captured.Status != (int)Stations.TopicStatus.Available
+            || !globals.TryGetValue((from, captured.Topic), out var own)
             || own.State.AsSpan().SequenceEqual(common[captured.Topic].State))
             return;
         if (!pipeline.Topics.TryGetValue(captured.Topic, out var topic) || topic.Scope != TopicScope.Global) return;
@@ -229,7 +238,8 @@ internal sealed class Resharding
     private ShardState StateOf(ShardId shard, ShardState own, long lastSequence)
     {
         // Counters carry over to one successor shard. That shard also closes and eventually expires the dead letters of a removed shard.
-        var predecessors = Present.Where(before => before.Shard.Value % count == shard.Value).Select(before => states[before.Shard]).ToList();
+        var predecessors = Present.Where(before => before.Shard.Value % count == shard.Value)
+            .Select(before => states[before.Shard]).ToList();
         var lastDeadLetterMs = states.Where(before => before.Key.Value % count == shard.Value && before.Value.LastDeadLetter > 0)
             .Select(before => before.Value.LastDeadLetterMs)
             .DefaultIfEmpty(-1).Max();
@@ -249,7 +259,8 @@ internal sealed class Resharding
             // A new owner keeps the highest offset of each partition.
             Rewound = { Present.SelectMany(before => states[before.Shard].Rewound).Distinct() },
         };
-        foreach (var clocks in Present.SelectMany(before => states[before.Shard].WindowClocks).GroupBy(clock => (clock.Module, clock.Topic)))
+        foreach (var clocks in Present.SelectMany(before => states[before.Shard].WindowClocks)
+            .GroupBy(clock => (clock.Module, clock.Topic)))
         {
             if (EventWindow.ShardOf(clocks.Key.Topic, clocks.Key.Module, count) != shard.Value) continue;
             state.WindowClocks.Add(new WindowClockState
@@ -269,17 +280,20 @@ internal sealed class Resharding
             // Partition i of a keyed topic stays with shard i.
             if (IsPerShard(positions.Key.Topic))
             {
-                foreach (var own in positions.Where(position => keyed.Contains(positions.Key.Topic) && position.Shard.Value < count)) yield return own;
+                foreach (var own in positions.Where(position => keyed.Contains(positions.Key.Topic) && position.Shard.Value < count))
+                    yield return own;
                 continue;
             }
 
             // Positions differ only for skipped topics, and in whether they have the digest of the preceding record.
-            var common = positions.Select(position => position.Position).MaxBy(position => (position.Incarnation, position.Next, position.HasDigest))!;
+            var common = positions.Select(position => position.Position)
+                .MaxBy(position => (position.Incarnation, position.Next, position.HasDigest))!;
             for (var shard = 0; shard < count; shard++) yield return new ShardPosition(new ShardId(shard), common);
         }
     }
 
-    // Every shard has applied its share of the records below the common position, so the highest deduplication offset is valid for all shards.
+    // Every shard has applied its share of the records below the common position, so the highest deduplication offset is valid for all
+    // shards.
     private IEnumerable<ShardDedup> MoveDedupOffsets()
     {
         // The channels between shards start empty.
@@ -293,7 +307,8 @@ internal sealed class Resharding
             }
 
             var highest = offsets.Max(dedup => dedup.State.Highest);
-            var isGlobal = offsets.Key.Source.Split('|') is ["p", var topic, ..] && pipeline.FindKafkaTopic(topic) is { Scope: TopicScope.Global };
+            var isGlobal = offsets.Key.Source.Split('|') is ["p", var topic, ..]
+                && pipeline.FindKafkaTopic(topic) is { Scope: TopicScope.Global };
             for (var shard = 0; shard < count; shard++)
             {
                 // Every shard applies each global record. Other counts cannot be split by station, so only their total is preserved.

@@ -16,14 +16,17 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>
-/// The unit of ownership and checkpointing. A shard holds a subset of the stations and batches, its global windows, deduplication offsets, positions
-/// and outbox. It is a state machine: it receives records, call outcomes and the time, and it emits module calls, outbox entries and checkpoints.
+/// The unit of ownership and checkpointing. A shard holds a subset of the stations and batches, its global windows, deduplication offsets,
+/// positions and outbox. It is a state machine: it receives records, call outcomes and the time, and it emits module calls, outbox entries
+/// and checkpoints.
 /// </summary>
-/// <remarks>Invariants: Input at or below its deduplication offset changes nothing. Positions are committed with the state that they produced. No
-/// output is sent before its checkpoint has committed. The same input always produces the same state.</remarks>
+/// <remarks>Invariants: Input at or below its deduplication offset changes nothing. Positions are committed with the state that they
+/// produced. No output is sent before its checkpoint has committed. The same input always produces the same state.</remarks>
 internal sealed class Shard
 {
-    /// <summary>How often windows are swept for entries past their TTL, in ms. Calls check the TTL themselves when they capture their input.</summary>
+    /// <summary>
+    /// How often windows are swept for entries past their TTL, in ms. Calls check the TTL themselves when they capture their input.
+    /// </summary>
     public const long SweepIntervalMs = 60_000;
 
     private readonly ShardSettings settings;
@@ -67,12 +70,14 @@ internal sealed class Shard
             .Select(window => IDeviceProtocol.Instance.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
         progress = new SourceProgress(settings, Id, cursors, backlog, observers, nowMs);
 
-        // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call handlers.
+        // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call
+        // handlers.
         Batches = new BatchRegister(settings, Outputs, Handlers, DedupOffsets, deduplicator.BatchLog, otherShards, cursors.IsAhead);
         var outcomes = new OutcomeRouter(settings, Outputs, Batches);
 
         var pipeline = settings.Pipeline;
-        var windowContexts = new WindowContexts(pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
+        var windowContexts = new WindowContexts(
+            pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
         cursor = windowContexts.Cursor;
         globals = new GlobalWindows(windowContexts);
         var stationContext = new StationContext(settings, Outputs, outcomes, Calls, windowContexts, globals, progress);
@@ -83,11 +88,13 @@ internal sealed class Shard
             settings, Outputs, outcomes, stations, globals, windowContexts, stationContext.Derived, deduplicator, cursors, cursor, turn);
         receiver = new MessageReceiver(Id, DedupOffsets, deduplicator.BatchLog);
         var batches = new BatchInbox(settings, Outputs, Batches, deduplicator);
-        arrivals = new Arrivals(settings, Outputs, stations, backlog, dispatcher, batches, cursors, observers, receiver, deduplicator, cursor, turn);
+        arrivals = new Arrivals(
+            settings, Outputs, stations, backlog, dispatcher, batches, cursors, observers, receiver, deduplicator, cursor, turn);
         messages = new ShardMessages(settings, Outputs, Calls, cursors, backlog, arrivals, batches, receiver);
 
         Scores = stationContext.Scores;
-        recovery = new ShardRecovery(pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers);
+        recovery = new ShardRecovery(
+            pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers);
         recovery.Load(recovered);
         Handlers.Restore(recovered.Entities, nowMs);
         // The previous owner's clock may have been ahead of this one.
@@ -109,7 +116,9 @@ internal sealed class Shard
     /// <summary>The record that the shard is processing; null between records.</summary>
     public RecordAddress? CurrentRecord => cursor.Current;
 
-    /// <summary>True during an operation that the node runs for many shards in turn. It stays true after an exception, to identify the shard.</summary>
+    /// <summary>
+    /// True during an operation that the node runs for many shards in turn. It stays true after an exception, to identify the shard.
+    /// </summary>
     public bool IsBusy { get; private set; }
 
     /// <summary>See <see cref="Deduplicator"/>.</summary>
@@ -191,11 +200,12 @@ internal sealed class Shard
 
     /// <summary>True if the shard has changes for a checkpoint.</summary>
     public bool IsDirty => !IsOutdated
-        && (IsUrgent || cursors.IsDirty || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty || Outputs.DeadLetters.IsDirty);
+        && (IsUrgent || cursors.IsDirty || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty
+            || Outputs.DeadLetters.IsDirty);
 
     /// <summary>
-    /// True if outbox acknowledgements are unsaved. They are written with the next change, or alone after a delay. Otherwise a crash would resend
-    /// results that were delivered long ago.
+    /// True if outbox acknowledgements are unsaved. They are written with the next change, or alone after a delay. Otherwise a crash would
+    /// resend results that were delivered long ago.
     /// </summary>
     public bool HasAcknowledged => !IsOutdated && Outputs.Outbox.HasAcknowledged;
 
@@ -206,11 +216,12 @@ internal sealed class Shard
     public bool IsUrgent => Outputs.IsWaiting || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || receiver.IsAwaited;
 
     /// <summary>
-    /// True if no call is running and no output for a topic is unsent, so the shard can be released. The next owner sends any remaining messages to
-    /// other shards.
+    /// True if no call is running and no output for a topic is unsent, so the shard can be released. The next owner sends any remaining
+    /// messages to other shards.
     /// </summary>
     public bool IsDrained =>
-        IsOutdated ? Outputs.Outbox.UnacknowledgedCount == 0 : Calls.RunningCount == 0 && Outputs.Outbox.OutputCount == 0 && !Outputs.IsWaiting;
+        IsOutdated ? Outputs.Outbox.UnacknowledgedCount == 0
+            : Calls.RunningCount == 0 && Outputs.Outbox.OutputCount == 0 && !Outputs.IsWaiting;
 
     // Until crash recovery has scanned all pending calls, do not record a graceful release: the next owner must keep persisting attempts.
     private bool MayRelease => stations.IsScanned || !Calls.IsWriteAhead;
@@ -283,7 +294,8 @@ internal sealed class Shard
         if (StationRows.IsBeforeWindows(kind, after))
         {
             var station = StationRows.StationOf(after!);
-            var gone = rows.Select(row => row.Key).Where(key => StationRows.StationOf(key) == station && !StationRows.HasWindow(settings.Pipeline, key));
+            var gone = rows.Select(row => row.Key)
+                .Where(key => StationRows.StationOf(key) == station && !StationRows.HasWindow(settings.Pipeline, key));
             Commands.WindowsFound(station, [.. gone], nowMs);
             return;
         }
@@ -293,8 +305,8 @@ internal sealed class Shard
     }
 
     /// <summary>
-    /// Replays or discards dead letters in number order. They must have been read from the store in this owner's epoch. Dead letters that are already
-    /// closed are skipped.
+    /// Replays or discards dead letters in number order. They must have been read from the store in this owner's epoch. Dead letters that
+    /// are already closed are skipped.
     /// </summary>
     public void CloseDeadLetters(IReadOnlyList<DeadLetter> deadLetters, DeadLetterState state, string by, long nowMs)
     {
@@ -352,7 +364,9 @@ internal sealed class Shard
         if (Calls.Released(call, nowMs) is Station station) stations.Track(station);
     }
 
-    /// <summary>Prepares the shard's release. No more calls start, running calls may finish, and the remaining work is left to the next owner.</summary>
+    /// <summary>
+    /// Prepares the shard's release. No more calls start, running calls may finish, and the remaining work is left to the next owner.
+    /// </summary>
     public void StopCalls()
     {
         Calls.Close();
@@ -435,8 +449,8 @@ internal sealed class Shard
     }
 
     /// <summary>
-    /// Handles a checkpoint that was rejected because the routing rules have changed. The next owner repeats the work since the previous checkpoint.
-    /// The shard accepts no more input, but stays until its sent outputs are acknowledged, so that they are not sent twice.
+    /// Handles a checkpoint that was rejected because the routing rules have changed. The next owner repeats the work since the previous
+    /// checkpoint. The shard accepts no more input, but stays until its sent outputs are acknowledged, so that they are not sent twice.
     /// </summary>
     public void Outdated(long number)
     {

@@ -7,9 +7,12 @@ using Analytics.Actors.Core.Stations;
 
 namespace Analytics.Actors.Core.Shards;
 
-/// <summary>Exchanges messages with other shards: the station events of misplaced records, and the manifests and outcomes of batches.</summary>
+/// <summary>
+/// Exchanges messages with other shards: the station events of misplaced records, and the manifests and outcomes of batches.
+/// </summary>
 internal sealed class ShardMessages(
-    ShardSettings settings, ShardOutputs outputs, CallRegister calls, PartitionCursors cursors, ShardBacklog backlog, Arrivals arrivals, BatchInbox batches,
+    ShardSettings settings, ShardOutputs outputs, CallRegister calls, PartitionCursors cursors, ShardBacklog backlog, Arrivals arrivals,
+    BatchInbox batches,
     MessageReceiver receiver)
 {
     // The target size of one message to a shard.
@@ -72,7 +75,8 @@ internal sealed class ShardMessages(
         receiver.TakeAcks(acks);
         var asks = !calls.IsClosed
             && (askedMs is not { } before
-                || (backlog.HasRefusedMessages && Math.Abs(nowMs - before) >= ResendRequestMs && backlog.AcceptsRefusedEvents && batches.HasCapacity));
+                || (backlog.HasRefusedMessages && Math.Abs(nowMs - before) >= ResendRequestMs && backlog.AcceptsRefusedEvents
+                    && batches.HasCapacity));
         if (entries.Count + acks.Count > 0 || asks) Send(asks, nowMs, effects);
     }
 
@@ -80,7 +84,8 @@ internal sealed class ShardMessages(
     {
         ShardMessage MessageTo(int to, long bytes = 0)
         {
-            var message = messages.TryGetValue(to, out var begun) ? begun.Message : new ShardMessage { StoreId = settings.StoreId, From = shard, To = to };
+            var message = messages.TryGetValue(to, out var begun)
+                ? begun.Message : new ShardMessage { StoreId = settings.StoreId, From = shard, To = to };
             messages[to] = (message, begun.Bytes + bytes);
             return message;
         }

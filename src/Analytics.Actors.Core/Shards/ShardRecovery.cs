@@ -14,7 +14,8 @@ namespace Analytics.Actors.Core.Shards;
 /// Saves a shard's own state and restores it at takeover. Stations have separate rows (<see cref="StationRows"/>) and are loaded on demand.
 /// </summary>
 internal sealed class ShardRecovery(
-    PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations, PartitionCursors cursors,
+    PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations,
+    PartitionCursors cursors,
     BatchRegister batches, DedupOffsets offsets, MessageReceiver receiver, Deduplicator deduplicator, ShardScores scores,
     ISourceObserver[] observers)
 {
@@ -49,10 +50,13 @@ internal sealed class ShardRecovery(
             else Array.Find(observers, observer => observer.Topic.Name == entity.Key)?.Restore(entity.State!);
         }
 
-        foreach (var batch in BatchStateMessage.Load(recovered.Entities.Where(entity => entity.Kind == EntityKind.Batch))) batches.Restore(batch);
+        foreach (var batch in BatchStateMessage.Load(recovered.Entities.Where(entity => entity.Kind == EntityKind.Batch)))
+            batches.Restore(batch);
     }
 
-    /// <summary>Serializes a <see cref="ShardState"/>. Every checkpoint contains one, so its many destinations are written without message objects.</summary>
+    /// <summary>
+    /// Serializes a <see cref="ShardState"/>. Every checkpoint contains one, so its many destinations are written without message objects.
+    /// </summary>
     public byte[] Save()
     {
         Write(ShardState.ScoresFieldNumber, scores.Save());

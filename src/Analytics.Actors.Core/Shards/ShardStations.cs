@@ -44,7 +44,8 @@ internal sealed class ShardStations
     /// <param name="stationContext">Passed to every station that is created or loaded.</param>
     /// <param name="committed">The number of the shard's last checkpoint, or 0 if there is none.</param>
     public ShardStations(
-        ShardSettings settings, ShardOutputs outputs, CallRegister calls, WindowContexts windowContexts, StationContext stationContext, TurnBudget turn,
+        ShardSettings settings, ShardOutputs outputs, CallRegister calls, WindowContexts windowContexts, StationContext stationContext,
+        TurnBudget turn,
         long committed, long nowMs)
     {
         this.settings = settings;
@@ -55,7 +56,8 @@ internal sealed class ShardStations
         this.turn = turn;
         this.committed = committed;
         Residents = new ResidentStations(settings.StationsMax, settings.PassivateAfterMs);
-        keepsAll = settings.Pipeline.Topics.Values.Any(topic => topic.Scope == TopicScope.Global && !settings.Pipeline.Plans.Of(topic.Name).IsEmpty);
+        keepsAll = settings.Pipeline.Topics.Values.Any(
+            topic => topic.Scope == TopicScope.Global && !settings.Pipeline.Plans.Of(topic.Name).IsEmpty);
         scan = new StationScan(committed == 0, keepsAll, settings.Pipeline);
         expiry = new ExpiryScan(settings.Pipeline, nowMs);
         stationContext.Derived.StationAppears = Include;
@@ -171,7 +173,8 @@ internal sealed class ShardStations
     /// <param name="loaded">Called for each requested station.</param>
     public void Loaded(IReadOnlyList<string> stations, IReadOnlyList<EntityState> rows, long nowMs, Action<Station, long> loaded)
     {
-        var byStation = rows.ToLookup(row => row.Kind == EntityKind.Window ? StationRows.StationOf(row.Key) : row.Key, StringComparer.Ordinal);
+        var byStation = rows.ToLookup(
+            row => row.Kind == EntityKind.Window ? StationRows.StationOf(row.Key) : row.Key, StringComparer.Ordinal);
         foreach (var id in stations)
         {
             if (!Residents.EndLoad(id)) continue;
@@ -201,7 +204,8 @@ internal sealed class ShardStations
             foreach (var row in rows)
             {
                 var id = StationRows.StationOf(row.Key);
-                if (!Residents.IsResident(id) && StationRows.HasExpired(row, settings.Pipeline, windowContexts, nowMs) && expiring.Add(id)) Residents.Load(id);
+                if (!Residents.IsResident(id) && StationRows.HasExpired(row, settings.Pipeline, windowContexts, nowMs) && expiring.Add(id))
+                    Residents.Load(id);
                 if (ModuleStateRows.IsAbandoned(row, settings.Pipeline, nowMs) || ForecastRows.IsAbandoned(row.Key, settings.Pipeline))
                     emptied.Add(row with { State = null });
             }
@@ -236,7 +240,9 @@ internal sealed class ShardStations
         }
     }
 
-    /// <summary>Handles a cleared global window. Captured inputs still refer to its old content, so the next checkpoint must store that content.</summary>
+    /// <summary>
+    /// Handles a cleared global window. Captured inputs still refer to its old content, so the next checkpoint must store that content.
+    /// </summary>
     public void GlobalEmptied()
     {
         foreach (var station in Residents.Stations.Values)

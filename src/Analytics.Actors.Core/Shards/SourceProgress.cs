@@ -5,8 +5,13 @@ using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Shards;
 
-/// <summary>Compares a shard's positions with the log end offsets that the brokers report, to decide up to which time the shard has read its sources.</summary>
-/// <remarks>Invariant: an outage or a takeover postpones an idle timer only to the end of its grace time. It never restarts the timer.</remarks>
+/// <summary>
+/// Compares a shard's positions with the log end offsets that the brokers report, to decide up to which time the shard has read its
+/// sources.
+/// </summary>
+/// <remarks>
+/// Invariant: an outage or a takeover postpones an idle timer only to the end of its grace time. It never restarts the timer.
+/// </remarks>
 /// <param name="takenOverMs">The time of the shard's takeover.</param>
 internal sealed class SourceProgress(
     ShardSettings settings, ShardId shard, PartitionCursors cursors, ShardBacklog backlog, ISourceObserver[] observers, long takenOverMs)
@@ -20,7 +25,9 @@ internal sealed class SourceProgress(
 
     private readonly Dictionary<string, string[]> sourcesByTopic = new(StringComparer.Ordinal);
 
-    /// <summary>Returns the Kafka topics whose end offsets the host must report, because windows that they feed close when a station is idle.</summary>
+    /// <summary>
+    /// Returns the Kafka topics whose end offsets the host must report, because windows that they feed close when a station is idle.
+    /// </summary>
     public static IEnumerable<string> WatchedTopics(PipelineConfiguration pipeline)
     {
         var windowed = pipeline.Spans.Keys.Select(name => PipelineRules.ParseSpanName(name).Topic);
@@ -52,7 +59,8 @@ internal sealed class SourceProgress(
         foreach (var observer in observers) observer.Settle(SourceClockMs(observer.Topic, nowMs));
     }
 
-    public ISourceObserver ObserverOf(TopicConfiguration protocol) => Array.Find(observers, observer => observer.Topic.Name == protocol.Name)!;
+    public ISourceObserver ObserverOf(TopicConfiguration protocol) =>
+        Array.Find(observers, observer => observer.Topic.Name == protocol.Name)!;
 
     public long SourceClockMs(TopicConfiguration protocol, long nowMs)
     {
@@ -60,10 +68,12 @@ internal sealed class SourceProgress(
         var observer = ObserverOf(protocol);
         var topic = protocol.SourceName;
         var clockMs = !settings.ReportsLogEnds ? ReadUntilMs(topic, nowMs) ?? long.MinValue : sources[topic].RecordClockMs(cursor =>
-            observer.Find(cursor.Partition.Partition) is { } read && cursor.Next >= read.NextOffset ? read.NewestMs - WindowTimer.IdleDelayMs : 0);
+            observer.Find(cursor.Partition.Partition) is { } read && cursor.Next >= read.NextOffset
+                ? read.NewestMs - WindowTimer.IdleDelayMs : 0);
         var replayedMs = ReplayedUntilMs(observer, nowMs);
         if (clockMs <= replayedMs) return clockMs;
-        // The end offsets predate the replay. Its newest timestamp cannot replace them while it includes records that the shard has not applied.
+        // The end offsets predate the replay. Its newest timestamp cannot replace them while it includes records that the shard has not
+        // applied.
         return HasUnappliedRecords(topic) ? long.MinValue : replayedMs;
     }
 
@@ -107,7 +117,8 @@ internal sealed class SourceProgress(
 
     private string[] SourcesOf(string topic)
     {
-        if (!sourcesByTopic.TryGetValue(topic, out var found)) sourcesByTopic.Add(topic, found = [.. settings.Pipeline.UpstreamSources([topic])]);
+        if (!sourcesByTopic.TryGetValue(topic, out var found))
+            sourcesByTopic.Add(topic, found = [.. settings.Pipeline.UpstreamSources([topic])]);
         return found;
     }
 

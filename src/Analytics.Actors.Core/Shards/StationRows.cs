@@ -10,8 +10,8 @@ using Analytics.Actors.Core.Windows.Devices;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>
-/// Converts stations to and from store rows. A station has one row for its pending calls and timers, if it has any, and one row per window. A small
-/// update therefore does not rewrite a large window. Only changed rows are written.
+/// Converts stations to and from store rows. A station has one row for its pending calls and timers, if it has any, and one row per window.
+/// A small update therefore does not rewrite a large window. Only changed rows are written.
 /// </summary>
 internal static class StationRows
 {
@@ -45,7 +45,8 @@ internal static class StationRows
         foreach (var window in (station.Device?.All ?? default).All)
         {
             if (!window.IsDirty) continue;
-            entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, window.Topic.Name), window.IsEmpty ? null : window.Save()));
+            entities.Add(
+                new EntityState(EntityKind.Window, WindowKey(station.Id, window.Topic.Name), window.IsEmpty ? null : window.Save()));
         }
 
         ModuleStateRows.SaveChanged(station, entities);
@@ -54,7 +55,8 @@ internal static class StationRows
         {
             station.Entry.SavedWakeMs = station.NextDueMs;
             var state = StationStateWriter.Save(station);
-            if (state.Length > 0 || station.Entry.WasSaved) entities.Add(new EntityState(EntityKind.Station, station.Id, state.Length > 0 ? state : null));
+            if (state.Length > 0 || station.Entry.WasSaved)
+                entities.Add(new EntityState(EntityKind.Station, station.Id, state.Length > 0 ? state : null));
             station.Entry.WasSaved = state.Length > 0;
         }
 
@@ -73,19 +75,23 @@ internal static class StationRows
     /// <summary>Deletes all rows of a removed station.</summary>
     internal static void Delete(Station station, List<EntityState> entities)
     {
-        foreach (var name in station.Windows.All.Values.SelectMany(window => RowNamesOf(window.Topic)).Concat(station.Device?.All.Keys ?? []))
+        foreach (var name in station.Windows.All.Values.SelectMany(window => RowNamesOf(window.Topic))
+            .Concat(station.Device?.All.Keys ?? []))
             entities.Add(new EntityState(EntityKind.Window, WindowKey(station.Id, name), null));
         if (station.Entry.WasSaved) entities.Add(new EntityState(EntityKind.Station, station.Id, null));
     }
 
-    /// <summary>Restores a station from its rows and registers its pending calls with the shard. No call starts until the station resumes.</summary>
+    /// <summary>
+    /// Restores a station from its rows and registers its pending calls with the shard. No call starts until the station resumes.
+    /// </summary>
     internal static void Load(Station station, IEnumerable<EntityState> rows)
     {
         var context = station.Context;
         // The station's own row is loaded last, because its captured inputs refer to windows.
         EntityState? own = null;
         // The window with the station's time zone is loaded first, because the other windows depend on the time zone.
-        if (context.Pipeline.StationTimeZone is { } zone) rows = rows.OrderBy(row => row.Kind == EntityKind.Window && TopicOf(row) == zone.Topic ? 0 : 1);
+        if (context.Pipeline.StationTimeZone is { } zone)
+            rows = rows.OrderBy(row => row.Kind == EntityKind.Window && TopicOf(row) == zone.Topic ? 0 : 1);
         foreach (var row in rows)
         {
             if (row.Kind != EntityKind.Window) own = row;
@@ -124,7 +130,8 @@ internal static class StationRows
         ModuleStateRows.ModuleOf(key) is { } module ? pipeline.Modules.ContainsKey(module)
         : ForecastRows.IsLedger(key) ? !ForecastRows.IsAbandoned(key, pipeline)
         : NameOf(key).ToString() is var name
-        && (pipeline.FindWindow(name) ?? pipeline.FindWindow(name.Split('#')[0])) is { Scope: TopicScope.Station } topic && RowNamesOf(topic).Contains(name);
+        && (pipeline.FindWindow(name) ?? pipeline.FindWindow(name.Split('#')[0])) is { Scope: TopicScope.Station } topic
+        && RowNamesOf(topic).Contains(name);
 
     /// <summary>True if the row belongs to a window of a device.</summary>
     public static bool IsDeviceRow(PipelineConfiguration pipeline, EntityState row) => pipeline.DeviceWindows.ContainsKey(TopicOf(row));
@@ -156,7 +163,8 @@ internal static class StationRows
 
     private static Func<int, byte[]?>? ExtraRowsOf(TopicConfiguration topic, EntityState first, IEnumerable<EntityState> rows) =>
         TopicWindows.RowCountOf(topic) == 1 ? null
-        : number => rows.Where(row => row.Kind == EntityKind.Window && row.Key == RowName(first.Key, number)).Select(row => row.State).FirstOrDefault();
+        : number => rows.Where(row => row.Kind == EntityKind.Window && row.Key == RowName(first.Key, number)).Select(row => row.State)
+            .FirstOrDefault();
 
     private static string TopicOf(EntityState row) => NameOf(row.Key).ToString();
 
@@ -207,7 +215,8 @@ internal static class StationRows
 
         foreach (var waiting in state.Waiting)
         {
-            station.Slots.Of(waiting.Topic)[waiting.Second] = waiting.Batches.Select(batch => (batch.Module, BatchStateMessage.FromMessage(batch.Batch)))
+            station.Slots.Of(waiting.Topic)[waiting.Second] = waiting.Batches.Select(
+                batch => (batch.Module, BatchStateMessage.FromMessage(batch.Batch)))
                 .ToList();
         }
 
@@ -218,8 +227,8 @@ internal static class StationRows
         saved.SpanRevision > 0 ? new EventSpan(saved.SpanStartMs, saved.SpanEndMs, saved.SpanRevision) : null;
 
     /// <summary>
-    /// Returns the time to which a window is aged to rebuild the input of a stored call. A call that was saved under another configuration has no such
-    /// time, so its capture time applies.
+    /// Returns the time to which a window is aged to rebuild the input of a stored call. A call that was saved under another configuration
+    /// has no such time, so its capture time applies.
     /// </summary>
     internal static long AsOfMs(Protocol.CapturedTopic saved, long capturedMs) => Math.Max(saved.AsOfMs, capturedMs);
 
@@ -229,7 +238,8 @@ internal static class StationRows
         if (saved.Superseded)
         {
             var fragment = SavedFragments.Load(saved);
-            return new Stations.CapturedTopic(saved.Topic, status, saved.Reason, saved.AgeSeconds, fragment, null, -1) { IsStale = saved.Stale };
+            return new Stations.CapturedTopic(
+                saved.Topic, status, saved.Reason, saved.AgeSeconds, fragment, null, -1) { IsStale = saved.Stale };
         }
 
         var window = status != TopicStatus.Available ? null
@@ -239,7 +249,8 @@ internal static class StationRows
         var past = window?.AgedMs > asOfMs ? station.Context.Globals.Stored(saved.Topic) : null;
         window = past ?? window;
         if (asOfMs > 0) window?.Age(asOfMs);
-        return new Stations.CapturedTopic(saved.Topic, status, saved.Reason, saved.AgeSeconds, window?.Shape(), past is null ? window : null,
+        return new Stations.CapturedTopic(
+            saved.Topic, status, saved.Reason, saved.AgeSeconds, window?.Shape(), past is null ? window : null,
             past is null ? window?.Version ?? 0 : -1) { IsStale = saved.Stale };
     }
 }

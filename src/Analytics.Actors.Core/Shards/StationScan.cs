@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>
-/// A new owner's background scan for stations with pending calls or timers. It reads pages while records are already being processed. Each station
-/// found is loaded immediately or when its timer is due.
+/// A new owner's background scan for stations with pending calls or timers. It reads pages while records are already being processed. Each
+/// station found is loaded immediately or when its timer is due.
 /// </summary>
 /// <remarks>If a global topic triggers modules, every station must be in memory. The scan then also reads the window rows and loads every
 /// station.</remarks>
@@ -22,7 +22,8 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
     private readonly HashSet<string> awaited = new(StringComparer.Ordinal);
 
     // The longest time for which a silent station's event-time window stays open; null without such windows.
-    private readonly long? spanWaitMs = pipeline.Modules.Values.Max(module => module.Span?.LengthMs + module.Span?.LatenessMs + WindowTimer.IdleDelayMs);
+    private readonly long? spanWaitMs = pipeline.Modules.Values.Max(
+        module => module.Span?.LengthMs + module.Span?.LatenessMs + WindowTimer.IdleDelayMs);
     private EntityKind? kind = isNew ? null : EntityKind.Station;
     private string? after;
     private bool isPageWanted = true;
@@ -40,7 +41,8 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
 
     /// <summary>Processes a page, and lists the stations to load immediately and the stations to wake later.</summary>
     public void Page(
-        EntityKind pageKind, string? pageAfter, IReadOnlyList<EntityState> rows, long nowMs, List<string> load, List<(string Station, long DueMs)> wake)
+        EntityKind pageKind, string? pageAfter, IReadOnlyList<EntityState> rows, long nowMs, List<string> load,
+        List<(string Station, long DueMs)> wake)
     {
         if (pageKind != kind || pageAfter != after) return;
         foreach (var row in rows)

@@ -10,8 +10,8 @@ using SavedTopic = Analytics.Actors.Core.Protocol.CapturedTopic;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>
-/// Serializes a station's pending calls and timers as a <see cref="StationState"/>. Every checkpoint writes them again for each busy station, so
-/// this class creates no message objects. It writes back to front: see <see cref="StateWriter"/>.
+/// Serializes a station's pending calls and timers as a <see cref="StationState"/>. Every checkpoint writes them again for each busy
+/// station, so this class creates no message objects. It writes back to front: see <see cref="StateWriter"/>.
 /// </summary>
 internal static class StationStateWriter
 {
@@ -19,7 +19,8 @@ internal static class StationStateWriter
     public static byte[] Save(Station station)
     {
         var state = station.Context.WindowContexts.Writer;
-        if (station.States is { ExpiresMs: not DueTimes.Never } states) state.Number(StationState.StatesExpireMsFieldNumber, states.ExpiresMs);
+        if (station.States is { ExpiresMs: not DueTimes.Never } states)
+            state.Number(StationState.StatesExpireMsFieldNumber, states.ExpiresMs);
         state.Flag(StationState.PausedFieldNumber, station.IsPaused);
         state.Number(StationState.WakeMsFieldNumber, station.Entry.SavedWakeMs ?? 0);
         for (var index = station.Intervals.All.Count - 1; index >= 0; index--)

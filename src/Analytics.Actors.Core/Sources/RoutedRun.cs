@@ -7,9 +7,9 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Core.Sources;
 
 /// <summary>
-/// A run: the consecutive records of one source partition in an offset range. The records are split once for all shards, or left unparsed if only one
-/// shard reads the partition. The run is complete, so an offset in its range without a record does not exist in the log. Its bytes are valid until it
-/// is released.
+/// A run: the consecutive records of one source partition in an offset range. The records are split once for all shards, or left unparsed
+/// if only one shard reads the partition. The run is complete, so an offset in its range without a record does not exist in the log. Its
+/// bytes are valid until it is released.
 /// </summary>
 internal sealed class RoutedRun
 {
@@ -51,7 +51,9 @@ internal sealed class RoutedRun
     /// <summary>The number of offsets that followed the run in the log when it was read.</summary>
     public long Behind { get; private set; }
 
-    /// <summary>The records that are outputs of a pipeline, with their origins. Every shard records these origins, even without an event.</summary>
+    /// <summary>
+    /// The records that are outputs of a pipeline, with their origins. Every shard records these origins, even without an event.
+    /// </summary>
     public IReadOnlyList<(long Offset, Origin Origin)> Outputs => outputs;
 
     public RoutedEvents Events => routed.Events;
@@ -60,9 +62,12 @@ internal sealed class RoutedRun
     public IReadOnlyList<(int Shard, Manifest Manifest)> Manifests => routed.Manifests;
 
     /// <summary>Returns a shard's row numbers in <see cref="RoutedEvents.Records"/>, ordered by offset.</summary>
-    public ReadOnlySpan<int> RowsOf(int shard) => shard + 1 >= starts.Length ? [] : rows.AsSpan(starts[shard], starts[shard + 1] - starts[shard]);
+    public ReadOnlySpan<int> RowsOf(int shard) =>
+        shard + 1 >= starts.Length ? [] : rows.AsSpan(starts[shard], starts[shard + 1] - starts[shard]);
 
-    /// <summary>Sets the trace context of the rows of this node's shards. It changes the run, so call it before the run is shared.</summary>
+    /// <summary>
+    /// Sets the trace context of the rows of this node's shards. It changes the run, so call it before the run is shared.
+    /// </summary>
     /// <param name="continueTrace">Returns the context for a record's offset, timestamp and own context, or null for no trace.</param>
     public void Trace(Func<ShardId, bool> isHere, Func<long, long, string?, string?> continueTrace)
     {

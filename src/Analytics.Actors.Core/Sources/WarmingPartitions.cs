@@ -3,8 +3,8 @@ using Analytics.Actors.Core.Pipeline;
 namespace Analytics.Actors.Core.Sources;
 
 /// <summary>
-/// The source partitions in which a shard has warm history left to read. Live records of the topics that feed the same modules wait for that history.
-/// Otherwise the first calls would see half-filled windows, and the history would arrive after newer data.
+/// The source partitions in which a shard has warm history left to read. Live records of the topics that feed the same modules wait for
+/// that history. Otherwise the first calls would see half-filled windows, and the history would arrive after newer data.
 /// </summary>
 /// <remarks>Invariant: history never waits, so partitions cannot wait for each other.</remarks>
 internal sealed class WarmingPartitions(PipelineConfiguration pipeline)

@@ -20,9 +20,11 @@ internal static class CallOutcomes
         {
             case CallOutcomeKind.Result:
                 var startMs = StationForecast.StartOf(module, trigger);
-                var provenance = new Provenance(outcome.Version, station.Context.Outcomes.PipelineVersion, trigger.RecordMs) { ForecastStartMs = startMs };
+                var provenance = new Provenance(
+                    outcome.Version, station.Context.Outcomes.PipelineVersion, trigger.RecordMs) { ForecastStartMs = startMs };
                 var alone = isAlone ? station.Context.Outputs.Upload(
-                    module.OutputTopic, station.Id, UploadWriter.Single(station.Id, module.Name, outcome.Json, trigger.Span, provenance, nowMs),
+                    module.OutputTopic, station.Id,
+                    UploadWriter.Single(station.Id, module.Name, outcome.Json, trigger.Span, provenance, nowMs),
                     trigger.Span is { } span ? $"{module.Name}:{span.Start}" : "", nowMs, trigger.Traces) : null;
                 Report(station, trigger, Outcome.Result, outcome.Json, "", nowMs, outcome.DurationUs, outcome.Version, startMs);
                 return alone;
@@ -52,11 +54,14 @@ internal static class CallOutcomes
             outcomes.Route(station, batch.Module, stationEvent.Pending(batch), Outcome.Nothing, default, reason, 0, nowMs);
     }
 
-    /// <summary>Writes a dead letter for a failed call. If a batch waits for the call, the source is the record that triggered the call.</summary>
+    /// <summary>
+    /// Writes a dead letter for a failed call. If a batch waits for the call, the source is the record that triggered the call.
+    /// </summary>
     public static void Reject(Station station, ModuleConfiguration module, Trigger trigger, string message, long nowMs)
     {
         var reason = new Rejection("call-failed", $"{module.Name}: {message}");
-        var pending = trigger.Batches.Count > 0 ? trigger.Batches[0] : new PendingBatch("", new SourcePartition(module.OutputTopic, 0, 0), -1);
+        var pending = trigger.Batches.Count > 0
+            ? trigger.Batches[0] : new PendingBatch("", new SourcePartition(module.OutputTopic, 0, 0), -1);
         station.Context.Outputs.Reject(DeadLetter.Of(pending.Source, pending.Offset, 0, station.Id, reason, default, nowMs) with
         {
             TraceParent = trigger.Traces.Newest,
@@ -64,14 +69,18 @@ internal static class CallOutcomes
     }
 
     private static void Report(
-        Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookUs, string? version = null,
+        Station station, Trigger trigger, Outcome outcome, ReadOnlyMemory<byte> result, string reason, long nowMs, long tookUs,
+        string? version = null,
         long? forecastStartMs = null)
     {
         var outputs = station.Context.Outputs;
         var outcomes = station.Context.Outcomes;
-        CompletedCall? call = trigger is { Attempts: > 0, Captured: { } input } ? new CompletedCall(trigger.BeganMs, tookUs, input.Without) : null;
+        CompletedCall? call = trigger is { Attempts: > 0, Captured: { } input }
+            ? new CompletedCall(trigger.BeganMs, tookUs, input.Without) : null;
         foreach (var pending in trigger.Batches)
-            outcomes.Route(station.Id, trigger.Module, pending, outcome, result, reason, trigger.Attempts, nowMs, call, version, forecastStartMs);
-        if (trigger.Batches.Count == 0) outputs.Recent.Add(new RecentOutcome(nowMs, station.Id, trigger.Module, "", outcome, reason, trigger.Attempts, call));
+            outcomes.Route(
+                station.Id, trigger.Module, pending, outcome, result, reason, trigger.Attempts, nowMs, call, version, forecastStartMs);
+        if (trigger.Batches.Count == 0)
+            outputs.Recent.Add(new RecentOutcome(nowMs, station.Id, trigger.Module, "", outcome, reason, trigger.Attempts, call));
     }
 }

@@ -5,15 +5,15 @@ using Analytics.Actors.Core.Pipeline;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>
-/// Tracks the calls of one shard's stations and batch handlers: pending calls (from trigger to outcome), running calls, and timed-out calls whose
-/// code is still running.
+/// Tracks the calls of one shard's stations and batch handlers: pending calls (from trigger to outcome), running calls, and timed-out calls
+/// whose code is still running.
 /// </summary>
-/// <param name="writeAheadCheckpoints">A value above 0 enables write-ahead attempts, because the previous owner may have crashed during calls. A call
-/// then starts only after the checkpoint that records its attempt has committed. Otherwise a module that kills the process would do so forever
-/// without being counted. This applies to new triggers until all timers are known and this many further checkpoints have committed. By then the shard
-/// has passed the crash point, or the next owner starts closer to it. For event-time windows it applies permanently, because each owner restarts
-/// their idle timeout. With 0, a call that had started counts as interrupted and not as an attempt, and only a call that has
-/// crashed before needs a write-ahead attempt.</param>
+/// <param name="writeAheadCheckpoints">A value above 0 enables write-ahead attempts, because the previous owner may have crashed during
+/// calls. A call then starts only after the checkpoint that records its attempt has committed. Otherwise a module that kills the process
+/// would do so forever without being counted. This applies to new triggers until all timers are known and this many further checkpoints
+/// have committed. By then the shard has passed the crash point, or the next owner starts closer to it. For event-time windows it applies
+/// permanently, because each owner restarts their idle timeout. With 0, a call that had started counts as interrupted and not as an
+/// attempt, and only a call that has crashed before needs a write-ahead attempt.</param>
 internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoints = 0)
 {
     private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger, TopicLoad? Cause)> pending = [];
@@ -70,7 +70,9 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         }
     }
 
-    /// <summary>True until the isolated call has ended and its outcome is committed. Until then, a crash would count against that call.</summary>
+    /// <summary>
+    /// True until the isolated call has ended and its outcome is committed. Until then, a crash would count against that call.
+    /// </summary>
     public bool IsIsolating => isolated is not null && (running.Contains(IdOf(isolated)) || isolatedOutcome != IsolatedOutcome.None);
 
     public IEnumerable<(string Station, string Module)> Stuck => stuck.Values.Select(blocked => (blocked.Owner.Id, blocked.Module));
@@ -151,7 +153,9 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         return owner;
     }
 
-    /// <summary>Unblocks the queue of a stuck call whose code has returned. Returns the call's owner, or null if the call was not stuck.</summary>
+    /// <summary>
+    /// Unblocks the queue of a stuck call whose code has returned. Returns the call's owner, or null if the call was not stuck.
+    /// </summary>
     public ICallOwner? Released(CallId call, long nowMs)
     {
         if (!stuck.Remove(call, out var blocked)) return null;
@@ -171,7 +175,8 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     /// <summary>Returns the id of the first batch that waits for a running call; empty if there is none.</summary>
     public string BatchOf(CallId call) =>
-        call.Epoch == outputs.Epoch && TryFind(call.Trigger, out var trigger) && trigger.Batches.Count > 0 ? trigger.Batches[0].BatchId : "";
+        call.Epoch == outputs.Epoch && TryFind(call.Trigger, out var trigger) && trigger.Batches.Count > 0
+            ? trigger.Batches[0].BatchId : "";
 
     public void Hold() => IsHolding = true;
 

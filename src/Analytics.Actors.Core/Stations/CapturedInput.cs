@@ -16,7 +16,9 @@ internal enum TopicStatus
     Faulted = 3,
 }
 
-/// <summary>One topic's data in a captured input. <paramref name="Version"/> is the version of the window that it was shaped from.</summary>
+/// <summary>
+/// One topic's data in a captured input. <paramref name="Version"/> is the version of the window that it was shaped from.
+/// </summary>
 internal readonly record struct CapturedTopic(
     string Topic, TopicStatus Status, string Reason, double AgeSeconds, InputFragment? Fragment, TopicWindow? Window, long Version)
 {
@@ -27,12 +29,15 @@ internal readonly record struct CapturedTopic(
     public bool IsStale { get; init; }
 
     /// <summary>
-    /// True if the output is stale and there is no previous output either. One that arrives before the call starts is used, but remains stale.
+    /// True if the output is stale and there is no previous output either. One that arrives before the call starts is used, but remains
+    /// stale.
     /// </summary>
     public bool MayStillArrive => IsStale && Status == TopicStatus.Missing;
 }
 
-/// <summary>A snapshot of a module's input at trigger time. Its immutable fragments are shared with the windows that created them.</summary>
+/// <summary>
+/// A snapshot of a module's input at trigger time. Its immutable fragments are shared with the windows that created them.
+/// </summary>
 internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
 {
     /// <summary>The values that the inputs of the module share; null for an input that was loaded from the store.</summary>

@@ -18,8 +18,8 @@ internal readonly struct TopicItems(TopicConfiguration topic, in StationEvent st
 }
 
 /// <summary>
-/// Delivers the items of derived declarations to one actor. Items for a device go through the <see cref="DeviceDispatcher"/> first. The items that stay
-/// in the actor are applied together, so that each module is called once. One instance serves a whole shard.
+/// Delivers the items of derived declarations to one actor. Items for a device go through the <see cref="DeviceDispatcher"/> first. The
+/// items that stay in the actor are applied together, so that each module is called once. One instance serves a whole shard.
 /// </summary>
 internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
 {
@@ -139,7 +139,8 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
             }
 
             var count = head.Item.IsEmpty ? 0 : end - first;
-            var group = EventOf(head.Topic.Name, head.Origin) with { Items = items.AsMemory(first, count), ItemIndexes = indexes.AsMemory(first, count) };
+            var group = EventOf(
+                head.Topic.Name, head.Origin) with { Items = items.AsMemory(first, count), ItemIndexes = indexes.AsMemory(first, count) };
             groups.Add(new TopicItems(head.Topic, group, isTombstone: count == 0));
             CollectionsMarshal.GetValueRefOrAddDefault(applied, head.Topic.Name, out _)++;
         }
@@ -153,8 +154,10 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         current = default;
     }
 
-    private static bool IsSameGroup(ReadOnlySpan<(TopicConfiguration Topic, ReadOnlyMemory<byte> Item, ItemOrigin Origin)> all, int first, int other) =>
-        first == other || (ReferenceEquals(all[first].Topic, all[other].Topic) && all[first].Origin with { Index = 0 } == all[other].Origin with { Index = 0 }
+    private static bool IsSameGroup(
+        ReadOnlySpan<(TopicConfiguration Topic, ReadOnlyMemory<byte> Item, ItemOrigin Origin)> all, int first, int other) =>
+        first == other || (ReferenceEquals(all[first].Topic, all[other].Topic)
+            && all[first].Origin with { Index = 0 } == all[other].Origin with { Index = 0 }
             && !all[first].Item.IsEmpty && !all[other].Item.IsEmpty);
 
     // The dead letters of a derived declaration name the declaration. Their partition and offset refer to its source.

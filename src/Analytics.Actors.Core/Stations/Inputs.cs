@@ -4,7 +4,8 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>
-/// Assembles a module's input from windows. An unchanged window is not shaped again: it caches its fragment, and inputs share that fragment.
+/// Assembles a module's input from windows. An unchanged window is not shaped again: it caches its fragment, and inputs share that
+/// fragment.
 /// </summary>
 internal static class Inputs
 {
@@ -50,14 +51,16 @@ internal static class Inputs
     }
 
     /// <summary>
-    /// Pins a closed second of charging orders for a trigger. The fragment stays linked to the window while it is the window's newest closed second.
+    /// Pins a closed second of charging orders for a trigger. The fragment stays linked to the window while it is the window's newest
+    /// closed second.
     /// </summary>
     public static CapturedTopic Pin(TopicWindow window, InputFragment fragment) => ReferenceEquals(window.Shape(), fragment)
         ? new CapturedTopic(window.Topic.Name, TopicStatus.Available, "", 0, fragment, window, window.Version)
         : new CapturedTopic(window.Topic.Name, TopicStatus.Available, "", 0, fragment, null, -1);
 
     /// <summary>Pins the entries of an event-time window. They are null if the window has no entries of the topic.</summary>
-    public static CapturedTopic Pin(string topic, TopicWindow? entries, long nowMs) => Capture(topic, entries, nowMs) with { Window = null, Version = -1 };
+    public static CapturedTopic Pin(string topic, TopicWindow? entries, long nowMs) =>
+        Capture(topic, entries, nowMs) with { Window = null, Version = -1 };
 
     /// <summary>Pins the current data of the module's topics for a call that waits for the outputs of other modules.</summary>
     /// <param name="awaited">The calls of those modules.</param>
@@ -72,13 +75,16 @@ internal static class Inputs
             if (IsOutputOf(awaited, station.Context.Pipeline.Topics[topic])) continue;
             if (Find(pinned, topic) is { } pinnedTopic) all[count++] = pinnedTopic;
             // A missing topic is not pinned, because its data may still arrive.
-            else if (Capture(topic, WindowOf(station, topic), nowMs) is { Status: not TopicStatus.Missing } captured) all[count++] = captured;
+            else if (Capture(topic, WindowOf(station, topic), nowMs) is { Status: not TopicStatus.Missing } captured)
+                all[count++] = captured;
         }
 
         return new ArraySegment<CapturedTopic>(all, 0, count);
     }
 
-    /// <summary>Pins a module's current output for a trigger that has waited for it. The output becomes the last of the pinned topics.</summary>
+    /// <summary>
+    /// Pins a module's current output for a trigger that has waited for it. The output becomes the last of the pinned topics.
+    /// </summary>
     /// <param name="isNew">True if the output was computed for the same cause; false if the previous output is used as stale data.</param>
     public static void PinOutput(Station station, Trigger trigger, string output, bool isNew, long nowMs)
     {
@@ -104,8 +110,8 @@ internal static class Inputs
     }
 
     /// <summary>
-    /// Returns the input with the module's own latest result. That result may be newer than the other topics, because earlier calls finished after
-    /// the capture.
+    /// Returns the input with the module's own latest result. That result may be newer than the other topics, because earlier calls
+    /// finished after the capture.
     /// </summary>
     public static CapturedInput WithLastResult(Station station, ModuleConfiguration module, CapturedInput input, long nowMs)
     {
@@ -146,7 +152,8 @@ internal static class Inputs
         }
         catch (ShapeException failure)
         {
-            return new CapturedTopic(topic, failure.InnerException is null ? TopicStatus.Failed : TopicStatus.Faulted, failure.Message, 0, null, null, 0);
+            return new CapturedTopic(
+                topic, failure.InnerException is null ? TopicStatus.Failed : TopicStatus.Faulted, failure.Message, 0, null, null, 0);
         }
     }
 

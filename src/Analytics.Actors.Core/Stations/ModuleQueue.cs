@@ -4,12 +4,14 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>
-/// The pending calls of one module for one station, in trigger order. A call waits for missing topics, waits for the outputs of its dependencies, is
-/// ready, or is running. At most one call runs. A timed-out call blocks the queue until its code returns.
+/// The pending calls of one module for one station, in trigger order. A call waits for missing topics, waits for the outputs of its
+/// dependencies, is ready, or is running. At most one call runs. A timed-out call blocks the queue until its code returns.
 /// </summary>
 internal sealed class ModuleQueue(string module) : INamed
 {
-    /// <summary>The value of <see cref="WaitUntilMs"/> after dependent modules have stopped waiting for the calls behind a stuck call.</summary>
+    /// <summary>
+    /// The value of <see cref="WaitUntilMs"/> after dependent modules have stopped waiting for the calls behind a stuck call.
+    /// </summary>
     public const long GivenUp = long.MinValue;
 
     // The lists are allocated lazily, because most queues are empty. A trigger that waits for outputs keeps its position in the ready list.
@@ -26,7 +28,9 @@ internal sealed class ModuleQueue(string module) : INamed
     /// <summary>True if the code of an earlier call is still running after a timeout or cancellation.</summary>
     public bool IsStuck { get; set; }
 
-    /// <summary>While the queue is stuck, the time in ms until which dependent modules wait for its calls, or <see cref="GivenUp"/>.</summary>
+    /// <summary>
+    /// While the queue is stuck, the time in ms until which dependent modules wait for its calls, or <see cref="GivenUp"/>.
+    /// </summary>
     public long WaitUntilMs { get; set; }
 
     /// <summary>The module's latest result if no window stores it. It is used only for diagnostics.</summary>
@@ -45,9 +49,11 @@ internal sealed class ModuleQueue(string module) : INamed
     public Trigger? Latest => ReadyCount > 0 && ready![^1].Attempts == 0 ? ready[^1] : WaitingCount > 0 ? waiting![^1] : null;
 
     /// <summary>
-    /// The next trigger, if no output arrived that would call the module. It reports no result once all earlier triggers have their outcomes.
+    /// The next trigger, if no output arrived that would call the module. It reports no result once all earlier triggers have their
+    /// outcomes.
     /// </summary>
-    public Trigger? Skippable => Running is null && ReadyCount > 0 && ready![0] is { IsRequested: false, IsAwaiting: false, Captured: null } next ? next : null;
+    public Trigger? Skippable =>
+        Running is null && ReadyCount > 0 && ready![0] is { IsRequested: false, IsAwaiting: false, Captured: null } next ? next : null;
 
     private int ReadyCount => ready?.Count ?? 0;
 
@@ -84,7 +90,8 @@ internal sealed class ModuleQueue(string module) : INamed
     /// <summary>Marks the next trigger as running and returns it. Returns null if no call may start yet.</summary>
     public Trigger? TakeNext(long nowMs)
     {
-        if (Running is not null || IsStuck || ReadyCount == 0 || ready![0].Captured is null || ready[0].RetryDueMs > nowMs || ready[0].AwaitsIsolation)
+        if (Running is not null || IsStuck || ReadyCount == 0 || ready![0].Captured is null || ready[0].RetryDueMs > nowMs
+            || ready[0].AwaitsIsolation)
             return null;
         Running = ready[0];
         ready.RemoveAt(0);

@@ -9,11 +9,11 @@ using Analytics.Actors.Core.Windows.Devices;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>
-/// The actor for one charging station. It receives station events, timers and call outcomes, and passes each of them to its components in a fixed order.
-/// It knows no window type: see <see cref="TopicWindow.Receive"/>.
+/// The actor for one charging station. It receives station events, timers and call outcomes, and passes each of them to its components in a
+/// fixed order. It knows no window type: see <see cref="TopicWindow.Receive"/>.
 /// </summary>
-/// <remarks>Invariants: Calls of one module never overlap. Every batch that an event refers to receives exactly one outcome. A trigger's input is the
-/// content of the windows when it fired, regardless of when the call runs.</remarks>
+/// <remarks>Invariants: Calls of one module never overlap. Every batch that an event refers to receives exactly one outcome. A trigger's
+/// input is the content of the windows when it fired, regardless of when the call runs.</remarks>
 internal sealed class Station(string id, StationContext context) : ICallOwner
 {
     private const string RemovedReason = "a record without a value (tombstone) deleted the station's data for this topic";
@@ -47,10 +47,12 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public bool IsPaused { get; set; }
 
     /// <summary>True if the next checkpoint must write or delete a row.</summary>
-    public bool IsDirty => isDirty || HasChangedWindows || States is { IsDirty: true } || StationForecast.IsDirty(Forecasts) || !WakeIsSaved;
+    public bool IsDirty =>
+        isDirty || HasChangedWindows || States is { IsDirty: true } || StationForecast.IsDirty(Forecasts) || !WakeIsSaved;
 
     /// <summary>
-    /// True if the station's own row must be written. That row holds the inputs of pending calls whose windows have changed since the capture.
+    /// True if the station's own row must be written. That row holds the inputs of pending calls whose windows have changed since the
+    /// capture.
     /// </summary>
     public bool CoreIsDirty
     {
@@ -67,7 +69,9 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     /// <summary>True if the actor may be deleted: it has no data, no private state, no pending or stuck calls, and is not paused.</summary>
     public bool IsEmpty => !IsActive && !HasModuleState && Device is not { IsEmpty: false };
 
-    /// <summary>True if the pipeline has devices and this id has no state as a station. It is then not counted, and no module is called for it.</summary>
+    /// <summary>
+    /// True if the pipeline has devices and this id has no state as a station. It is then not counted, and no module is called for it.
+    /// </summary>
     public bool IsDeviceOnly => context.HasDevices && IsDormant && !HasModuleState;
 
     /// <summary>When the station's next timer is due, in ms; null if it has none.</summary>
@@ -100,9 +104,12 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public bool HasId(ReadOnlySpan<byte> utf8) => key.Is(utf8, id);
 
     /// <summary>Applies a station event of one topic.</summary>
-    public void Apply(TopicConfiguration topic, in StationEvent stationEvent, long nowMs) => Apply([new TopicItems(topic, stationEvent)], stationEvent, nowMs);
+    public void Apply(TopicConfiguration topic, in StationEvent stationEvent, long nowMs) =>
+        Apply([new TopicItems(topic, stationEvent)], stationEvent, nowMs);
 
-    /// <summary>Applies the items of one or more declarations. All windows are updated first, and then each module is triggered once.</summary>
+    /// <summary>
+    /// Applies the items of one or more declarations. All windows are updated first, and then each module is triggered once.
+    /// </summary>
     /// <param name="source">The event of the record, which refers to the batches that the record has opened.</param>
     public void Apply(ReadOnlySpan<TopicItems> groups, in StationEvent source, long nowMs)
     {
@@ -154,7 +161,8 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         UploadWriter.WriteItem(id, result, item);
         var items = context.Buffers.ResultItem;
         items[0] = item.WrittenMemory;
-        var stationEvent = new StationEvent(new SourcePartition(output.Name, 0, 0), new EventOffset(-1, 0, 0), nowMs, items, default, default, null);
+        var stationEvent = new StationEvent(
+            new SourcePartition(output.Name, 0, 0), new EventOffset(-1, 0, 0), nowMs, items, default, default, null);
         var window = Windows.Of(this, output);
         var change = Windows.Receive(this, window, stationEvent, nowMs);
         if (change.Changed) context.Outputs.ReportStored(id, output.Name);
@@ -203,7 +211,8 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public void StartIsolatedCall(long nowMs) => Calls.Start(this, nowMs);
 
     /// <summary>
-    /// Drops the entries past their TTL from all windows. If the station is then empty, also drops the interval timers that its first event started.
+    /// Drops the entries past their TTL from all windows. If the station is then empty, also drops the interval timers that its first event
+    /// started.
     /// </summary>
     public void Expire(long nowMs)
     {
@@ -214,7 +223,9 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         isDirty = true;
     }
 
-    /// <summary>Executes an operator's command. Pausing and forgetting report no result for all pending calls. Forgetting also deletes all state.</summary>
+    /// <summary>
+    /// Executes an operator's command. Pausing and forgetting report no result for all pending calls. Forgetting also deletes all state.
+    /// </summary>
     public void Execute(StationCommand command, long nowMs)
     {
         isDirty = true;
@@ -261,7 +272,8 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         Device?.Saved();
     }
 
-    private void Receive(TopicWindow window, ReadOnlySpan<TopicItems> groups, int index, ref WindowTriggers triggers, ref SmallList<int> withSpans, long nowMs)
+    private void Receive(TopicWindow window, ReadOnlySpan<TopicItems> groups, int index, ref WindowTriggers triggers,
+        ref SmallList<int> withSpans, long nowMs)
     {
         var change = Windows.Receive(this, window, groups[index].Event, nowMs);
         triggers.Add(window, change, index);

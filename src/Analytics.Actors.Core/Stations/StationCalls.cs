@@ -8,8 +8,8 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>
-/// Manages the pending module calls of one station, from trigger through input capture to outcome. One cause, usually a record, can trigger several
-/// modules. Each module is called at most once, after its dependencies have finished, and receives their outputs.
+/// Manages the pending module calls of one station, from trigger through input capture to outcome. One cause, usually a record, can trigger
+/// several modules. Each module is called at most once, after its dependencies have finished, and receives their outputs.
 /// </summary>
 /// <remarks>Invariant: calls of one module never overlap, and they start in trigger order.</remarks>
 internal struct StationCalls
@@ -71,7 +71,8 @@ internal struct StationCalls
     /// <param name="recordMs">The timestamp of the record that is the cause, or the time of the timer.</param>
     /// <param name="traceParent">The trace context of the record that is the cause.</param>
     public void Begin(
-        Station station, ExecutionPlan plan, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, CapturedTopic[] pinned, long recordMs, long nowMs,
+        Station station, ExecutionPlan plan, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, CapturedTopic[] pinned,
+        long recordMs, long nowMs,
         EventSpan? span = null, string? traceParent = null)
     {
         if (plan.IsEmpty && pending.Length == 0) return;
@@ -98,11 +99,14 @@ internal struct StationCalls
         {
             if (plan.Find(pending[index].Module) is null)
                 CallOutcomes.ReportNoResult(
-                    station, pending[index].Module, pending[index].Batch, "the module was removed or is not triggered by this topic", nowMs);
+                    station, pending[index].Module, pending[index].Batch,
+                    "the module was removed or is not triggered by this topic", nowMs);
         }
     }
 
-    /// <summary>Re-evaluates the waiting triggers after windows or the time have changed, and captures the input of those that are ready.</summary>
+    /// <summary>
+    /// Re-evaluates the waiting triggers after windows or the time have changed, and captures the input of those that are ready.
+    /// </summary>
     public void Advance(Station station, long nowMs)
     {
         SkipUntriggered(station, nowMs);
@@ -160,7 +164,8 @@ internal struct StationCalls
         station.CoreIsDirty = true;
         var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, outcome, nowMs);
         outputs.Raise(new CallEnded(
-            outputs.Shard, station.Id, module.Name, outcome.Kind, outcome.Reason, isFinal, trigger.Captured?.TimeMs ?? nowMs) { Span = trigger.Span });
+            outputs.Shard, station.Id, module.Name, outcome.Kind, outcome.Reason, isFinal,
+            trigger.Captured?.TimeMs ?? nowMs) { Span = trigger.Span });
         if (isFinal) Finish(station, module, trigger, outcome, nowMs);
         else queue.PutBack(trigger);
     }
@@ -209,7 +214,9 @@ internal struct StationCalls
         }
     }
 
-    /// <summary>Resumes after recovery. Fails the triggers that crashed the process too often, and cancels those whose module was removed.</summary>
+    /// <summary>
+    /// Resumes after recovery. Fails the triggers that crashed the process too often, and cancels those whose module was removed.
+    /// </summary>
     public void Resume(Station station, long nowMs)
     {
         var modules = station.Context.Modules;
@@ -235,7 +242,8 @@ internal struct StationCalls
                 var module = modules[queue.Name];
                 trigger.Awaits.RemoveAll(id =>
                 {
-                    if (!station.Context.Calls.TryFind(id, out var before) || !module.Topics.Contains(modules[before.Module].OutputTopic)) return true;
+                    if (!station.Context.Calls.TryFind(id, out var before) || !module.Topics.Contains(modules[before.Module].OutputTopic))
+                        return true;
                     before.Dependents.Add(trigger);
                     return false;
                 });
@@ -269,7 +277,8 @@ internal struct StationCalls
             var reason = cause is ShapeException ? cause.Message : $"Cannot build the module input: {RecordFault.Describe(cause)}";
             queue.Running = null;
             context.Outputs.Raise(
-                new CallEnded(context.Outputs.Shard, station.Id, module.Name, CallOutcomeKind.Error, reason, true, trigger.Captured!.TimeMs));
+                new CallEnded(
+                    context.Outputs.Shard, station.Id, module.Name, CallOutcomeKind.Error, reason, true, trigger.Captured!.TimeMs));
             Fail(station, module, trigger, reason, nowMs);
             return false;
         }
@@ -291,7 +300,8 @@ internal struct StationCalls
 
     // Returns null if the module is skipped, in which case its batches immediately receive no result.
     private Trigger? Fire(
-        Station station, PlanStep step, in SmallList<Trigger> awaited, ReadOnlySpan<(string Module, PendingBatch Batch)> pending, CapturedTopic[] pinned,
+        Station station, PlanStep step, in SmallList<Trigger> awaited, ReadOnlySpan<(string Module, PendingBatch Batch)> pending,
+        CapturedTopic[] pinned,
         long nowMs, EventSpan? span, string? traceParent)
     {
         var module = step.Module;
@@ -300,7 +310,8 @@ internal struct StationCalls
         if (awaited.Count == 0 && !step.IsDirect) return Skip(station, module, pending, NoOutputReason, nowMs);
         // A module that is also called with an incomplete input starts its delay only after the awaited outputs have arrived.
         var skipsIncomplete = module.OnIncomplete == IncompletePolicy.Wait;
-        IReadOnlyList<string> missing = skipsIncomplete || awaited.Count == 0 ? Inputs.Missing(station, module, pinned, nowMs, awaited.Count > 0) : [];
+        IReadOnlyList<string> missing = skipsIncomplete || awaited.Count == 0
+            ? Inputs.Missing(station, module, pinned, nowMs, awaited.Count > 0) : [];
         if (missing.Count > 0 && skipsIncomplete) return Skip(station, module, pending, NotReady(missing), nowMs);
 
         station.CoreIsDirty = true;
@@ -397,9 +408,11 @@ internal struct StationCalls
     {
         station.Context.Calls.Remove(trigger);
         // A result that is too large to send is reported as an error, so it must leave the state unchanged too.
-        if (outcome is { Kind: CallOutcomeKind.Result or CallOutcomeKind.Nothing, State.IsEmpty: false } && !station.Context.Outcomes.IsTooLarge(outcome.Json))
+        if (outcome is { Kind: CallOutcomeKind.Result or CallOutcomeKind.Nothing, State.IsEmpty: false }
+            && !station.Context.Outcomes.IsTooLarge(outcome.Json))
             ModuleStates.Store(station, module.Name, outcome.State.Span, nowMs);
-        if (module.Forecast is not null && outcome.Kind == CallOutcomeKind.Result) StationForecast.Add(station, module, trigger, outcome, nowMs);
+        if (module.Forecast is not null && outcome.Kind == CallOutcomeKind.Result)
+            StationForecast.Add(station, module, trigger, outcome, nowMs);
         var alone = CallOutcomes.Report(station, module, trigger, outcome, nowMs);
         if (station.Context.OutputOf(module) is not { } output)
         {
@@ -455,7 +468,8 @@ internal struct StationCalls
             return;
         }
 
-        Finish(station, module, trigger, new CallOutcome(CallOutcomeKind.Nothing, default, trigger.IsRequested ? NotReady(missing) : NoOutputReason), nowMs);
+        Finish(station, module, trigger,
+            new CallOutcome(CallOutcomeKind.Nothing, default, trigger.IsRequested ? NotReady(missing) : NoOutputReason), nowMs);
     }
 
     private void SkipUntriggered(Station station, long nowMs)
@@ -466,7 +480,8 @@ internal struct StationCalls
             found = false;
             foreach (var queue in queues.All)
             {
-                for (; queue.Skippable is { } trigger; found = true) Complete(station, station.Context.Modules[queue.Name], queue, trigger, nowMs);
+                for (; queue.Skippable is { } trigger; found = true)
+                    Complete(station, station.Context.Modules[queue.Name], queue, trigger, nowMs);
             }
         }
     }

@@ -21,7 +21,8 @@ internal sealed class StationContext
     private readonly Dictionary<string, FieldOwnersCache> owners = new(StringComparer.Ordinal);
 
     public StationContext(
-        ShardSettings settings, ShardOutputs outputs, OutcomeRouter outcomes, CallRegister calls, WindowContexts windowContexts, GlobalWindows globals,
+        ShardSettings settings, ShardOutputs outputs, OutcomeRouter outcomes, CallRegister calls, WindowContexts windowContexts,
+        GlobalWindows globals,
         ISourceProgress progress)
     {
         var pipeline = settings.Pipeline;
@@ -87,7 +88,9 @@ internal sealed class StationContext
         return plan;
     }
 
-    /// <summary>Returns the output topic whose window receives the module's results directly in the station; null if no module reads them locally.</summary>
+    /// <summary>
+    /// Returns the output topic whose window receives the module's results directly in the station; null if no module reads them locally.
+    /// </summary>
     public TopicConfiguration? OutputOf(ModuleConfiguration module) =>
         Pipeline.Plans.ReadersOf(module.OutputTopic).IsEmpty ? null : Pipeline.Topics[module.OutputTopic];
 

@@ -7,7 +7,9 @@ using Analytics.Actors.Core.Windows.Grids;
 
 namespace Analytics.Actors.Core.Stations;
 
-/// <summary>Connects the <see cref="ForecastLedger"/> of one module to a station's grid and calls. Scoring never changes a call or its outcome.</summary>
+/// <summary>
+/// Connects the <see cref="ForecastLedger"/> of one module to a station's grid and calls. Scoring never changes a call or its outcome.
+/// </summary>
 internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved = null)
 {
     private readonly ForecastConfiguration forecast = module.Forecast!;
@@ -18,7 +20,9 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
 
     public ForecastLedger Ledger { get; } = new(module.Forecast!, saved);
 
-    /// <summary>Scores the forecast values that have become final. Call it after the station's windows or pending calls have changed.</summary>
+    /// <summary>
+    /// Scores the forecast values that have become final. Call it after the station's windows or pending calls have changed.
+    /// </summary>
     public static void Advance(Station station)
     {
         foreach (var module in station.Context.ForecastModules)
@@ -33,7 +37,8 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
     public static void Add(Station station, ModuleConfiguration module, Trigger trigger, in CallOutcome outcome, long nowMs)
     {
         var own = Of(station, module);
-        if (BasisOf(own.forecast, trigger) is not { } basis || ForecastValues.Read(outcome.Json.Span, own.forecast) is not { } values) return;
+        if (BasisOf(own.forecast, trigger) is not { } basis || ForecastValues.Read(outcome.Json.Span, own.forecast) is not { } values)
+            return;
         if (station.Windows.Find(own.forecast.Topic) is { HasInput: true } window) own.Observe(window);
         own.Score(station, ForecastLedger.OriginOf(basis));
         var version = outcome.Version ?? "";
@@ -43,7 +48,9 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
         own.Score(station, own.PendingOrigin(station));
     }
 
-    /// <summary>Returns the start of the first period of a call's forecast, or null if the module makes no forecast or its input lacks the grid.</summary>
+    /// <summary>
+    /// Returns the start of the first period of a call's forecast, or null if the module makes no forecast or its input lacks the grid.
+    /// </summary>
     public static long? StartOf(ModuleConfiguration module, Trigger trigger) =>
         module.Forecast is { } declared ? BasisOf(declared, trigger)?.NextStartMs : null;
 
@@ -108,7 +115,8 @@ internal sealed class StationForecast(ModuleConfiguration module, byte[]? saved 
         foreach (ref readonly var topic in (trigger.Captured?.Topics ?? trigger.Pinned).AsSpan())
         {
             // A call that was captured before a change of the pipeline may have periods of another length.
-            if (topic.Topic == forecast.Topic && topic.Fragment?.FindMeasured(forecast.Of) is { } basis && basis.PeriodMs == forecast.PeriodMs) return basis;
+            if (topic.Topic == forecast.Topic && topic.Fragment?.FindMeasured(forecast.Of) is { } basis
+                && basis.PeriodMs == forecast.PeriodMs) return basis;
         }
 
         return null;

@@ -11,13 +11,16 @@ internal sealed class StationTimer(string station)
     /// <summary>The time of the timer's earliest queue entry, in ms; null if it has no entry.</summary>
     public long? QueuedMs { get; set; }
 
-    /// <summary>The time of a later queue entry, in ms, left from before the timer moved earlier. It is reused after the earlier entry is dequeued.</summary>
+    /// <summary>
+    /// The time of a later queue entry, in ms, left from before the timer moved earlier. It is reused after the earlier entry is dequeued.
+    /// </summary>
     public long? LaterMs { get; set; }
 }
 
 /// <summary>The timer queue for all stations of one shard, including passivated ones.</summary>
-/// <remarks>A postponed timer keeps its queue entry and is re-evaluated when that entry is due. A timer that moves with every record therefore has
-/// only one entry. A timer that repeatedly moves earlier and back, as charging orders cause under a daily interval, reuses its later entry.</remarks>
+/// <remarks>A postponed timer keeps its queue entry and is re-evaluated when that entry is due. A timer that moves with every record
+/// therefore has only one entry. A timer that repeatedly moves earlier and back, as charging orders cause under a daily interval, reuses
+/// its later entry.</remarks>
 internal sealed class StationTimers
 {
     private readonly Dictionary<string, StationTimer> timers = new(StringComparer.Ordinal);

@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>
-/// A pending module call and the batches that wait for its outcome. Checkpoints persist it with its attempt count until the outcome is persisted, so
-/// it is retried after a crash but not forever.
+/// A pending module call and the batches that wait for its outcome. Checkpoints persist it with its attempt count until the outcome is
+/// persisted, so it is retried after a crash but not forever.
 /// </summary>
 internal sealed class Trigger(long id, string module)
 {
@@ -20,12 +20,14 @@ internal sealed class Trigger(long id, string module)
 
     public string Module { get; } = module;
 
-    /// <summary>The batches that wait for the outcome. There are several if triggers were coalesced or a second had several charging orders.</summary>
+    /// <summary>
+    /// The batches that wait for the outcome. There are several if triggers were coalesced or a second had several charging orders.
+    /// </summary>
     public ref readonly SmallList<PendingBatch> Batches => ref batches;
 
     /// <summary>
-    /// The ids of the triggers in the same station whose outcomes this trigger waits for. They belong to the modules that it depends on. The data of its
-    /// other topics is pinned while it waits.
+    /// The ids of the triggers in the same station whose outcomes this trigger waits for. They belong to the modules that it depends on.
+    /// The data of its other topics is pinned while it waits.
     /// </summary>
     public List<long> Awaits => awaits ??= [];
 
@@ -35,18 +37,20 @@ internal sealed class Trigger(long id, string module)
     /// <summary>The triggers that wait or have waited for this outcome. A queue can be too long to search for each outcome.</summary>
     public ref SmallList<Trigger> Dependents => ref dependents;
 
-    /// <summary>True if a record, timer or output has requested the call. A trigger that still waits for outputs may end without a request.</summary>
+    /// <summary>
+    /// True if a record, timer or output has requested the call. A trigger that still waits for outputs may end without a request.
+    /// </summary>
     public bool IsRequested { get; set; }
 
     /// <summary>
-    /// True if dependent modules already wait for this outcome. False if an earlier release created the trigger; its outcome then starts a new
-    /// execution plan.
+    /// True if dependent modules already wait for this outcome. False if an earlier release created the trigger; its outcome then starts a
+    /// new execution plan.
     /// </summary>
     public bool IsPlanned { get; init; }
 
     /// <summary>
-    /// The timestamp of the last record that triggered the call, or the time of the timer, in ms; 0 or less if unknown. It is persisted only if no batch
-    /// waits, because each batch has the timestamp of its own record.
+    /// The timestamp of the last record that triggered the call, or the time of the timer, in ms; 0 or less if unknown. It is persisted
+    /// only if no batch waits, because each batch has the timestamp of its own record.
     /// </summary>
     public long RecordMs { get; set; }
 
@@ -75,9 +79,9 @@ internal sealed class Trigger(long id, string module)
     public CapturedInput? Captured { get; set; }
 
     /// <summary>
-    /// The topics whose data is fixed before the input is captured: a closed second of charging orders, the entries of an event-time window, or all topics
-    /// while the trigger waits for outputs. Triggers of one cause may share the array. A trigger that waits for outputs owns its array, which has capacity
-    /// for those outputs and is changed in place.
+    /// The topics whose data is fixed before the input is captured: a closed second of charging orders, the entries of an event-time
+    /// window, or all topics while the trigger waits for outputs. Triggers of one cause may share the array. A trigger that waits for
+    /// outputs owns its array, which has capacity for those outputs and is changed in place.
     /// </summary>
     public ArraySegment<CapturedTopic> Pinned { get; set; } = ArraySegment<CapturedTopic>.Empty;
 
@@ -87,7 +91,9 @@ internal sealed class Trigger(long id, string module)
     /// </summary>
     public EventSpan? Span { get; init; }
 
-    /// <summary>The trace contexts of the records that triggered the call. A context is persisted only if a batch waits for its record.</summary>
+    /// <summary>
+    /// The trace contexts of the records that triggered the call. A context is persisted only if a batch waits for its record.
+    /// </summary>
     public TraceParents Traces => traces;
 
     /// <summary>Adds a batch that waits for the outcome.</summary>

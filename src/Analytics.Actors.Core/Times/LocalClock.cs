@@ -7,8 +7,8 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Times;
 
 /// <summary>
-/// An immutable time zone: a fixed UTC offset, or an IANA zone with daylight saving time. The IANA database ships with the program, so nodes of one
-/// version agree and containers need no database of their own.
+/// An immutable time zone: a fixed UTC offset, or an IANA zone with daylight saving time. The IANA database ships with the program, so
+/// nodes of one version agree and containers need no database of their own.
 /// </summary>
 internal sealed class LocalClock : IEquatable<LocalClock>
 {
@@ -55,14 +55,16 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     /// <summary>The UTC offset at the start of the year 2000. Later offsets differ from it by multiples of <see cref="ShiftMs"/>.</summary>
     public long BaseOffsetMs => OffsetAt(RecentFromMs);
 
-    public static LocalClock Of(TimeSpan offset) => new(offset.ToString("c", CultureInfo.InvariantCulture), [long.MinValue], [(long)offset.TotalMilliseconds]);
+    public static LocalClock Of(TimeSpan offset) =>
+        new(offset.ToString("c", CultureInfo.InvariantCulture), [long.MinValue], [(long)offset.TotalMilliseconds]);
 
     /// <summary>Parses a time zone as described by <see cref="Form"/>, or a Windows time zone name. Names are case-insensitive.</summary>
     public static bool TryParse(string text, out LocalClock clock)
     {
         clock = Utc;
         if (text == "Z") return true;
-        if (text.Length == 6 && text[0] is '+' or '-' && TimeSpan.TryParseExact(text.AsSpan(1), @"hh\:mm", CultureInfo.InvariantCulture, out var offset))
+        if (text.Length == 6 && text[0] is '+' or '-'
+            && TimeSpan.TryParseExact(text.AsSpan(1), @"hh\:mm", CultureInfo.InvariantCulture, out var offset))
         {
             clock = Of(text[0] == '-' ? -offset : offset);
             return offset <= TimeSpan.FromHours(14);
@@ -108,8 +110,8 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     public long ToUtcMs(long localMs) => offsetsMs.Length == 1 ? localMs - offsetsMs[0] : ToUtcCandidates(localMs).FirstMs;
 
     /// <summary>
-    /// Returns both occurrences of a local time, in Unix milliseconds. They differ only when the clock is set back. A local time that is skipped when
-    /// the clock is set forward uses the offset from before the change.
+    /// Returns both occurrences of a local time, in Unix milliseconds. They differ only when the clock is set back. A local time that is
+    /// skipped when the clock is set forward uses the offset from before the change.
     /// </summary>
     public (long FirstMs, long SecondMs) ToUtcCandidates(long localMs)
     {
@@ -120,8 +122,8 @@ internal sealed class LocalClock : IEquatable<LocalClock>
     }
 
     /// <summary>
-    /// Returns the start of the period that contains a time, in Unix milliseconds. Periods follow the calendar, so a day starts at midnight even if it has
-    /// 23 or 25 hours. If the clock is set back by more than the period's length, the period starts again at that point.
+    /// Returns the start of the period that contains a time, in Unix milliseconds. Periods follow the calendar, so a day starts at midnight
+    /// even if it has 23 or 25 hours. If the clock is set back by more than the period's length, the period starts again at that point.
     /// </summary>
     public long StartOfPeriod(long utcMs, long lengthMs)
     {

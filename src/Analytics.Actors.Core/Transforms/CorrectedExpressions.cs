@@ -4,7 +4,9 @@ using Newtonsoft.Json.Linq;
 
 namespace Analytics.Actors.Core.Transforms;
 
-/// <summary>A slice whose cost is linear in its input. The library's slice iterates over all indexes between the bounds, and can overflow.</summary>
+/// <summary>
+/// A slice whose cost is linear in its input. The library's slice iterates over all indexes between the bounds, and can overflow.
+/// </summary>
 internal sealed class SliceExpression(JmesPathSliceProjection slice, MemoryBudget memory) : JmesPathExpression
 {
     protected override JmesPathArgument Transform(JToken json)
@@ -53,7 +55,8 @@ internal sealed class WildcardExpression : JmesPathProjection
 }
 
 /// <summary>A step such as <c>a.b</c> or <c>a[0]</c>. The library's version copies a whole projection to test it for null.</summary>
-internal sealed class ChainExpression(JmesPathExpression first, string separator, JmesPathExpression second) : JmesPathCompoundExpression(first, second)
+internal sealed class ChainExpression(JmesPathExpression first, string separator, JmesPathExpression second)
+    : JmesPathCompoundExpression(first, second)
 {
     protected override JmesPathArgument Transform(JToken json)
     {
@@ -64,12 +67,16 @@ internal sealed class ChainExpression(JmesPathExpression first, string separator
     protected override string Format() => $"{Left}{separator}{Right}";
 }
 
-/// <summary>The operators <c>*</c>, <c>/</c>, <c>//</c> and <c>%</c>. The library rounds towards zero, and limits an integer quotient to 32 bits.</summary>
+/// <summary>
+/// The operators <c>*</c>, <c>/</c>, <c>//</c> and <c>%</c>. The library rounds towards zero, and limits an integer quotient to 32 bits.
+/// </summary>
 /// <remarks>
-/// The library gives each of these operators its own precedence, and a minus sign a lower one. It therefore parses them as a chain of divisions with
-/// the operators as strings: <c>a * -b</c> becomes <c>a / '*' / '-' / b</c>. <see cref="Of"/> builds the intended tree from that chain.
+/// The library gives each of these operators its own precedence, and a minus sign a lower one. It therefore parses them as a chain of
+/// divisions with the operators as strings: <c>a * -b</c> becomes <c>a / '*' / '-' / b</c>. <see cref="Of"/> builds the intended tree from
+/// that chain.
 /// </remarks>
-internal sealed class Product(JmesPathExpression first, string symbol, JmesPathExpression second) : JmesPathArithmeticExpression(first, second)
+internal sealed class Product(JmesPathExpression first, string symbol, JmesPathExpression second)
+    : JmesPathArithmeticExpression(first, second)
 {
     /// <summary>Returns the text that the library parses in place of an operator or a minus sign.</summary>
     public static string Spell(string symbol) => symbol == "-" ? " '-' / " : $" / '{symbol}' / ";

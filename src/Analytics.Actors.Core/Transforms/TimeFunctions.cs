@@ -6,14 +6,19 @@ using Newtonsoft.Json.Linq;
 
 namespace Analytics.Actors.Core.Transforms;
 
-/// <summary>The functions that build times from dates, times of day and durations. A missing argument gives null, and an invalid one is an error.</summary>
+/// <summary>
+/// The functions that build times from dates, times of day and durations. A missing argument gives null, and an invalid one is an error.
+/// </summary>
 internal static class TimeFunctions
 {
-    public static JToken DateTimeOf(JmesPathFunctionArgument[] args) => Combine("date_time", "a date and a time of day", args, TimeParts.OnDate);
+    public static JToken DateTimeOf(JmesPathFunctionArgument[] args) =>
+        Combine("date_time", "a date and a time of day", args, TimeParts.OnDate);
 
-    public static JToken NextTime(JmesPathFunctionArgument[] args) => Combine("next_time", "a time and a time of day", args, TimeParts.Next);
+    public static JToken NextTime(JmesPathFunctionArgument[] args) =>
+        Combine("next_time", "a time and a time of day", args, TimeParts.Next);
 
-    public static JToken AddSeconds(JmesPathFunctionArgument[] args) => Combine("add_seconds", "a time and a number", args, (time, seconds) =>
+    public static JToken AddSeconds(JmesPathFunctionArgument[] args) =>
+        Combine("add_seconds", "a time and a number", args, (time, seconds) =>
         TimeParts.Read(time, out _) is { } from && TimeParts.ReadNumber(seconds) is { } number ? TimeParts.Add(from, number) : null);
 
     public static JToken ToSeconds(JmesPathFunctionArgument[] args)
@@ -30,7 +35,8 @@ internal static class TimeFunctions
         var time = TextOf(name, expected, args[0]);
         var other = TextOf(name, expected, args[1]);
         if (time is null || other is null || TimeParts.IsUnset(time)) return JValue.CreateNull();
-        return combine(time, other) is { } result && TimeParts.Format(result) is { } text ? new JValue(text) : throw Invalid(name, expected, time, other);
+        return combine(time, other) is { } result && TimeParts.Format(result) is { } text
+            ? new JValue(text) : throw Invalid(name, expected, time, other);
     }
 
     private static string? TextOf(string name, string expected, JmesPathFunctionArgument argument) => argument.Token switch

@@ -6,7 +6,9 @@ using Newtonsoft.Json.Linq;
 
 namespace Analytics.Actors.Core.Transforms;
 
-/// <summary>A parsed JMESPath expression with limits. It is not thread-safe, because the library keeps variable scopes in the parsed tree.</summary>
+/// <summary>
+/// A parsed JMESPath expression with limits. It is not thread-safe, because the library keeps variable scopes in the parsed tree.
+/// </summary>
 internal sealed partial class Transform
 {
     public const int LengthMax = 8192;
@@ -24,7 +26,8 @@ internal sealed partial class Transform
     private readonly WorkBudget budget;
     private JmesPathExpression? expression;
 
-    // All threads share the library's tokens for null, true and false. A container modifies a token that has no parent, but copies any other token.
+    // All threads share the library's tokens for null, true and false. A container modifies a token that has no parent, but copies any
+    // other token.
     static Transform() => _ = new JArray(JmesPathArgument.Null.Token, JmesPathArgument.True.Token, JmesPathArgument.False.Token);
 
     /// <exception cref="TransformException">The expression is invalid. The message names the position.</exception>
@@ -95,8 +98,8 @@ internal sealed partial class Transform
         return library.Parse(ForLibrary(source, spellsOperators));
     }
 
-    // The library gives "*" the precedence of a wildcard even where it multiplies, so "a * value.b" would mean "(a * value).b". The multiplication
-    // sign avoids that, and keeps all positions. The library also converts a time in a JSON literal to another format.
+    // The library gives "*" the precedence of a wildcard even where it multiplies, so "a * value.b" would mean "(a * value).b". The
+    // multiplication sign avoids that, and keeps all positions. The library also converts a time in a JSON literal to another format.
     private static string ForLibrary(string text, bool spellsOperators)
     {
         var followsOperand = false;
@@ -104,11 +107,13 @@ internal sealed partial class Transform
         {
             var token = match.Value;
             if (token[0] == '`' && QuotedTime().IsMatch(token))
-                throw new TransformException($"error at position {match.Index + 1}: write a time in single quotes, such as '2025-11-04T00:00:00Z'");
+                throw new TransformException(
+                    $"error at position {match.Index + 1}: write a time in single quotes, such as '2025-11-04T00:00:00Z'");
             var multiplies = token is "*" or "\u00D7" && followsOperand;
             var negates = token == "-" && !followsOperand && text.AsSpan(match.Index + 1) is not [>= '0' and <= '9', ..];
             var isKeyword = token == "in" && followsOperand;
-            followsOperand = !multiplies && !isKeyword && (char.IsAsciiLetterOrDigit(token[0]) || "_`'\")]}@$*".Contains(token[0], StringComparison.Ordinal));
+            followsOperand = !multiplies && !isKeyword
+                && (char.IsAsciiLetterOrDigit(token[0]) || "_`'\")]}@$*".Contains(token[0], StringComparison.Ordinal));
             if (multiplies) return spellsOperators ? Product.Spell("*") : "\u00D7";
             return spellsOperators && (negates || token is "//" or "%") ? Product.Spell(token) : token;
         });
@@ -130,7 +135,8 @@ internal sealed partial class Transform
             return $"syntax error at position {index + 1}, near '{near}'{advice}";
         }
 
-        // For other errors, the library reports no position, so locate the function, variable or slice that the message names, or else the first literal.
+        // For other errors, the library reports no position, so locate the function, variable or slice that the message names, or else the
+        // first literal.
         var function = FunctionName().Match(message).Groups[1].Value;
         var variable = VariableName().Match(message).Groups[1].Value;
         var place = Regex.Match(text, function.Length > 0 ? $@"\b{function}\s*\(" : variable.Length > 0 ? $@"\${variable}\b"

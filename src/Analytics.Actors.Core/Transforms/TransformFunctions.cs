@@ -7,8 +7,8 @@ using Newtonsoft.Json.Linq;
 namespace Analytics.Actors.Core.Transforms;
 
 /// <summary>
-/// Adds <c>pow</c>, <c>from_json</c>, <c>sha256</c> and the time functions, limits the built-in functions whose cost can exceed the size of their
-/// arguments, and replaces the incorrect ones.
+/// Adds <c>pow</c>, <c>from_json</c>, <c>sha256</c> and the time functions, limits the built-in functions whose cost can exceed the size of
+/// their arguments, and replaces the incorrect ones.
 /// </summary>
 internal static class TransformFunctions
 {
@@ -21,8 +21,10 @@ internal static class TransformFunctions
         Guard(() => new PadRightFunction(), args => (long)args[1].Token, args => TokenSizes.OfText((long)args[1].Token));
         Guard(() => new ExactJoinFunction(), SeparatorsLength, args => TokenSizes.OfText(SeparatorsLength(args)));
         // The text exists twice while it is built.
-        Guard(() => new ToStringFunction(), _ => 0, args => args[0].Token is JContainer value ? 2 * TokenSizes.OfText(TokenSizes.JsonLengthOf(value)) : 0);
-        Guard(() => new SplitFunction(), args => SearchCost(args) + WorkBudget.UnitsPerValue * Length(args[0]) / Math.Max(1, Length(args[1])), SplitBytes);
+        Guard(() => new ToStringFunction(), _ => 0,
+            args => args[0].Token is JContainer value ? 2 * TokenSizes.OfText(TokenSizes.JsonLengthOf(value)) : 0);
+        Guard(() => new SplitFunction(),
+            args => SearchCost(args) + WorkBudget.UnitsPerValue * Length(args[0]) / Math.Max(1, Length(args[1])), SplitBytes);
         Guard(() => new ContainsFunction(), SearchCost);
         Guard(() => new FindFirstFunction(), SearchCost);
         Guard(() => new FindLastFunction(), SearchCost);
@@ -55,7 +57,8 @@ internal static class TransformFunctions
             functions.Register(name, new Function(name, minCount, maxCount, body));
 
         // Each call gets a new instance, because the built-in functions keep optional arguments of the previous call in fields.
-        void Guard(Func<JmesPathFunction> create, Func<JmesPathFunctionArgument[], long> costOf, Func<JmesPathFunctionArgument[], long>? bytesOf = null)
+        void Guard(Func<JmesPathFunction> create, Func<JmesPathFunctionArgument[], long> costOf,
+            Func<JmesPathFunctionArgument[], long>? bytesOf = null)
         {
             var original = create();
             Add(original.Name, original.MinArgumentCount, original.MaxArgumentCount ?? original.MinArgumentCount, args =>
@@ -77,7 +80,8 @@ internal static class TransformFunctions
         return double.IsFinite(result) ? result : throw new TransformException("not-a-number, the result of pow is not a finite number");
     }
 
-    // Any other value is returned unchanged, so that one expression reads both a JSON string and the value that a producer has already parsed.
+    // Any other value is returned unchanged, so that one expression reads both a JSON string and the value that a producer has already
+    // parsed.
     private static JToken FromJson(JToken argument, WorkBudget budget)
     {
         if (argument is not JValue { Value: string text }) return argument;
@@ -97,12 +101,14 @@ internal static class TransformFunctions
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
     }
 
-    private static JToken Abs(JmesPathFunctionArgument number) => IsNumber(number.Token) ? Math.Abs((double)number.Token) : throw WrongType("abs", "a number");
+    private static JToken Abs(JmesPathFunctionArgument number) =>
+        IsNumber(number.Token) ? Math.Abs((double)number.Token) : throw WrongType("abs", "a number");
 
     private static JToken Replace(JmesPathFunctionArgument[] args, WorkBudget budget)
     {
         if (args[0].Token is not JValue { Value: string text } || args[1].Token is not JValue { Value: string { Length: > 0 } old }
-            || args[2].Token is not JValue { Value: string replacement } || args is [_, _, _, { Token: not JValue { Value: long and >= 0 } }])
+            || args[2].Token is not JValue { Value: string replacement }
+            || args is [_, _, _, { Token: not JValue { Value: long and >= 0 } }])
         {
             throw WrongType("replace", "a string, a non-empty string to find, its replacement, and optionally a count");
         }
@@ -122,7 +128,8 @@ internal static class TransformFunctions
         {
             // An absent optional object adds nothing.
             if (argument.Token.Type == JTokenType.Null) continue;
-            foreach (var field in (argument.Token as JObject ?? throw WrongType("merge", "objects")).Properties()) merged[field.Name] = field.Value;
+            foreach (var field in (argument.Token as JObject ?? throw WrongType("merge", "objects")).Properties())
+                merged[field.Name] = field.Value;
         }
 
         return merged;
@@ -163,7 +170,8 @@ internal static class TransformFunctions
         var keyed = list.Select(item => (Item: item, Key: args.Length > 1 ? args[1].Expression.Transform(item).AsJToken() : item)).ToList();
         var sorted = keyed.TrueForAll(entry => entry.Key is JValue { Value: long }) ? keyed.OrderBy(entry => (long)entry.Key)
             : keyed.TrueForAll(entry => IsNumber(entry.Key)) ? keyed.OrderBy(entry => (double)entry.Key)
-            : keyed.TrueForAll(entry => entry.Key.Type == JTokenType.String) ? keyed.OrderBy(entry => (string?)entry.Key, StringComparer.Ordinal)
+            : keyed.TrueForAll(entry => entry.Key.Type == JTokenType.String)
+            ? keyed.OrderBy(entry => (string?)entry.Key, StringComparer.Ordinal)
             : throw WrongType(name, "only numbers or only strings to compare");
         return [.. sorted.Select(entry => entry.Item)];
     }
@@ -183,7 +191,8 @@ internal static class TransformFunctions
         return pieces * (TokenSizes.ScalarBytes + TokenSizes.OfText(0) + TokenSizes.ProjectedBytes);
     }
 
-    private static long SearchCost(JmesPathFunctionArgument[] args) => args.Length < 2 ? 0 : Length(args[0]) * Length(args[1]) / CharactersPerUnit;
+    private static long SearchCost(JmesPathFunctionArgument[] args) =>
+        args.Length < 2 ? 0 : Length(args[0]) * Length(args[1]) / CharactersPerUnit;
 
     private static TransformException WrongType(string name, string expected) => new($"invalid-type, function {name} expects {expected}");
 
@@ -200,7 +209,8 @@ internal static class TransformFunctions
         public override void Validate(params JmesPathFunctionArgument[] args)
         {
             if (!Name.EndsWith("_by", StringComparison.Ordinal)) base.Validate(args);
-            else if (args[0].IsExpressionType || !args[1].IsExpressionType) throw WrongType(Name, "an array and an expression such as &time");
+            else if (args[0].IsExpressionType || !args[1].IsExpressionType)
+                throw WrongType(Name, "an array and an expression such as &time");
         }
 
         public override JToken Execute(params JmesPathFunctionArgument[] args) => body(args);

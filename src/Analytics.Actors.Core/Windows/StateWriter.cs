@@ -7,9 +7,9 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Windows;
 
 /// <summary>
-/// Writes protobuf messages back to front, with the same bytes as the generated code. The length of a nested message is therefore known when its
-/// prefix is written. Write fields in descending field number, and repeated elements last to first. The instance is reused, holds a buffer only while
-/// it writes a message, and allocates only the finished bytes.
+/// Writes protobuf messages back to front, with the same bytes as the generated code. The length of a nested message is therefore known
+/// when its prefix is written. Write fields in descending field number, and repeated elements last to first. The instance is reused, holds
+/// a buffer only while it writes a message, and allocates only the finished bytes.
 /// </summary>
 internal sealed class StateWriter
 {

@@ -6,11 +6,11 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Windows;
 
 /// <summary>
-/// The state that one station keeps for one topic, or that a shard keeps for a global topic. A window is a deterministic state machine whose inputs
-/// are bytes and times. Numeric series are stored unboxed in column buffers.
+/// The state that one station keeps for one topic, or that a shard keeps for a global topic. A window is a deterministic state machine
+/// whose inputs are bytes and times. Numeric series are stored unboxed in column buffers.
 /// </summary>
-/// <remarks>This class is the whole interface between a station and its windows. A window returns its triggers from <see cref="Receive"/> and
-/// <see cref="Fire"/>, and its due time from <see cref="DueMs"/>.</remarks>
+/// <remarks>This class is the whole interface between a station and its windows. A window returns its triggers from <see cref="Receive"/>
+/// and <see cref="Fire"/>, and its due time from <see cref="DueMs"/>.</remarks>
 internal abstract class TopicWindow : INamed
 {
     private InputFragment? shaped;
@@ -29,13 +29,17 @@ internal abstract class TopicWindow : INamed
     /// <summary>True if the window has changed since it was last checkpointed.</summary>
     internal bool IsDirty { get; set; }
 
-    /// <summary>When the window last received a record, in Unix milliseconds. 0 if it has received none since it was created or loaded.</summary>
+    /// <summary>
+    /// When the window last received a record, in Unix milliseconds. 0 if it has received none since it was created or loaded.
+    /// </summary>
     internal long LastRecordMs { get; private set; }
 
     /// <summary>Whether the last record was skipped and changed nothing.</summary>
     internal bool WasLastSkipped { get; private set; }
 
-    /// <summary>Incremented by every change that affects the result of <see cref="Shape"/>. Input assembly compares versions to detect changes.</summary>
+    /// <summary>
+    /// Incremented by every change that affects the result of <see cref="Shape"/>. Input assembly compares versions to detect changes.
+    /// </summary>
     public long Version { get; private set; }
 
     /// <summary>True if the window holds no data.</summary>
@@ -44,18 +48,20 @@ internal abstract class TopicWindow : INamed
     /// <summary>True if the window holds data that a module may receive.</summary>
     public virtual bool HasInput => !IsEmpty;
 
-    /// <summary>The time of the newest entry in Unix milliseconds, or null if the window is empty. It determines the data's age and expiry.</summary>
+    /// <summary>
+    /// The time of the newest entry in Unix milliseconds, or null if the window is empty. It determines the data's age and expiry.
+    /// </summary>
     public abstract long? NewestTimeMs { get; }
 
     /// <summary>
-    /// The time for which <see cref="Shape"/> evaluates the content, in Unix milliseconds. 0 if the shape does not depend on time. After a load,
-    /// <see cref="Expire"/> restores this time.
+    /// The time for which <see cref="Shape"/> evaluates the content, in Unix milliseconds. 0 if the shape does not depend on time. After a
+    /// load, <see cref="Expire"/> restores this time.
     /// </summary>
     public virtual long AsOfMs => 0;
 
     /// <summary>
-    /// When the passage of time last changed the result of <see cref="Shape"/>, in Unix milliseconds. 0 if that has not happened since the window was
-    /// created or loaded.
+    /// When the passage of time last changed the result of <see cref="Shape"/>, in Unix milliseconds. 0 if that has not happened since the
+    /// window was created or loaded.
     /// </summary>
     public long AgedMs { get; private set; }
 
@@ -83,7 +89,9 @@ internal abstract class TopicWindow : INamed
     /// <summary>Prefetches the window object into the CPU cache before a station event is applied.</summary>
     internal static void Prefetch(TopicWindow window) => Core.Prefetch.Object(window, 3 * 64);
 
-    /// <summary>Prefetches the data that a station event will probably change. The window object itself should already be in the CPU cache.</summary>
+    /// <summary>
+    /// Prefetches the data that a station event will probably change. The window object itself should already be in the CPU cache.
+    /// </summary>
     internal virtual void PrefetchData()
     {
     }
@@ -125,8 +133,8 @@ internal abstract class TopicWindow : INamed
     public abstract bool Expire(long nowMs);
 
     /// <summary>
-    /// Expires old data and records the time of any change. Many stations can share one window, and calls that were triggered earlier may still need
-    /// its earlier content.
+    /// Expires old data and records the time of any change. Many stations can share one window, and calls that were triggered earlier may
+    /// still need its earlier content.
     /// </summary>
     public void Age(long nowMs)
     {
@@ -135,7 +143,9 @@ internal abstract class TopicWindow : INamed
         if (Version != before) AgedMs = Math.Max(AgedMs, nowMs);
     }
 
-    /// <summary>Returns the window's contribution to a module input, or null if it contributes nothing. The result is cached per version.</summary>
+    /// <summary>
+    /// Returns the window's contribution to a module input, or null if it contributes nothing. The result is cached per version.
+    /// </summary>
     /// <exception cref="ShapeException">The data cannot be shaped. The input then reports the topic as failed.</exception>
     public InputFragment? Shape()
     {
@@ -147,14 +157,17 @@ internal abstract class TopicWindow : INamed
         catch (Exception cause) when (cause is not ShapeException)
         {
             var record = Context.Cursor.Current is { } address ? $" after the record at {address}" : "";
-            throw new ShapeException($"Cannot build the module input from the window of {Topic.Name}{record}: {RecordFault.Describe(cause)}", cause);
+            throw new ShapeException(
+                $"Cannot build the module input from the window of {Topic.Name}{record}: {RecordFault.Describe(cause)}", cause);
         }
 
         shapedKnown = true;
         return shaped;
     }
 
-    /// <summary>Returns the result of <see cref="Shape"/>, or null if shaping fails. The module calls that need the window report the failure.</summary>
+    /// <summary>
+    /// Returns the result of <see cref="Shape"/>, or null if shaping fails. The module calls that need the window report the failure.
+    /// </summary>
     internal InputFragment? TryShape()
     {
         try
@@ -167,7 +180,9 @@ internal abstract class TopicWindow : INamed
         }
     }
 
-    /// <summary>Returns a grid series for labels and scores, or null if the window has no grid. Only the window's owner may use the result.</summary>
+    /// <summary>
+    /// Returns a grid series for labels and scores, or null if the window has no grid. Only the window's owner may use the result.
+    /// </summary>
     internal virtual Grids.MeasuredSeries? FindMeasured(string name) => TryShape()?.FindMeasured(name);
 
     /// <summary>Builds the fragment. The window must never again write to memory that it shares with the fragment.</summary>
@@ -203,8 +218,8 @@ internal abstract class TopicWindow : INamed
     }
 
     /// <summary>
-    /// Invalidates the version when another window replaces this one. Inputs that were captured from this window must not be looked up in its
-    /// replacement.
+    /// Invalidates the version when another window replaces this one. Inputs that were captured from this window must not be looked up in
+    /// its replacement.
     /// </summary>
     internal void Retire() => MarkChanged();
 

@@ -28,11 +28,12 @@ internal static class TopicWindows
     };
 
     /// <summary>
-    /// Restores a window from the bytes of <see cref="TopicWindow.Save()"/>. Data that the topic's current configuration would not keep is dropped.
-    /// The state of another window type yields an empty window.
+    /// Restores a window from the bytes of <see cref="TopicWindow.Save()"/>. Data that the topic's current configuration would not keep is
+    /// dropped. The state of another window type yields an empty window.
     /// </summary>
     /// <exception cref="Google.Protobuf.InvalidProtocolBufferException">The bytes are not a saved window state.</exception>
-    public static TopicWindow Load(TopicConfiguration topic, LocalClock timeZone, ReadOnlySpan<byte> state, Func<int, byte[]?>? extraRow = null) =>
+    public static TopicWindow Load(
+        TopicConfiguration topic, LocalClock timeZone, ReadOnlySpan<byte> state, Func<int, byte[]?>? extraRow = null) =>
         Load(StandaloneContext(topic, timeZone), state, extraRow);
 
     internal static TopicWindow Load(WindowContext context, ReadOnlySpan<byte> state, Func<int, byte[]?>? extraRow = null)
@@ -74,7 +75,8 @@ internal static class TopicWindows
     /// <summary>Returns the number of rows that a window of the topic stores.</summary>
     public static int RowCountOf(TopicConfiguration topic) => topic.Grid is { IsSampled: true } ? 1 + SampleWindow.ExtraRowCount : 1;
 
-    private static WindowContext StandaloneContext(TopicConfiguration topic, LocalClock timeZone) => new WindowContexts(timeZone, long.MaxValue).Of(topic);
+    private static WindowContext StandaloneContext(TopicConfiguration topic, LocalClock timeZone) =>
+        new WindowContexts(timeZone, long.MaxValue).Of(topic);
 }
 
 /// <summary>A window that the device protocol provides.</summary>

@@ -33,7 +33,8 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     public LocalClock Clock => clock;
 
     /// <summary>The axis of a grid's periods, in the time zone of the current station event.</summary>
-    public PeriodAxis Axis => axis is not null && axis.Clock.Equals(Times.Clock) ? axis : axis = new PeriodAxis(Times.Clock, GridColumns.PeriodOf(topic));
+    public PeriodAxis Axis =>
+        axis is not null && axis.Clock.Equals(Times.Clock) ? axis : axis = new PeriodAxis(Times.Clock, GridColumns.PeriodOf(topic));
 
     public ItemPool Pool => pool;
 
@@ -41,7 +42,8 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     public TopicConfiguration[] Spans { get; init; } = [];
 
     /// <summary>The context for the entries within one span. It applies only to the context of an event-time window.</summary>
-    public WindowContext SpanEntries => spanEntries ??= new WindowContext(OfSpan(topic), clock, aheadMaxMs, pool, Writer) { Cursor = Cursor };
+    public WindowContext SpanEntries =>
+        spanEntries ??= new WindowContext(OfSpan(topic), clock, aheadMaxMs, pool, Writer) { Cursor = Cursor };
 
     /// <summary>The modules that a record of the topic triggers, directly or through the outputs of other modules.</summary>
     public ExecutionPlan ExecutionPlan { get; init; } = ExecutionPlan.None;
@@ -53,14 +55,19 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     public GridRows Rows => rows ??= new GridRows(Plan);
 
     /// <summary>
-    /// The largest value of each grid series across all stations since the shard started on this node. Values that suggest another unit are excluded.
+    /// The largest value of each grid series across all stations since the shard started on this node. Values that suggest another unit are
+    /// excluded.
     /// </summary>
     public double[] Largest => largest ??= new double[Plan.Series.Length + Plan.RowSeries.Length];
 
-    /// <summary>The cached advice for duplicate keys (index 0) and for repeated row times (index 1). See <see cref="GridAdvice"/>.</summary>
+    /// <summary>
+    /// The cached advice for duplicate keys (index 0) and for repeated row times (index 1). See <see cref="GridAdvice"/>.
+    /// </summary>
     public string?[] KeysAdvice { get; } = new string?[2];
 
-    /// <summary>The values of <see cref="GridWindow.MissingSeries"/> that have been reported since the shard started on this node.</summary>
+    /// <summary>
+    /// The values of <see cref="GridWindow.MissingSeries"/> that have been reported since the shard started on this node.
+    /// </summary>
     public HashSet<string> ReportedMissing { get; } = [];
 
     /// <summary>The record that the shard is processing.</summary>
@@ -85,7 +92,8 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     public void ShareFastReader(FastItemReader? reader) => FastReader = SpanEntries.FastReader = reader;
 
     /// <summary>Locates the plan's fields in an item. Returns false if the item is not an object.</summary>
-    public bool TryLocate(ReadOnlySpan<byte> item, Span<JsonSlice> found) => FastReader?.TryLocate(item, found) == true || Plan.Locator.TryLocate(item, found);
+    public bool TryLocate(ReadOnlySpan<byte> item, Span<JsonSlice> found) =>
+        FastReader?.TryLocate(item, found) == true || Plan.Locator.TryLocate(item, found);
 
     // A span keeps all of its entries, regardless of the size of the topic's own window.
     private static TopicConfiguration OfSpan(TopicConfiguration topic) => topic with
@@ -113,8 +121,8 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     }
 
     /// <summary>
-    /// Returns the item with only the selected fields, if the shape allows that. This saves memory, because an event-time window holds many entries
-    /// until it closes. The result is valid until the next call.
+    /// Returns the item with only the selected fields, if the shape allows that. This saves memory, because an event-time window holds many
+    /// entries until it closes. The result is valid until the next call.
     /// </summary>
     [SkipLocalsInit]
     public ReadOnlySpan<byte> Project(ReadOnlySpan<byte> item)
@@ -151,7 +159,8 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
 /// <summary>Creates and caches the window context of each topic on first use. Not thread-safe.</summary>
 /// <param name="planOf">Returns the execution plan for the records of a topic. If null, records trigger no modules.</param>
 internal sealed class WindowContexts(
-    LocalClock timeZone, long aheadMaxMs, Func<TopicConfiguration, ExecutionPlan>? planOf = null, IReadOnlyDictionary<string, TopicConfiguration>? spans = null)
+    LocalClock timeZone, long aheadMaxMs, Func<TopicConfiguration, ExecutionPlan>? planOf = null,
+    IReadOnlyDictionary<string, TopicConfiguration>? spans = null)
 {
     private readonly Dictionary<TopicConfiguration, WindowContext> contexts = new(ReferenceEqualityComparer.Instance);
     private readonly ItemPool pool = new();

@@ -19,8 +19,8 @@ internal sealed record FieldPlan(
     string Name, byte[] QuotedName, string Source, int Slot, bool IsIndex, byte[]? Default, FieldType Type, NumberRules? Numbers);
 
 /// <summary>
-/// The fields that a topic's windows read from an item, and the checks on them. The plan is compiled once per configuration and shared by the windows
-/// of all stations.
+/// The fields that a topic's windows read from an item, and the checks on them. The plan is compiled once per configuration and shared by
+/// the windows of all stations.
 /// </summary>
 internal sealed class WindowPlan
 {
@@ -40,18 +40,21 @@ internal sealed class WindowPlan
         var fieldPaths = isColumns ? [] : paths;
         var fields = topic.Fields.Select(field => (Field: field, Path: Add(fieldPaths, field.IndexOf ?? field.Source))).ToList();
         var positions = Enumerable.Range(1, topic.Tariff?.Count ?? 0)
-            .Select(number => Add(paths, topic.Tariff!.Prefix + number.ToString(System.Globalization.CultureInfo.InvariantCulture))).ToList();
+            .Select(number => Add(paths, topic.Tariff!.Prefix + number.ToString(System.Globalization.CultureInfo.InvariantCulture)))
+            .ToList();
         var (from, until) = (Add(paths, topic.Tariff?.From), Add(paths, topic.Tariff?.Until));
         var keysPath = topic.Shape switch { ShapeKind.Grid => topic.Grid?.Keys, ShapeKind.Aligned => topic.Aligned?.Keys, _ => null };
         var keys = Add(paths, keysPath);
         var keyParts = (topic.Shape == ShapeKind.Grid ? topic.Grid?.KeyParts ?? [] : []).Select(path => Add(paths, path)).ToList();
-        var series = (topic.Shape switch { ShapeKind.Grid => topic.Grid?.KeyedSeries, ShapeKind.Aligned => topic.Aligned?.Series, _ => null } ?? [])
+        var series =
+            (topic.Shape switch { ShapeKind.Grid => topic.Grid?.KeyedSeries, ShapeKind.Aligned => topic.Aligned?.Series, _ => null } ?? [])
             .Select(field => (Field: field, Path: Add(paths, field.Source))).ToList();
         var rowSeries = (topic.Shape == ShapeKind.Grid ? topic.Grid?.RowSeries ?? [] : [])
             .Select(field => (Field: field, Path: Add(paths, field.Source))).ToList();
 
         // The parent objects of keys and series. A parent of another type is an error and must not be treated as absent fields.
-        var parentPaths = series.Concat(rowSeries).Select(pair => pair.Field.Source).Append(keysPath ?? "").SelectMany(ParentsOf).Distinct().ToList();
+        var parentPaths = series.Concat(rowSeries).Select(pair => pair.Field.Source).Append(keysPath ?? "").SelectMany(ParentsOf)
+            .Distinct().ToList();
         var parentsFrom = paths.Count;
         paths.AddRange(parentPaths);
 
@@ -103,7 +106,8 @@ internal sealed class WindowPlan
     public TopicConfiguration Topic { get; }
 
     /// <summary>
-    /// The field names of the last fragment. Concurrent writes are safe, because the arrays are immutable and any of them is a valid cache entry.
+    /// The field names of the last fragment. Concurrent writes are safe, because the arrays are immutable and any of them is a valid cache
+    /// entry.
     /// </summary>
     public string[] LastNames { get; set; } = [];
 
@@ -129,7 +133,8 @@ internal sealed class WindowPlan
     public int[] TariffSlots { get; }
 
     /// <summary>
-    /// The name of the numbered fields without the number. The next property locates the object that holds them, and is null for the item itself.
+    /// The name of the numbered fields without the number. The next property locates the object that holds them, and is null for the item
+    /// itself.
     /// </summary>
     public byte[] TariffPrefix { get; }
     public FieldLocator? TariffParent { get; }
@@ -150,7 +155,9 @@ internal sealed class WindowPlan
     /// <summary>The slots in <see cref="Elements"/> of the fields with the type <c>localTime</c>.</summary>
     public int[] LocalTimeSlots { get; }
 
-    /// <summary>The name and slot of each selected field, if an item can be reduced to these fields. Empty if the whole item is needed.</summary>
+    /// <summary>
+    /// The name and slot of each selected field, if an item can be reduced to these fields. Empty if the whole item is needed.
+    /// </summary>
     public (byte[] QuotedName, int Slot)[] ProjectedFields { get; }
 
     /// <summary>True if a field is inside a nested object, which may have been sent as a JSON string.</summary>
@@ -163,7 +170,8 @@ internal sealed class WindowPlan
 
     /// <summary>Returns true if the topic reads this field from the elements of its columns list.</summary>
     public bool ReadsElementField(string name) =>
-        Fields.Length == 0 || Fields.Select(field => ReadFields.FirstName(field.Source)).Contains(name.Trim(), StringComparer.OrdinalIgnoreCase);
+        Fields.Length == 0
+            || Fields.Select(field => ReadFields.FirstName(field.Source)).Contains(name.Trim(), StringComparer.OrdinalIgnoreCase);
 
     /// <summary>For the shape <c>columns</c>, returns the part of the item that holds the list of objects.</summary>
     public ReadOnlyMemory<byte> ColumnsOf(ReadOnlyMemory<byte> item)
@@ -185,7 +193,8 @@ internal sealed class WindowPlan
             if (!slice.HasValue) continue;
             var expected = field.IsIndex ? FieldType.List : field.Type;
             if (!IsOfType(slice.Kind, expected)) return WrongType(field.Source, slice.Kind, expected, slice.Of(json));
-            if (expected is not (FieldType.Time or FieldType.LocalTime) || ItemValidator.ReadTime(json, slice, out _) is not { } bad) continue;
+            if (expected is not (FieldType.Time or FieldType.LocalTime) || ItemValidator.ReadTime(json, slice, out _) is not { } bad)
+                continue;
             if (!EventTime.TryRead(slice.Of(json), isDayFirst, out _)) return bad with { Detail = $"{field.Source}: {bad.Detail}" };
         }
 
@@ -193,13 +202,14 @@ internal sealed class WindowPlan
     }
 
     /// <summary>
-    /// Rejects an item that has none of its keys and series, because it would replace existing data with nothing. A single series may be absent. If
-    /// the item has keys, nulls count as missing values.
+    /// Rejects an item that has none of its keys and series, because it would replace existing data with nothing. A single series may be
+    /// absent. If the item has keys, nulls count as missing values.
     /// </summary>
     public Rejection? CheckHasValues(ReadOnlySpan<JsonSlice> found, int keyCount)
     {
         foreach (var (path, slot) in parents)
-            if (found[slot].HasValue && found[slot].Kind != JsonTokenType.StartObject) return WrongType(path, found[slot].Kind, FieldType.Object);
+            if (found[slot].HasValue && found[slot].Kind != JsonTokenType.StartObject)
+                return WrongType(path, found[slot].Kind, FieldType.Object);
         var isPresent = false;
         var hasValue = false;
         foreach (var series in Series.Concat(RowSeries))
@@ -210,7 +220,8 @@ internal sealed class WindowPlan
         }
 
         var hasKeys = KeysSlot >= 0 && found[KeysSlot].HasValue;
-        if (hasKeys ? isPresent || keyCount == 0 || Series.Length + RowSeries.Length == 0 : KeysSlot < 0 ? isPresent : hasValue) return null;
+        if (hasKeys ? isPresent || keyCount == 0 || Series.Length + RowSeries.Length == 0 : KeysSlot < 0 ? isPresent : hasValue)
+            return null;
         return NoValues(hasKeys, Series.Concat(RowSeries).Select(series => series.Source));
 
         void Note(JsonSlice slice)
@@ -240,12 +251,16 @@ internal sealed class WindowPlan
         new("wrong-type",
             $"{field} is {JsonText.KindName(found)}, but {Name(expected)} is expected.{(value.IsEmpty ? "" : " Value: ")}{JsonText.Display(value)}");
 
-    /// <summary>Like <see cref="WrongType"/>, for a series of a grid. A word, such as a status, gets the advice to declare a state.</summary>
+    /// <summary>
+    /// Like <see cref="WrongType"/>, for a series of a grid. A word, such as a status, gets the advice to declare a state.
+    /// </summary>
     public static Rejection WrongSeriesType(string field, JsonTokenType found, FieldType expected, ReadOnlySpan<byte> value)
     {
         var rejection = WrongType(field, found, expected, value);
         var isWord = found == JsonTokenType.String && value.Length > 2 && char.IsAsciiLetter((char)value[1]);
-        return isWord ? rejection with { Detail = $"{rejection.Detail}. If the series holds states, set \"kind\": \"state\" and \"in\" on it." } : rejection;
+        return isWord
+            ? rejection with { Detail = $"{rejection.Detail}. If the series holds states, set \"kind\": \"state\" and \"in\" on it." }
+            : rejection;
     }
 
     private Rejection? CompareLists(ReadOnlySpan<byte> json, ReadOnlySpan<JsonSlice> found)
@@ -264,7 +279,8 @@ internal sealed class WindowPlan
         foreach (var field in Fields)
         {
             var slice = found[field.Slot];
-            if (slice.Kind != JsonTokenType.StartArray || field.Slot == counted || JsonList.Count(slice.Of(json)) is var count && count == length) continue;
+            if (slice.Kind != JsonTokenType.StartArray || field.Slot == counted
+                || JsonList.Count(slice.Of(json)) is var count && count == length) continue;
             return new Rejection("wrong-type", $"The list {field.Source} has length {count}, but length {length} is expected.");
         }
 

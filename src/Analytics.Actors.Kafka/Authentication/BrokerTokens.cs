@@ -4,8 +4,8 @@ using Confluent.Kafka;
 namespace Analytics.Actors.Kafka.Authentication;
 
 /// <summary>
-/// Keeps the SASL OAUTHBEARER token of all Kafka clients fresh. It pushes each token to the clients, because librdkafka runs its refresh callback
-/// only while a client is polled, and several clients here only make metadata requests.
+/// Keeps the SASL OAUTHBEARER token of all Kafka clients fresh. It pushes each token to the clients, because librdkafka runs its refresh
+/// callback only while a client is polled, and several clients here only make metadata requests.
 /// </summary>
 internal sealed class BrokerTokens(TokenSource source, TimeProvider time)
 {
@@ -79,7 +79,8 @@ internal sealed class BrokerTokens(TokenSource source, TimeProvider time)
         var error = stackalloc byte[ErrorBytes];
         try
         {
-            if (KafkaNative.rd_kafka_oauthbearer_set_token(client, value, expiresAt.ToUnixTimeMilliseconds(), Principal, 0, 0, error, ErrorBytes) != 0)
+            if (KafkaNative.rd_kafka_oauthbearer_set_token(
+                client, value, expiresAt.ToUnixTimeMilliseconds(), Principal, 0, 0, error, ErrorBytes) != 0)
                 logger.Error($"The Kafka client rejects the token from {source}: {NativeClient.Text((IntPtr)error)}");
         }
         catch (ObjectDisposedException)

@@ -16,7 +16,8 @@ internal sealed record BrokerToken(string Value, DateTimeOffset? ExpiresAt)
 internal sealed class TokenException(string message, Exception? cause = null) : Exception(message, cause);
 
 /// <summary>
-/// Reads a token from a file or from the output of a command. The text is the token itself, or <c>{"token": "...", "expires_at_ms": 1767225600000}</c>.
+/// Reads a token from a file or from the output of a command. The text is the token itself, or
+/// <c>{"token": "...", "expires_at_ms": 1767225600000}</c>.
 /// </summary>
 /// <param name="Command">The program and its arguments, run without a shell; empty if the source is a file.</param>
 internal sealed record TokenSource(IReadOnlyList<string> Command, string? File)
@@ -37,13 +38,15 @@ internal sealed record TokenSource(IReadOnlyList<string> Command, string? File)
         }
     }
 
-    public override string ToString() => File is null ? $"the command {Command[0]} (kafka.token.command)" : $"the file {File} (kafka.token.file)";
+    public override string ToString() =>
+        File is null ? $"the command {Command[0]} (kafka.token.command)" : $"the file {File} (kafka.token.file)";
 
     internal static BrokerToken Parse(string text)
     {
         var (token, expiresAt) = text.StartsWith('{') ? ParseObject(text) : (text, null);
         if (token.Length == 0 || token.Any(character => character is <= ' ' or > '~'))
-            throw new TokenException("The token is empty or contains whitespace. Provide only the token, or JSON with the fields token and expires_at_ms.");
+            throw new TokenException(
+                "The token is empty or contains whitespace. Provide only the token, or JSON with the fields token and expires_at_ms.");
         return new BrokerToken(token, expiresAt ?? ExpiryOfJwt(token));
     }
 
@@ -53,11 +56,14 @@ internal sealed record TokenSource(IReadOnlyList<string> Command, string? File)
         {
             var json = JsonElement.Parse(text);
             return (json.GetProperty("token").GetString() ?? "",
-                json.TryGetProperty("expires_at_ms", out var expiry) ? DateTimeOffset.FromUnixTimeMilliseconds((long)expiry.GetDouble()) : null);
+                json.TryGetProperty("expires_at_ms", out var expiry)
+                    ? DateTimeOffset.FromUnixTimeMilliseconds((long)expiry.GetDouble()) : null);
         }
-        catch (Exception wrong) when (wrong is JsonException or KeyNotFoundException or InvalidOperationException or ArgumentException or FormatException)
+        catch (Exception wrong)
+            when (wrong is JsonException or KeyNotFoundException or InvalidOperationException or ArgumentException or FormatException)
         {
-            throw new TokenException("The JSON must have the string field token, and may have the number field expires_at_ms (milliseconds since 1970).");
+            throw new TokenException(
+                "The JSON must have the string field token, and may have the number field expires_at_ms (milliseconds since 1970).");
         }
     }
 
@@ -65,7 +71,8 @@ internal sealed record TokenSource(IReadOnlyList<string> Command, string? File)
     {
         try
         {
-            return token.Split('.') is [_, var claims, _] && JsonElement.Parse(Base64Url.DecodeFromChars(claims)).TryGetProperty("exp", out var expiry)
+            return token.Split('.') is [_, var claims, _]
+                && JsonElement.Parse(Base64Url.DecodeFromChars(claims)).TryGetProperty("exp", out var expiry)
                 ? DateTimeOffset.FromUnixTimeSeconds((long)expiry.GetDouble())
                 : null;
         }

@@ -4,8 +4,8 @@ using System.Net.Sockets;
 namespace Analytics.Actors.Kafka.Embedded;
 
 /// <summary>
-/// A TCP proxy on a fixed port for an embedded broker, whose own ports change at every start. Clients bootstrap through the proxy and then connect to
-/// the brokers directly.
+/// A TCP proxy on a fixed port for an embedded broker, whose own ports change at every start. Clients bootstrap through the proxy and then
+/// connect to the brokers directly.
 /// </summary>
 internal sealed class BootstrapProxy : IDisposable
 {
@@ -73,7 +73,8 @@ internal sealed class BootstrapProxy : IDisposable
                 var clientStream = client.GetStream();
                 var brokerStream = upstream.GetStream();
                 // When either side closes its connection, both are closed.
-                await Task.WhenAny(clientStream.CopyToAsync(brokerStream, cancellation), brokerStream.CopyToAsync(clientStream, cancellation))
+                await Task.WhenAny(
+                    clientStream.CopyToAsync(brokerStream, cancellation), brokerStream.CopyToAsync(clientStream, cancellation))
                     .ConfigureAwait(false);
             }
             catch (Exception end) when (end is OperationCanceledException or IOException or SocketException)

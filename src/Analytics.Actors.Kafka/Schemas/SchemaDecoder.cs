@@ -17,13 +17,16 @@ namespace Analytics.Actors.Kafka.Schemas;
 internal readonly record struct SchemaRequest(string Subject, SchemaId Id, string? Log, long Slot);
 
 /// <summary>
-/// Converts the Avro and JSON Schema values and keys of fetched records to plain JSON. A value that cannot be decoded keeps its bytes and gets the
-/// reason for its dead letter. A key that cannot be decoded stays as it is.
+/// Converts the Avro and JSON Schema values and keys of fetched records to plain JSON. A value that cannot be decoded keeps its bytes and
+/// gets the reason for its dead letter. A key that cannot be decoded stays as it is.
 /// </summary>
 /// <param name="store">Makes all nodes agree on unknown schemas; null outside a cluster.</param>
-internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore? store, Action<string> warn, TimeProvider time) : IDisposable
+internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore? store, Action<string> warn, TimeProvider time)
+    : IDisposable
 {
-    /// <summary>The verdict "unknown" applies to the records whose timestamps fall into one slot of this length. Then the registry is asked again.</summary>
+    /// <summary>
+    /// The verdict "unknown" applies to the records whose timestamps fall into one slot of this length. Then the registry is asked again.
+    /// </summary>
     public const long SlotMs = 30_000;
 
     // Damaged records can name any number of ids.
@@ -62,16 +65,19 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
         if (unknownSince.Count > UnknownMax) ForgetUnknown();
         var schema = schemas.GetValueOrDefault((subject, id)) ?? await registry.FindAsync(subject, id).ConfigureAwait(false);
         if (schema is not null) schemas[(subject, id)] = schema;
-        else if (log is not null && !unknownSince.ContainsKey((subject, id))) warn($"{Unknown(subject, id).Detail} The records become dead letters.");
+        else if (log is not null && !unknownSince.ContainsKey((subject, id)))
+            warn($"{Unknown(subject, id).Detail} The records become dead letters.");
         if (schema is null) unknownSince[(subject, id)] = time.GetTimestamp();
         if (log is null) return;
 
         var verdict = store is null
             ? verdicts.GetValueOrDefault((log, subject, id), SchemaVerdict.None).With(slot, schema is not null)
-            : await store.DecideSchemaAsync($"{log} {subject} {id}", slot, schema is not null, CancellationToken.None).ConfigureAwait(false);
+            : await store.DecideSchemaAsync($"{log} {subject} {id}", slot, schema is not null, CancellationToken.None)
+                .ConfigureAwait(false);
         verdicts[(log, subject, id)] = verdict;
         if (schema is null && !verdict.UnknownSlots.Contains(slot))
-            throw new SchemaUnavailableException($"Schema {id}, which earlier records of {subject} used, is missing from the schema registry. Restore it.");
+            throw new SchemaUnavailableException(
+                $"Schema {id}, which earlier records of {subject} used, is missing from the schema registry. Restore it.");
     }
 
     /// <summary>The decoder for the registry that the options name; null if they name none.</summary>
@@ -88,7 +94,8 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
         "unknown-schema",
         $"Schema {id} (subject {subject}) was not found in the schema registry, or access was denied. Register the schema and replay the dead letters.");
 
-    private static RegistryUse UseOf(string topic, ShardSettings? settings) => settings?.Pipeline.FindKafkaTopic(topic)?.Registry ?? RegistryUse.Both;
+    private static RegistryUse UseOf(string topic, ShardSettings? settings) =>
+        settings?.Pipeline.FindKafkaTopic(topic)?.Registry ?? RegistryUse.Both;
 
     // Returns true if the record has changed.
     private bool Decode(ref LogRecord record, ShardSettings? settings, ref SchemaRequest? missing)
@@ -104,7 +111,8 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
                 isChanged = true;
             }
 
-            if (missing is not null || record.Key is not { } key || DecodeKey(key, topic, settings, ref missing) is not { } plain) return isChanged;
+            if (missing is not null || record.Key is not { } key || DecodeKey(key, topic, settings, ref missing) is not { } plain)
+                return isChanged;
             record = record with { Key = plain };
             return true;
         }
@@ -139,7 +147,8 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
         // JSON behind an unknown id is left to the topic's "unwrap".
         if (verdict.UnknownSlots.Contains(slot)) return IsJsonBehindNumber(value, id, length) ? null : (value, Unknown(subject, id));
         if (verdict.IsKnown && schemas.TryGetValue((subject, id), out var schema))
-            return Convert(schema, id, value[length..], BytesMaxOf(topic, settings), out var failure) is { } json ? (json, null) : (value, failure);
+            return Convert(schema, id, value[length..], BytesMaxOf(topic, settings), out var failure) is { } json
+                ? (json, null) : (value, failure);
         missing = new SchemaRequest(subject, id, log, slot);
         return null;
     }
@@ -148,7 +157,8 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
     {
         if (!SchemaId.TryRead(key.Span, out var id, out var length) || !UseOf(topic, settings).HasFlag(RegistryUse.Key)) return null;
         var subject = $"{topic}-key";
-        if (schemas.TryGetValue((subject, id), out var schema)) return Convert(schema, id, key[length..], BytesMaxOf(topic, settings), out _);
+        if (schemas.TryGetValue((subject, id), out var schema))
+            return Convert(schema, id, key[length..], BytesMaxOf(topic, settings), out _);
         if (!unknownSince.TryGetValue((subject, id), out var since) || time.GetElapsedTime(since).TotalMilliseconds >= SlotMs)
             missing = new SchemaRequest(subject, id, null, 0);
         return null;
@@ -163,7 +173,8 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
         : settings.Pipeline.Sources.TryGetValue(topic, out var source) && source.Readers.All(reader => reader.Transform is not null)
             ? Math.Min(settings.RecordBytesMax, Transform.ExpandedBytesMax) : settings.RecordBytesMax;
 
-    private static ReadOnlyMemory<byte>? Convert(KnownSchema schema, SchemaId id, ReadOnlyMemory<byte> bytes, int bytesMax, out Rejection? failure)
+    private static ReadOnlyMemory<byte>? Convert(
+        KnownSchema schema, SchemaId id, ReadOnlyMemory<byte> bytes, int bytesMax, out Rejection? failure)
     {
         failure = null;
         if (schema.Type == SchemaType.Json) return bytes;
@@ -187,6 +198,7 @@ internal sealed class SchemaDecoder(SchemaRegistry registry, ISchemaVerdictStore
     private void ForgetUnknown()
     {
         unknownSince.Clear();
-        foreach (var key in verdicts.Where(verdict => !verdict.Value.IsKnown).Select(verdict => verdict.Key)) verdicts.TryRemove(key, out _);
+        foreach (var key in verdicts.Where(verdict => !verdict.Value.IsKnown).Select(verdict => verdict.Key))
+            verdicts.TryRemove(key, out _);
     }
 }

@@ -2,14 +2,17 @@ using Analytics.Actors.Core.Configuration;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>Sets how often a shard writes a checkpoint. A shorter interval makes outputs visible sooner and costs more database transactions.</summary>
+/// <summary>
+/// Sets how often a shard writes a checkpoint. A shorter interval makes outputs visible sooner and costs more database transactions.
+/// </summary>
 internal sealed record CheckpointOptions
 {
     /// <summary>The maximum time between two checkpoints of a shard that has changed.</summary>
     public TimeSpan Idle { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The maximum time between checkpoints while outputs wait for one, at most 100 ms. It does not apply if the last checkpoint wrote a lot of state.
+    /// The maximum time between checkpoints while outputs wait for one, at most 100 ms. It does not apply if the last checkpoint wrote a
+    /// lot of state.
     /// </summary>
     public TimeSpan Waiting { get; init; } = TimeSpan.FromMilliseconds(20);
 
@@ -53,7 +56,8 @@ internal sealed record CommitOptions
         {
             Interval = TimeSpan.FromSeconds(root.Find("commitIntervalSeconds")?.Number(0.1, 3_600) ?? 5),
             WithoutEffect = string.Join(", ",
-                new[] { (size, BatchSize), (retries, Retries), (delay, RetryDelay) }.Where(given => given.Item1 is not null).Select(given => given.Item2)),
+                new[] { (size, BatchSize), (retries, Retries), (delay, RetryDelay) }.Where(given => given.Item1 is not null)
+                    .Select(given => given.Item2)),
         };
     }
 

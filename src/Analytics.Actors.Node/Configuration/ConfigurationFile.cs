@@ -23,14 +23,16 @@ internal static class ConfigurationFile
             var info = new FileInfo(file);
             if (Directory.Exists(file)) problems.AddForFile("The path is a directory. Specify a file in it.");
             else if (!info.Exists) problems.AddForFile(Missing);
-            else if (info.Length > BytesMax) problems.AddForFile($"The file exceeds the limit of {BytesMax} bytes for a configuration file. Check the path.");
+            else if (info.Length > BytesMax)
+                problems.AddForFile($"The file exceeds the limit of {BytesMax} bytes for a configuration file. Check the path.");
             else return UserFile.Read(file, encoding);
         }
         catch (NotReadableException wrong)
         {
             problems.Add(wrong.Location, "", wrong.Advice(file, hasOption));
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
+        catch (Exception exception)
+            when (exception is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
             problems.AddForFile($"The file cannot be read. Check the path and the permissions. Cause: {exception.Message}");
         }

@@ -4,7 +4,9 @@ using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Configuration;
 
-/// <summary>Parses the CSV file of a lookup, as a spreadsheet or an editor saves it. Every value is text, so leading zeros are kept.</summary>
+/// <summary>
+/// Parses the CSV file of a lookup, as a spreadsheet or an editor saves it. Every value is text, so leading zeros are kept.
+/// </summary>
 internal static partial class LookupCsv
 {
     private const string Header = $"{LookupReader.IdField},{LookupReader.StationField}";
@@ -26,7 +28,8 @@ internal static partial class LookupCsv
             // Concatenated files repeat their header.
             if (values.SequenceEqual(header, StringComparer.OrdinalIgnoreCase)) continue;
             if (values.Length <= Math.Max(idColumn, stationColumn) || values.Skip(header.Length).Any(value => value.Length > 0))
-                throw Invalid(line, $"has {values.Length} values, but the header has {header.Length}. Put values that contain the separator in quotes");
+                throw Invalid(line,
+                    $"has {values.Length} values, but the header has {header.Length}. Put values that contain the separator in quotes");
             var device = Id(values[idColumn], line);
             var station = Id(values[stationColumn], line);
             if (station.Length == 0) continue;
@@ -44,7 +47,8 @@ internal static partial class LookupCsv
         var station = Find(LookupReader.StationField);
         if (id >= 0 && station >= 0) return (id, station);
         if (Array.FindLastIndex(header, name => name.Length > 0) != 1)
-            throw Invalid(line, $"must have the columns \"id\" and \"station\", or exactly two columns. The header has: {string.Join(", ", header)}");
+            throw Invalid(
+                line, $"must have the columns \"id\" and \"station\", or exactly two columns. The header has: {string.Join(", ", header)}");
         // A row that is taken for the header would be lost silently.
         if (header.Take(2).All(name => name.Any(char.IsAsciiDigit)))
             throw Invalid(line, $"looks like an entry and not like a header. Insert the header \"{Header}\" before this line");

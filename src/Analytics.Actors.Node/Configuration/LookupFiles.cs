@@ -7,8 +7,8 @@ using Analytics.Actors.Node.Texts;
 namespace Analytics.Actors.Node.Configuration;
 
 /// <summary>
-/// Adds the rows of the CSV files of lookups to a pipeline's text as <c>entries</c>. The stored version is then complete, and every node uses the
-/// same table without access to the file. The text keeps its comments and line numbers.
+/// Adds the rows of the CSV files of lookups to a pipeline's text as <c>entries</c>. The stored version is then complete, and every node
+/// uses the same table without access to the file. The text keeps its comments and line numbers.
 /// </summary>
 internal static class LookupFiles
 {
@@ -17,7 +17,8 @@ internal static class LookupFiles
 
     /// <summary>Returns the text with the entries, or null after it has reported a problem.</summary>
     /// <param name="pipelineFile">The path that the paths of the CSV files are relative to.</param>
-    public static string? Embed(string text, string pipelineFile, List<ConfigurationProblem> problems, ConfigurationProblems? warnings = null)
+    public static string? Embed(
+        string text, string pipelineFile, List<ConfigurationProblem> problems, ConfigurationProblems? warnings = null)
     {
         var utf8 = Encoding.UTF8.GetBytes(text);
         var result = new StringBuilder();
@@ -37,12 +38,15 @@ internal static class LookupFiles
 
             var ofFile = new ConfigurationProblems(path);
             var ofPipeline = new ConfigurationProblems(pipelineFile);
-            if (!File.Exists(path)) ofPipeline.Add(key, file, $"must be the path of a CSV file, relative to the pipeline file, but {path} was not found");
-            else if (ConfigurationFile.ReadText(path, ofFile) is { } csv) Append(csv, end, ofFile, doubt => warnings?.Warn(key, file, doubt));
+            if (!File.Exists(path))
+                ofPipeline.Add(key, file, $"must be the path of a CSV file, relative to the pipeline file, but {path} was not found");
+            else if (ConfigurationFile.ReadText(path, ofFile) is { } csv)
+                Append(csv, end, ofFile, doubt => warnings?.Warn(key, file, doubt));
             problems.AddRange(ofPipeline.Errors.Concat(ofFile.Errors));
         }
 
-        return problems.Count > problemCount ? null : copied == 0 ? text : result.Append(Encoding.UTF8.GetString(utf8.AsSpan(copied))).ToString();
+        return problems.Count > problemCount ? null : copied == 0
+            ? text : result.Append(Encoding.UTF8.GetString(utf8.AsSpan(copied))).ToString();
 
         void Append(string csv, int at, ConfigurationProblems ofFile, Action<string> warn)
         {
@@ -74,13 +78,15 @@ internal static class LookupFiles
 
     /// <summary>Returns the paths of the CSV files that a pipeline's text refers to.</summary>
     public static IEnumerable<string> PathsIn(string text, string pipelineFile) =>
-        FindReferences(Encoding.UTF8.GetBytes(text)).Select(reference => Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", reference.File));
+        FindReferences(Encoding.UTF8.GetBytes(text))
+            .Select(reference => Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", reference.File));
 
     // End is the offset after the value of "file". Invalid JSON has no references, and the pipeline reader reports it.
     private static List<(string Lookup, string File, int End, bool HasEntries)> FindReferences(byte[] utf8)
     {
         List<(string, string, int, bool)> found = [];
-        var reader = new Utf8JsonReader(utf8, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
+        var reader = new Utf8JsonReader(
+            utf8, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
         var inLookups = false;
         var lookup = "";
         string? file = null;

@@ -10,8 +10,8 @@ using Analytics.Actors.Node.Workers;
 namespace Analytics.Actors.Node.Configuration;
 
 /// <summary>
-/// The complete, validated configuration of a node, as read by <see cref="NodeConfiguration"/>. Each section validates its own values. This type
-/// validates the rules that span sections.
+/// The complete, validated configuration of a node, as read by <see cref="NodeConfiguration"/>. Each section validates its own values. This
+/// type validates the rules that span sections.
 /// </summary>
 internal sealed record NodeOptions
 {
@@ -31,7 +31,8 @@ internal sealed record NodeOptions
     private const int NodeIdLengthMax = 100, ExecutorsMax = 1_024;
 
     /// <summary>
-    /// The number of shards. It is stored at the first start and must be the same on all nodes. The command <c>store reshard</c> changes the stored number.
+    /// The number of shards. It is stored at the first start and must be the same on all nodes. The command <c>store reshard</c> changes
+    /// the stored number.
     /// </summary>
     public int Shards { get; init; } = 16;
 
@@ -41,16 +42,21 @@ internal sealed record NodeOptions
     /// <summary>The maximum record size in a source or internal topic.</summary>
     public int MaxRecordBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>How far a record's Kafka timestamp may be ahead of this node's clock. A record beyond this limit becomes a dead letter.</summary>
+    /// <summary>
+    /// How far a record's Kafka timestamp may be ahead of this node's clock. A record beyond this limit becomes a dead letter.
+    /// </summary>
     public TimeSpan MaxTimestampAhead { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// The policy for a shard whose position in an internal topic is no longer valid. With Stop, the shard does not run until its position is set.
+    /// The policy for a shard whose position in an internal topic is no longer valid. With Stop, the shard does not run until its position
+    /// is set.
     /// </summary>
     public StartPosition InternalOutOfRange { get; init; } = new(StartKind.Stop);
     public required StoreOptions Store { get; init; }
 
-    /// <summary>The database of the result history, or null for the default: the store's PostgreSQL database, or a file beside its SQLite file.</summary>
+    /// <summary>
+    /// The database of the result history, or null for the default: the store's PostgreSQL database, or a file beside its SQLite file.
+    /// </summary>
     public StoreOptions? History { get; init; }
     public CheckpointOptions Checkpoint { get; init; } = new();
     public CommitOptions Commit { get; init; } = new();
@@ -73,7 +79,9 @@ internal sealed record NodeOptions
 
     public NodeRoles Roles { get; init; } = NodeRoles.All;
 
-    /// <summary>The address at which other nodes reach this node's API, or null for the listening address. See <see cref="NodeRoles.AddressOf"/>.</summary>
+    /// <summary>
+    /// The address at which other nodes reach this node's API, or null for the listening address. See <see cref="NodeRoles.AddressOf"/>.
+    /// </summary>
     public string? Advertise { get; init; }
     public EndpointOptions Http { get; init; } = new("127.0.0.1", 8000);
     public EndpointOptions Metrics { get; init; } = new("127.0.0.1", 8001);
@@ -96,11 +104,14 @@ internal sealed record NodeOptions
     /// </summary>
     public int ExecutorsFor(int processors) => Roles.Shard ? Math.Min(Shards, Executors ?? (processors > 2 ? processors : 1)) : 1;
 
-    /// <summary>Returns the worker limits of a module in a pool. A pool that is configured as a number has that many single-threaded processes.</summary>
+    /// <summary>
+    /// Returns the worker limits of a module in a pool. A pool that is configured as a number has that many single-threaded processes.
+    /// </summary>
     public WorkerLimits WorkersOf(string pool) =>
         Workers.TryGetValue(pool, out var limits)
         ? limits
-        : new WorkerLimits(Pools.TryGetValue(pool, out var calls) || Pools.TryGetValue(PoolOptions.Default, out calls) ? calls : Environment.ProcessorCount, 1);
+        : new WorkerLimits(Pools.TryGetValue(pool, out var calls) || Pools.TryGetValue(PoolOptions.Default, out calls)
+            ? calls : Environment.ProcessorCount, 1);
 
     /// <summary>Returns the effective configuration with one <c>key: value</c> per line. Secrets are masked.</summary>
     public string Describe()
@@ -116,10 +127,12 @@ internal sealed record NodeOptions
             .. Checkpoint.Describe(), .. Commit.Describe(), .. Limits.Describe(), .. DeadLetters.Describe(),
             .. Pools.Select(pool =>
                 ($"pools.{pool.Key}",
-                    Workers.TryGetValue(pool.Key, out var limits) ? $"{limits.Processes} processes x {limits.Threads} threads" : Text(pool.Value))),
+                    Workers.TryGetValue(pool.Key, out var limits)
+                        ? $"{limits.Processes} processes x {limits.Threads} threads" : Text(pool.Value))),
             .. Code.Describe(),
             ("roles", string.Join(',', Roles.Names)), ("advertise", Advertise ?? ""),
-            .. Http.Describe("http"), .. Metrics.Describe("metrics"), .. Grpc.Describe(), .. Cluster.Describe(), .. Access.Describe(), .. Log.Describe(),
+            .. Http.Describe("http"), .. Metrics.Describe("metrics"), .. Grpc.Describe(), .. Cluster.Describe(), .. Access.Describe(),
+            .. Log.Describe(),
             .. Telemetry.Describe(),
             ("stopDeadlineSeconds", Text(StopDeadline.TotalSeconds)),
         ];
@@ -130,7 +143,8 @@ internal sealed record NodeOptions
 
     /// <param name="directory">The base directory of a relative pipeline path in the file.</param>
     /// <param name="outside">The base directory of a relative path in an override. Empty means the current directory.</param>
-    /// <param name="idSuffix">The suffix of the default node id, which distinguishes nodes on one machine. If null, the HTTP port is used.</param>
+    /// <param name="idSuffix">The suffix of the default node id, which distinguishes nodes on one machine. If null, the HTTP port is
+    /// used.</param>
     internal static NodeOptions Read(ConfigurationObject root, string directory, string outside = "", string? idSuffix = null)
     {
         var recordBytes = root.Find("maxRecordBytes");
@@ -148,7 +162,8 @@ internal sealed record NodeOptions
         var cluster = ClusterOptions.Read(clusterSection);
         var access = AccessOptions.Read(httpSection, metricsSection, clusterSection);
         if (http.OrAnyPort && idSuffix is null && !root.Has("nodeId"))
-            httpSection.Forbid("orAnyPort", true, "requires \"nodeId\", because the default id is derived from the port and could duplicate another node's id");
+            httpSection.Forbid("orAnyPort", true,
+                "requires \"nodeId\", because the default id is derived from the port and could duplicate another node's id");
         httpSection.Close();
         metricsSection.Close();
         if (http with { OrAnyPort = false } == metrics && http.Port != 0)
@@ -205,7 +220,8 @@ internal sealed record NodeOptions
     private static string? ReadName(ConfigurationValue? value, int lengthMax)
     {
         if (value is null) return null;
-        if (value.TryString(out var name) && name.Length > 0 && name.Length <= lengthMax && name.All(IsNamePart) && name is not ("." or "..")) return name;
+        if (value.TryString(out var name) && name.Length > 0 && name.Length <= lengthMax && name.All(IsNamePart)
+            && name is not ("." or "..")) return name;
         value.Reject($"must be 1 to {lengthMax} letters, digits, dots, hyphens and underscores");
         return null;
     }

@@ -13,7 +13,8 @@ internal static partial class Secrets
     private const long FileBytesMax = 1024 * 1024;
 
     /// <summary>
-    /// Reads a secret from a key such as <c>token</c>, or from the file that <c>tokenFile</c> names. Returns null if the secret is missing or invalid.
+    /// Reads a secret from a key such as <c>token</c>, or from the file that <c>tokenFile</c> names. Returns null if the secret is missing
+    /// or invalid.
     /// </summary>
     /// <param name="form">A description of the valid format.</param>
     /// <param name="flawOf">Returns null for a valid text. Otherwise it returns the reason, or an empty string if the format description is
@@ -71,7 +72,9 @@ internal static partial class Secrets
     /// <summary>Returns whether a key, with or without its sections, holds a secret. Misspelled names also match.</summary>
     public static bool IsSecret(string path) => SecretName().IsMatch(path);
 
-    /// <summary>Returns the printable form of a value. A secret is masked entirely. In any other value, embedded passwords are masked.</summary>
+    /// <summary>
+    /// Returns the printable form of a value. A secret is masked entirely. In any other value, embedded passwords are masked.
+    /// </summary>
     public static string Show(string path, string value) => IsSecret(path) ? Masked : MaskInside(value);
 
     /// <summary>Masks the passwords in URLs and in <c>key=value</c> lists.</summary>

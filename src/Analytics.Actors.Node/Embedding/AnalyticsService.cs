@@ -15,8 +15,8 @@ using Microsoft.Extensions.Options;
 namespace Analytics.Actors.Node.Embedding;
 
 /// <summary>
-/// The hosted service that runs a node inside an application. An invalid configuration fails the host's startup. If the node stops on its own later,
-/// the host reacts as it does to a failed <see cref="BackgroundService"/>.
+/// The hosted service that runs a node inside an application. An invalid configuration fails the host's startup. If the node stops on its
+/// own later, the host reacts as it does to a failed <see cref="BackgroundService"/>.
 /// </summary>
 internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
 {
@@ -41,7 +41,8 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
 
     /// <param name="modules">All modules that the application has registered.</param>
     public AnalyticsService(
-        IOptions<AnalyticsOptions> options, IEnumerable<IModule> modules, IOptions<HostOptions> host, IHostApplicationLifetime lifetime, ILoggerFactory logging,
+        IOptions<AnalyticsOptions> options, IEnumerable<IModule> modules, IOptions<HostOptions> host, IHostApplicationLifetime lifetime,
+        ILoggerFactory logging,
         IServiceProvider services, IEnumerable<IBatchHandler> handlers)
     {
         this.options = options.Value;
@@ -56,17 +57,21 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
     /// <summary>The node, or null before startup.</summary>
     public NodeHost? Node => served?.Host;
 
-    /// <exception cref="BadArgumentsException">The configuration is invalid. The message names the value, its location and what is expected.</exception>
+    /// <exception cref="BadArgumentsException">The configuration is invalid. The message names the value, its location and what is
+    /// expected.</exception>
     public NodePlan Plan() =>
-        NodePlan.Of(ApplicationConfiguration.Read(options, services.GetService<IConfiguration>(), services.GetRequiredService<IHostEnvironment>()));
+        NodePlan.Of(ApplicationConfiguration.Read(
+            options, services.GetService<IConfiguration>(), services.GetRequiredService<IHostEnvironment>()));
 
     /// <summary>Changes the number of shards of this application's node. See <see cref="Resharder"/>.</summary>
-    public async Task<int> ReshardAsync(int shards, TimeSpan limit, IReadOnlyCollection<string> skippedTopics, CancellationToken cancellation)
+    public async Task<int> ReshardAsync(
+        int shards, TimeSpan limit, IReadOnlyCollection<string> skippedTopics, CancellationToken cancellation)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(shards);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(shards, NodeOptions.ShardsMax);
         var plan = Plan();
-        var resharder = new Resharder(plan.Options, () => plan.Dependencies(plan.Options.Store.Connect(), logging, modules), TimeProvider.System);
+        var resharder = new Resharder(
+            plan.Options, () => plan.Dependencies(plan.Options.Store.Connect(), logging, modules), TimeProvider.System);
         try
         {
             return await resharder.RunAsync(shards, limit, skippedTopics, waits => logger.Reshard(waits), cancellation)
@@ -83,7 +88,8 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         var plan = Plan();
         var stopLimit = host.ShutdownTimeout * StopShare;
         // A negative timeout means no limit.
-        if (stopLimit > TimeSpan.Zero && plan.Options.StopDeadline > stopLimit) plan = plan with { Options = plan.Options with { StopDeadline = stopLimit } };
+        if (stopLimit > TimeSpan.Zero && plan.Options.StopDeadline > stopLimit)
+            plan = plan with { Options = plan.Options with { StopDeadline = stopLimit } };
         var effective = plan.Options.Describe().Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Where(line => !WithoutEffect().Any(section => line.StartsWith(section, StringComparison.Ordinal)));
         logger.EffectiveConfiguration(string.Join('\n', effective));
@@ -91,7 +97,8 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
         // The application manages the heap, but the node must shrink its own buffer pool.
         shrinking = new Timer(_ => BufferPool.Shared.Shrink(), null, ShrinkEvery, ShrinkEvery);
         starting = StartNodeAsync(served);
-        if (await Task.WhenAny(starting, Task.Delay(StartTimeout, cancellationToken)).ConfigureAwait(false) == starting) await starting.ConfigureAwait(false);
+        if (await Task.WhenAny(starting, Task.Delay(StartTimeout, cancellationToken)).ConfigureAwait(false) == starting)
+            await starting.ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -172,7 +179,8 @@ internal sealed class AnalyticsService : BackgroundService, IAsyncDisposable
             throw new BadArgumentsException(wrong.Message);
         }
 
-        var declared = node.Host.Pipeline.Modules.Values.SelectMany(module => new[] { module.Name, module.Handler?.Name }).ToHashSet(StringComparer.Ordinal);
+        var declared = node.Host.Pipeline.Modules.Values.SelectMany(module => new[] { module.Name, module.Handler?.Name })
+            .ToHashSet(StringComparer.Ordinal);
         foreach (var module in modules.Where(module => !declared.Contains(module.Name))) logger.ModuleNotDeclared(module.Name);
     }
 }

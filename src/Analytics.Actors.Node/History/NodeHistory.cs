@@ -6,8 +6,8 @@ using Analytics.Actors.Node.Membership;
 namespace Analytics.Actors.Node.History;
 
 /// <summary>
-/// The result history on one node. It creates nothing until the pipeline has a module with <c>history</c>. It then starts the history's actors
-/// in the background, once in each actor system of the node, and runs the feed while this node is the feeder.
+/// The result history on one node. It creates nothing until the pipeline has a module with <c>history</c>. It then starts the history's
+/// actors in the background, once in each actor system of the node, and runs the feed while this node is the feeder.
 /// </summary>
 internal sealed class NodeHistory : IResultHistory, IClusterExtension
 {
@@ -66,15 +66,19 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
         var timeout = context.MinTimeout > StartTimeout ? context.MinTimeout : StartTimeout;
         try
         {
-            await (await region.WaitAsync(timeout, cancellation).ConfigureAwait(false)).ForgetAsync(station, atMs, cancellation).ConfigureAwait(false);
+            await (await region.WaitAsync(timeout, cancellation).ConfigureAwait(false)).ForgetAsync(station, atMs, cancellation)
+                .ConfigureAwait(false);
         }
         catch (TimeoutException late)
         {
-            throw new HistoryUnavailableException("The result history has not started on this node. Try again when the node is a cluster member.", late);
+            throw new HistoryUnavailableException(
+                "The result history has not started on this node. Try again when the node is a cluster member.", late);
         }
     }
 
-    /// <summary>Stops the feed and this node's history actors without waiting for the journal. The task completes when the clients are closed.</summary>
+    /// <summary>
+    /// Stops the feed and this node's history actors without waiting for the journal. The task completes when the clients are closed.
+    /// </summary>
     public async Task StopAsync()
     {
         Task ending;
@@ -131,7 +135,8 @@ internal sealed class NodeHistory : IResultHistory, IClusterExtension
                 if (isStopped || current != incarnation) return;
             }
 
-            context.Status.Failed(HistoryOperation.Start, $"The result history cannot start its actors; retrying. Cause: {failure.Message}");
+            context.Status.Failed(
+                HistoryOperation.Start, $"The result history cannot start its actors; retrying. Cause: {failure.Message}");
         }
     }
 

@@ -27,7 +27,8 @@ internal sealed class NodeConnections
         Store = store;
         Registrar = new ClusterRegistrar(dependencies.Store, identity, dependencies.Time, logger);
         var member = new ClusterSystemSettings(
-            TransportSetup.Of(options, Registrar.IsTrustedAsync), options.Roles.Names, options.Shards, options.StopDeadline, Registrar.Store,
+            TransportSetup.Of(options, Registrar.IsTrustedAsync), options.Roles.Names, options.Shards, options.StopDeadline,
+            Registrar.Store,
             dependencies.Logging, dependencies.Akka, dependencies.MembershipTime);
         // Created after the certificates have been read, so that an unreadable certificate does not leave a Kafka client open.
         Lookup = new PositionLookup(dependencies.Kafka, ShardSettings.PositionsGroupOf(options.Group), context.KafkaLog);
@@ -48,8 +49,8 @@ internal sealed class NodeConnections
     public BrokerProbe Brokers { get; }
 
     /// <summary>
-    /// Declares this node or another node down, whether it is alive or not. From then on the store rejects its checkpoints, and other nodes take
-    /// over its shards immediately. Its process exits with code 1 as soon as it finds out.
+    /// Declares this node or another node down, whether it is alive or not. From then on the store rejects its checkpoints, and other nodes
+    /// take over its shards immediately. Its process exits with code 1 as soon as it finds out.
     /// </summary>
     /// <returns>The shards that were fenced.</returns>
     /// <exception cref="StoreUnavailableException">The store is unreachable.</exception>

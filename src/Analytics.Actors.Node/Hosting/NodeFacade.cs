@@ -14,7 +14,9 @@ using Analytics.Actors.Node.Membership;
 
 namespace Analytics.Actors.Node.Hosting;
 
-/// <summary>Implements the interfaces of the HTTP and gRPC handlers on top of a host, and supplies the values that apply during startup.</summary>
+/// <summary>
+/// Implements the interfaces of the HTTP and gRPC handlers on top of a host, and supplies the values that apply during startup.
+/// </summary>
 internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, IClusterAccess, IAdminAccess, IHistoryAccess, INodeStatus
 {
     private readonly NodeContext context = host.Context;
@@ -47,13 +49,15 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
 
     public TimeSpan QueryTimeout(TimeSpan usual) => context.QueryTimeout(usual);
 
-    public async Task<PendingCallStats> PendingCallsAsync() => host.Running is { } running ? await running.PendingCallsAsync().ConfigureAwait(false) : default;
+    public async Task<PendingCallStats> PendingCallsAsync() =>
+        host.Running is { } running ? await running.PendingCallsAsync().ConfigureAwait(false) : default;
 
     public async Task<IReadOnlyList<(string Module, string Problem)>> CheckCodeAsync(string pipelineText, bool prepares = false) =>
         Options.Roles.Shard ? await Modules.CheckAsync(pipelineText, prepares).ConfigureAwait(false) : [];
 
     public async Task<string?> ReloadModuleAsync(string module, string by) =>
-        Pool is { } pool ? await Modules.ReloadAsync(module, by, pool).ConfigureAwait(false) : Options.Roles.Shard ? "the node is starting" : null;
+        Pool is { } pool ? await Modules.ReloadAsync(module, by, pool).ConfigureAwait(false) : Options.Roles.Shard
+            ? "the node is starting" : null;
 
     public void Leave(string by) => host.Leave(by);
 
@@ -69,7 +73,8 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
         var running = host.Running;
         return new NodeConditions
         {
-            BrokersAwayFor = connections?.Brokers.DownFor is { } away && (!WasReady || away >= ClusterMembership.BrokersMissedAfter) ? away : null,
+            BrokersAwayFor = connections?.Brokers.DownFor is { } away && (!WasReady || away >= ClusterMembership.BrokersMissedAfter)
+                ? away : null,
             MissingRights = connections?.Lookup.Denials.All ?? new Dictionary<string, string>(),
             MissingSources = running?.Sources?.Opener.Missing ?? [],
             MissingTopics = context.MissingTopics.All,

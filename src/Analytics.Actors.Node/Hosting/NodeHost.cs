@@ -11,8 +11,8 @@ using Analytics.Actors.Node.Membership;
 namespace Analytics.Actors.Node.Hosting;
 
 /// <summary>
-/// Owns the life cycle of one node. Startup has two phases, and each returns a fully constructed object: <see cref="NodeConnections"/>, then
-/// <see cref="RunningNode"/>. The host exists before both, so the HTTP server can report on a node that is still starting.
+/// Owns the life cycle of one node. Startup has two phases, and each returns a fully constructed object: <see cref="NodeConnections"/>,
+/// then <see cref="RunningNode"/>. The host exists before both, so the HTTP server can report on a node that is still starting.
 /// </summary>
 internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IAsyncDisposable
 {
@@ -46,17 +46,20 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     /// <summary>When startup began; the default value before that.</summary>
     public DateTimeOffset StartedAt { get; private set; }
 
-    /// <summary>The address of the HTTP API, or null if the node has none. <see cref="NodeRoles.AddressOf"/> derives the advertised address from it.</summary>
+    /// <summary>
+    /// The address of the HTTP API, or null if the node has none. <see cref="NodeRoles.AddressOf"/> derives the advertised address from it.
+    /// </summary>
     public Uri? ListeningAt { get; set; }
 
     /// <summary>
-    /// Completes when the process should exit without a signal: an operator asked the node to leave, it was declared down, or its loop hangs.
+    /// Completes when the process should exit without a signal: an operator asked the node to leave, it was declared down, or its loop
+    /// hangs.
     /// </summary>
     public Task<ShutdownReason> Ending => ending.Task;
 
     /// <summary>
-    /// Completes with the reason as soon as the node stops processing on its own. It covers <see cref="Ending"/> and <see cref="Failure"/>, and does not
-    /// wait until a node with a hung loop has given up its shards.
+    /// Completes with the reason as soon as the node stops processing on its own. It covers <see cref="Ending"/> and <see cref="Failure"/>,
+    /// and does not wait until a node with a hung loop has given up its shards.
     /// </summary>
     public Task<string> Halted => halted.Task;
 
@@ -68,15 +71,20 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         IsHung ? LoopHangs : Context.Observer.Failure ?? (Failure.IsFaulted ? Failure.Exception!.GetBaseException().Message : null);
 
     /// <summary>Names the record that has stopped the node and the command that skips it; null if no record is the cause.</summary>
-    public string? RecordFailure => (hungAt ?? Failure.Exception?.InnerExceptions.OfType<RecordFailedException>().FirstOrDefault()) is { } failed
+    public string? RecordFailure =>
+        (hungAt ?? Failure.Exception?.InnerExceptions.OfType<RecordFailedException>().FirstOrDefault()) is { } failed
         ? $"{failed.Message.TrimEnd('.')}. To turn this record into a dead letter, stop all nodes and run: "
             + $"analytics store skip {failed.Record.Partition.Topic} {failed.Record.Partition.Partition} {failed.Record.Offset}"
         : null;
 
-    /// <summary>One line that says why an executor or a consumer has failed, with the shard if one is the cause. Null if none has failed.</summary>
+    /// <summary>
+    /// One line that says why an executor or a consumer has failed, with the shard if one is the cause. Null if none has failed.
+    /// </summary>
     public string? FailureMessage => Failure.Exception?.InnerException?.Message;
 
-    /// <summary>Whether the node has been ready at least once. After that, a missing dependency is a problem and not a part of startup.</summary>
+    /// <summary>
+    /// Whether the node has been ready at least once. After that, a missing dependency is a problem and not a part of startup.
+    /// </summary>
     public bool WasReady { get; private set; }
 
     public bool IsStopping => isStopping;
@@ -86,13 +94,16 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     /// <summary>Whether the node is a member of its cluster, all its shards are running, and every source has a position.</summary>
     public async Task<bool> IsReadyAsync()
     {
-        if (isStopping || FailureReason is not null || running is not { } node || connections is not { Membership.Joined.IsCompleted: true }) return false;
+        if (isStopping || FailureReason is not null || running is not { } node
+            || connections is not { Membership.Joined.IsCompleted: true }) return false;
         var isReady = await node.AreShardsRunningAsync(Context.QueryTimeout(ReadinessTimeout)).ConfigureAwait(false);
         WasReady |= isReady;
         return isReady;
     }
 
-    /// <summary>Waits for a query of the shards. A node that has halted responds without its shards, cancels the query, or never responds.</summary>
+    /// <summary>
+    /// Waits for a query of the shards. A node that has halted responds without its shards, cancels the query, or never responds.
+    /// </summary>
     /// <returns>The reason why the node has halted, or null if the query has ended on a working node.</returns>
     public async Task<string?> WatchAsync(Task query)
     {
@@ -101,7 +112,9 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         return Halted.IsCompleted || (query.IsCanceled && !isStopping) ? await Halted.ConfigureAwait(false) : null;
     }
 
-    /// <summary>Starts the node. If startup fails, the exception says what to change, and the caller must still dispose of the host.</summary>
+    /// <summary>
+    /// Starts the node. If startup fails, the exception says what to change, and the caller must still dispose of the host.
+    /// </summary>
     public async Task<RunningNode> StartAsync(CancellationToken cancellation)
     {
         StartedAt = parts.Time.GetUtcNow();
@@ -115,10 +128,12 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         // The node joins its cluster in the background while the second phase runs.
         var connected = connections = new NodeConnections(Context, store, identity, () => running is not null);
         _ = connected.Registrar.Dismissed.ContinueWith(
-            dismissed => End(new ShutdownReason(true, dismissed.Result)), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
+            dismissed => End(new ShutdownReason(true, dismissed.Result)), CancellationToken.None,
+            TaskContinuationOptions.OnlyOnRanToCompletion,
             TaskScheduler.Default);
         var node = running = await new NodeStartup(Context, connected, waits).RunAsync(StartedAt, cancellation).ConfigureAwait(false);
-        _ = node.Watchdog.Hung.ContinueWith(_ => GiveUpAsync(connected, node), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+        _ = node.Watchdog.Hung.ContinueWith(
+            _ => GiveUpAsync(connected, node), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
         _ = node.Failure.ContinueWith(
             failed => halted.TrySetResult(RecordFailure ?? failed.Exception!.InnerException!.Message), CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
@@ -128,8 +143,8 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     }
 
     /// <summary>
-    /// Asks the node to leave the cluster: it takes no new shards, hands over its shards, and its process exits with code 0. This method returns
-    /// immediately, and the node's row and the cluster events show the progress. Further calls have no effect.
+    /// Asks the node to leave the cluster: it takes no new shards, hands over its shards, and its process exits with code 0. This method
+    /// returns immediately, and the node's row and the cluster events show the progress. Further calls have no effect.
     /// </summary>
     /// <param name="by">The operator who asked.</param>
     public void Leave(string by)
@@ -141,8 +156,8 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     }
 
     /// <summary>
-    /// Stops the node gracefully within <see cref="NodeOptions.StopDeadline"/>. The node takes no new records, gives running calls half of the
-    /// deadline, writes the last checkpoints and flushes its outputs.
+    /// Stops the node gracefully within <see cref="NodeOptions.StopDeadline"/>. The node takes no new records, gives running calls half of
+    /// the deadline, writes the last checkpoints and flushes its outputs.
     /// </summary>
     /// <returns>The work that was not finished, with the reasons. The list is empty after a clean shutdown.</returns>
     public async Task<IReadOnlyList<string>> StopAsync()
@@ -153,7 +168,8 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         if (!ending.Task.IsCompleted) RecordLeaving("", "the process received a stop request");
         connections?.Registrar.SetState(NodeState.Leaving);
         IReadOnlyList<string> unfinished = [];
-        if (connections is { } connected) unfinished = await NodeShutdown.RunAsync(Context, connected, running, deadline).ConfigureAwait(false);
+        if (connections is { } connected)
+            unfinished = await NodeShutdown.RunAsync(Context, connected, running, deadline).ConfigureAwait(false);
         else await Context.Modules.DisposeAsync().ConfigureAwait(false);
         Context.Logger.NodeStopped(options.NodeId, unfinished.Count == 0 ? "" : $" Unfinished work: {string.Join("; ", unfinished)}.");
         return unfinished;
@@ -177,7 +193,8 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         var loop = node.Executors.Loops[index];
         var (shard, record) = loop.Current;
         // A loop that has resumed in the meantime is at another record, which an operator must not skip.
-        if (record is { } address && loop.Observe()?.Steps == steps) hungAt = new RecordFailedException(address, new TimeoutException(LoopHangs), shard);
+        if (record is { } address && loop.Observe()?.Steps == steps)
+            hungAt = new RecordFailedException(address, new TimeoutException(LoopHangs), shard);
         var reason = shard is null ? LoopHangs : $"{LoopHangs.TrimEnd('.')} in shard {shard}.";
         Context.Logger.LoopHangs(reason);
         halted.TrySetResult(reason);
@@ -192,7 +209,8 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         return ending.TrySetResult(reason);
     }
 
-    private void RecordLeaving(string by, string detail) => connections?.Registrar.Report(new ClusterEvent("leaving", options.NodeId, null, null, by, detail));
+    private void RecordLeaving(string by, string detail) =>
+        connections?.Registrar.Report(new ClusterEvent("leaving", options.NodeId, null, null, by, detail));
 
     // Must not wait for startup, because the node can join its cluster only after its row has been written.
     private async Task<NodeStats> SampleAsync() =>

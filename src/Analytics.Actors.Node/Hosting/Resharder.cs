@@ -8,16 +8,19 @@ using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Node.Hosting;
 
-/// <summary>The exception that is thrown when the number of shards cannot be changed. The message gives the reason and the remedy.</summary>
+/// <summary>
+/// The exception that is thrown when the number of shards cannot be changed. The message gives the reason and the remedy.
+/// </summary>
 internal sealed class ReshardRefusedException(string message) : InvalidOperationException(message);
 
 /// <summary>
-/// Changes the number of shards in a store while the cluster is stopped. First, a temporary node aligns all shards at the same offset in every source
-/// and sends their pending outputs. Then one transaction moves the rows to the new shards. If anything fails before that transaction, the store keeps
-/// its shards.
+/// Changes the number of shards in a store while the cluster is stopped. First, a temporary node aligns all shards at the same offset in
+/// every source and sends their pending outputs. Then one transaction moves the rows to the new shards. If anything fails before that
+/// transaction, the store keeps its shards.
 /// </summary>
 /// <param name="options">The options of the cluster's nodes.</param>
-/// <param name="createDependencies">Creates the dependencies of the temporary node. Each call must return a new store, which this class disposes.</param>
+/// <param name="createDependencies">Creates the dependencies of the temporary node. Each call must return a new store, which this class
+/// disposes.</param>
 internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> createDependencies, TimeProvider time)
 {
     private const string NodeId = "reshard";
@@ -31,7 +34,8 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> crea
     /// <returns>The previous number of shards.</returns>
     /// <exception cref="ReshardRefusedException">Resharding is impossible or did not finish within the limit.</exception>
     /// <exception cref="StoreRefusedException">Nodes are connected, or the store does not exist.</exception>
-    public async Task<int> RunAsync(int shards, TimeSpan limit, IReadOnlyCollection<string> skippedTopics, Action<string> report, CancellationToken stop)
+    public async Task<int> RunAsync(
+        int shards, TimeSpan limit, IReadOnlyCollection<string> skippedTopics, Action<string> report, CancellationToken stop)
     {
         var begun = time.GetTimestamp();
         var before = await WithRowsAsync(rows => rows.Read().Count, stop).ConfigureAwait(false);
@@ -53,7 +57,8 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> crea
             if (missing.SequenceEqual(last))
             {
                 var more = missing.Count > MaxListed ? $"{missing.Count - MaxListed} similar problems are not shown.\n" : "";
-                throw new ReshardRefusedException($"{string.Join("\n", missing.Take(MaxListed))}\n{more}The store still has {before} shards.");
+                throw new ReshardRefusedException(
+                    $"{string.Join("\n", missing.Take(MaxListed))}\n{more}The store still has {before} shards.");
             }
 
             report("Retrying: " + missing[0]);
@@ -128,7 +133,8 @@ internal sealed class Resharder(NodeOptions options, Func<NodeDependencies> crea
             : waits.ShardsNotReady > 0 ? string.Create(invariant, $"{waits.ShardsNotReady} shards to be taken over")
             : waits.Offsets > 0
             ? string.Create(invariant, $"lagging shards to read {waits.Offsets:#,0} records, most of them in {waits.Partition}")
-            : string.Create(invariant, $"{waits.Calls:#,0} running calls, {waits.Outputs:#,0} outputs and {waits.Messages:#,0} messages in flight");
+            : string.Create(
+                invariant, $"{waits.Calls:#,0} running calls, {waits.Outputs:#,0} outputs and {waits.Messages:#,0} messages in flight");
     }
 
     // Only shard i reads partition i of a keyed topic.

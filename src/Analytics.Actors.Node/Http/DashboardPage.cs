@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Routing;
 namespace Analytics.Actors.Node.Http;
 
 /// <summary>
-/// Serves the dashboard's page, styles and scripts from embedded resources. The files load nothing from other sites and contain no node data. The
-/// scripts call the API and prompt for a token if the API requires one.
+/// Serves the dashboard's page, styles and scripts from embedded resources. The files load nothing from other sites and contain no node
+/// data. The scripts call the API and prompt for a token if the API requires one.
 /// </summary>
 internal static class DashboardPage
 {
@@ -21,7 +21,8 @@ internal static class DashboardPage
 
     public static void Map(IEndpointRouteBuilder routes)
     {
-        foreach (var name in Assembly.GetExecutingAssembly().GetManifestResourceNames().Where(name => name.StartsWith(Folder, StringComparison.Ordinal)))
+        foreach (var name in Assembly.GetExecutingAssembly().GetManifestResourceNames()
+            .Where(name => name.StartsWith(Folder, StringComparison.Ordinal)))
         {
             var file = name[Folder.Length..];
             var bytes = Read(name);

@@ -15,7 +15,8 @@ internal sealed class RequestRefusedException(int status, string message) : Exce
 {
     public int Status => status;
 
-    public static RequestRefusedException NodeIsStarting() => new(StatusCodes.Status503ServiceUnavailable, "The node is starting. Try again shortly.");
+    public static RequestRefusedException NodeIsStarting() =>
+        new(StatusCodes.Status503ServiceUnavailable, "The node is starting. Try again shortly.");
 }
 
 /// <summary>Writes JSON responses. Errors have the form <c>{"error": text}</c>.</summary>
@@ -28,7 +29,8 @@ internal static class JsonResponses
 
     // Ids and payloads contain user text, which should stay readable. Relaxed escaping is safe, because the content type is not HTML.
 
-    public static IResult Json(JsonNode body, int status = StatusCodes.Status200OK) => Text(body.ToJsonString(ReadableJson.Compact), status);
+    public static IResult Json(JsonNode body, int status = StatusCodes.Status200OK) =>
+        Text(body.ToJsonString(ReadableJson.Compact), status);
 
     /// <summary>Returns a response with JSON that is already serialized.</summary>
     public static IResult Text(string json, int status = StatusCodes.Status200OK) => Results.Text(json, ContentType, statusCode: status);
@@ -41,7 +43,8 @@ internal static class JsonResponses
         if (!request.Query.TryGetValue("limit", out var given)) return defaultLimit;
         return int.TryParse(given.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var limit) && limit >= 1 && limit <= most
             ? limit
-            : throw new RequestRefusedException(StatusCodes.Status400BadRequest, $"limit: value \"{given}\": must be a number from 1 to {most}");
+            : throw new RequestRefusedException(
+                StatusCodes.Status400BadRequest, $"limit: value \"{given}\": must be a number from 1 to {most}");
     }
 
     /// <summary>Maps an exception to the status and message of its response.</summary>
@@ -49,7 +52,8 @@ internal static class JsonResponses
     {
         RequestRefusedException refused => (refused.Status, refused.Message),
         BadHttpRequestException wrong => (wrong.StatusCode, wrong.Message),
-        StoreUnavailableException unavailable => (StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {unavailable.Message}"),
+        StoreUnavailableException unavailable =>
+            (StatusCodes.Status503ServiceUnavailable, $"The database is unavailable: {unavailable.Message}"),
         OperationCanceledException or ObjectDisposedException => (StatusCodes.Status503ServiceUnavailable, "The node has stopped."),
         _ => (StatusCodes.Status500InternalServerError, "The request failed with an internal error. See the node's log for the cause."),
     };
@@ -84,7 +88,8 @@ internal static class JsonResponses
                 await Error(StatusCodes.Status404NotFound, $"Route {context.Request.Path} was not found. GET /api/v1 lists all routes.")
                     .ExecuteAsync(context).ConfigureAwait(false);
             else if (context.Response.StatusCode == StatusCodes.Status405MethodNotAllowed)
-                await Error(StatusCodes.Status405MethodNotAllowed, $"This route does not allow {context.Request.Method}. GET /api/v1 lists all routes.")
+                await Error(StatusCodes.Status405MethodNotAllowed,
+                    $"This route does not allow {context.Request.Method}. GET /api/v1 lists all routes.")
                     .ExecuteAsync(context).ConfigureAwait(false);
         });
         // Routing comes after the error middleware, so that routing errors are handled too.

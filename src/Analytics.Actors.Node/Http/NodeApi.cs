@@ -22,8 +22,8 @@ using Microsoft.AspNetCore.Routing;
 namespace Analytics.Actors.Node.Http;
 
 /// <summary>
-/// Maps the HTTP API: health, inspection routes and commands. State is read on the executors' threads in small queries, and cluster-wide responses
-/// are gathered from all nodes (<see cref="ClusterRoutes"/>). openapi.json describes every route.
+/// Maps the HTTP API: health, inspection routes and commands. State is read on the executors' threads in small queries, and cluster-wide
+/// responses are gathered from all nodes (<see cref="ClusterRoutes"/>). openapi.json describes every route.
 /// </summary>
 internal static class NodeApi
 {
@@ -37,7 +37,8 @@ internal static class NodeApi
     {
         var health = NodeHealth.Of(node);
         var cluster = new ClusterRoutes(routes, node, peers);
-        routes.MapGet("/health", (HttpRequest request) => HealthAsync(node, health, peers, request.HttpContext)).Needs(Right.Read).DisableRateLimiting();
+        routes.MapGet("/health", (HttpRequest request) => HealthAsync(node, health, peers, request.HttpContext)).Needs(Right.Read)
+            .DisableRateLimiting();
         health.MapStatus(routes);
         ApiDocument.Map(routes, Root);
         cluster.Get($"{Root}/cluster", async _ => ClusterViews.Cluster(node, await AskAsync(node, shards => shards.PhasesAsync())),
@@ -71,10 +72,12 @@ internal static class NodeApi
         var own = await health.DescribeAsync();
         if (ClusterRoutes.IsForNode(context.Request)) return NodeHealth.Respond(own);
         // An unhealthy node's response also counts, whatever its HTTP status.
-        var (responses, silent) = await peers.AskAllAsync("/health", response => response.Body["status"] is not null, context.RequestAborted);
+        var (responses, silent) = await peers.AskAllAsync(
+            "/health", response => response.Body["status"] is not null, context.RequestAborted);
         ClusterRoutes.SetUnreachable(context, silent.Select(row => row.Entry.Node));
         return NodeHealth.Respond(
-            NodeHealth.Merged(new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent)));
+            NodeHealth.Merged(
+                new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent)));
     }
 
     private static int Limit(HttpRequest request) => JsonResponses.Limit(request, 1_000);
@@ -96,7 +99,8 @@ internal static class NodeApi
             scores.ToLookup(module => module.Key, module => module.Value, StringComparer.Ordinal));
     }
 
-    private static async Task<IReadOnlyList<ShardOwnerRow>> OwnersAsync(IShardAccess node, IClusterAccess cluster) => cluster.Cluster is { } registrar
+    private static async Task<IReadOnlyList<ShardOwnerRow>> OwnersAsync(IShardAccess node, IClusterAccess cluster) =>
+        cluster.Cluster is { } registrar
         ? await QueryAsync(node, async () => await registrar.Store.ReadOwnersAsync(CancellationToken.None))
         : [];
 
@@ -115,7 +119,8 @@ internal static class NodeApi
 
     internal static Task<bool> RunsAsync(IShardAccess node, ShardId shard) => AskShardAsync(node, shard, running => running is not null);
 
-    internal static Task<long> CountStationsAsync(IShardAccess node) => AskAsync(node, shards => shards.SumAsync(shard => shard.StationCount));
+    internal static Task<long> CountStationsAsync(IShardAccess node) =>
+        AskAsync(node, shards => shards.SumAsync(shard => shard.StationCount));
 
     /// <summary>Queries the running shards one after the other, so that records are processed in between.</summary>
     internal static async Task<IReadOnlyList<T>> AskShardsAsync<T>(IShardAccess node, Func<Shard, IEnumerable<T>> query)
@@ -141,7 +146,8 @@ internal static class NodeApi
         }
         catch (TimeoutException)
         {
-            throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, $"The node did not respond within {limit.TotalSeconds:0} s.");
+            throw new RequestRefusedException(
+                StatusCodes.Status503ServiceUnavailable, $"The node did not respond within {limit.TotalSeconds:0} s.");
         }
         catch (StoreUnavailableException failure)
         {

@@ -25,14 +25,14 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Node.Http;
 
 /// <summary>
-/// The exception that is thrown when a node cannot listen on a configured endpoint. The message names the key and its value, and says what is
-/// expected.
+/// The exception that is thrown when a node cannot listen on a configured endpoint. The message names the key and its value, and says what
+/// is expected.
 /// </summary>
 internal sealed class EndpointUnavailableException(string message, Exception? inner = null) : Exception(message, inner);
 
 /// <summary>
-/// The listeners of a node: the API, health and dashboard on <c>http</c>, only <c>/metrics</c> on <c>metrics</c>, and gRPC if it is enabled. The
-/// server may start before the node, which it then reports as starting, and it keeps running while the node stops.
+/// The listeners of a node: the API, health and dashboard on <c>http</c>, only <c>/metrics</c> on <c>metrics</c>, and gRPC if it is
+/// enabled. The server may start before the node, which it then reports as starting, and it keeps running while the node stops.
 /// </summary>
 internal sealed class NodeServer : IAsyncDisposable
 {
@@ -64,7 +64,9 @@ internal sealed class NodeServer : IAsyncDisposable
         logger = logging.CreateLogger("Analytics.Actors.Http");
     }
 
-    /// <summary>The address of the API, health routes and dashboard, with the port that was actually bound. Null before the start.</summary>
+    /// <summary>
+    /// The address of the API, health routes and dashboard, with the port that was actually bound. Null before the start.
+    /// </summary>
     public Uri? Address { get; private set; }
 
     /// <summary>The address of the /metrics listener. Null before the start.</summary>
@@ -74,10 +76,11 @@ internal sealed class NodeServer : IAsyncDisposable
     public Uri? GrpcAddress { get; private set; }
 
     /// <summary>The routes of the API. Empty before the start.</summary>
-    internal IReadOnlyList<Endpoint> Routes => api is null ? [] : [.. ((IEndpointRouteBuilder)api).DataSources.SelectMany(source => source.Endpoints)];
+    internal IReadOnlyList<Endpoint> Routes =>
+        api is null ? [] : [.. ((IEndpointRouteBuilder)api).DataSources.SelectMany(source => source.Endpoints)];
 
-    /// <exception cref="EndpointUnavailableException">A port is in use, an address is not local or is exposed without protection, or a certificate is
-    /// unusable.</exception>
+    /// <exception cref="EndpointUnavailableException">A port is in use, an address is not local or is exposed without protection, or a
+    /// certificate is unusable.</exception>
     public async Task StartAsync(CancellationToken cancellation)
     {
         var access = node.Options.Access;
@@ -86,7 +89,8 @@ internal sealed class NodeServer : IAsyncDisposable
         if (access.CheckHost(node.Options.Metrics.Host, access.IsMetricsOpen) is { } metricsProblem)
             throw new EndpointUnavailableException($"metrics.host: value \"{node.Options.Metrics.Host}\": {metricsProblem}");
         if (access.Tls is { } certificates) tls = new ServerTls(certificates);
-        peers = new NodePeers(node.Options.NodeId, access, () => node.Cluster?.Rows ?? [], logger, node.QueryTimeout(NodePeers.DefaultTimeout));
+        peers = new NodePeers(
+            node.Options.NodeId, access, () => node.Cluster?.Rows ?? [], logger, node.QueryTimeout(NodePeers.DefaultTimeout));
         authorizer = new Authorizer(access, logger, TimeProvider.System);
         api = Build(node.Options.Http, new AccessGate(access, authorizer, false));
         api.Use(new AuditLog(auditEvent => node.Cluster?.Report(auditEvent), node.Options.NodeId, logger).InvokeAsync);
@@ -99,7 +103,8 @@ internal sealed class NodeServer : IAsyncDisposable
         {
             host.ListeningAt = Address = await StartAsync(api, "http", node.Options.Http, cancellation).ConfigureAwait(false);
             MetricsAddress = await StartAsync(metrics, "metrics", node.Options.Metrics, cancellation).ConfigureAwait(false);
-            if (node.Options.Grpc.Endpoint is { } grpc && node.Options.Roles.Api) await StartEngineAsync(grpc, cancellation).ConfigureAwait(false);
+            if (node.Options.Grpc.Endpoint is { } grpc && node.Options.Roles.Api)
+                await StartEngineAsync(grpc, cancellation).ConfigureAwait(false);
         }
         catch
         {
@@ -107,7 +112,8 @@ internal sealed class NodeServer : IAsyncDisposable
             throw;
         }
 
-        logger.HttpStarted(Address.ToString(), $"{MetricsAddress}metrics", GrpcAddress is null ? "" : $", gRPC on {GrpcAddress.Authority}", Describe(access));
+        logger.HttpStarted(Address.ToString(), $"{MetricsAddress}metrics", GrpcAddress is null ? "" : $", gRPC on {GrpcAddress.Authority}",
+            Describe(access));
         if ((access.Tokens.Count > 0 || access.Jwt is not null) && tls is null && !AccessOptions.IsLoopback(node.Options.Http.Host))
             logger.TokensWithoutTls(Address);
     }
@@ -149,7 +155,8 @@ internal sealed class NodeServer : IAsyncDisposable
     private async Task StartEngineAsync(EndpointOptions endpoint, CancellationToken cancellation)
     {
         var access = node.Options.Access;
-        if (access.CheckHost(endpoint.Host, false) is { } problem) throw new EndpointUnavailableException($"grpc.host: value \"{endpoint.Host}\": {problem}");
+        if (access.CheckHost(endpoint.Host, false) is { } problem)
+            throw new EndpointUnavailableException($"grpc.host: value \"{endpoint.Host}\": {problem}");
         invoker = new ModuleInvoker(node, StationFinder.Of(node, peers!), node.Options.Grpc.CallsAtOnce);
         // With TLS, the protocol is negotiated.
         var shared = tls is null ? new SharedPort() : null;
@@ -178,10 +185,13 @@ internal sealed class NodeServer : IAsyncDisposable
             .. access.ClusterToken is null ? (string[])[] : ["cluster token (requests between nodes)"],
         ]);
 
-    private WebApplication Build(EndpointOptions endpoint, AccessGate gate, SharedPort? shared = null, Action<IServiceCollection>? add = null)
+    private WebApplication Build(
+        EndpointOptions endpoint, AccessGate gate, SharedPort? shared = null, Action<IServiceCollection>? add = null)
     {
-        // The empty builder ignores the files, environment variables and arguments of ASP.NET, unlike the slim builder. Only the node handles signals.
-        var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = typeof(NodeServer).Assembly.GetName().Name });
+        // The empty builder ignores the files, environment variables and arguments of ASP.NET, unlike the slim builder. Only the node
+        // handles signals.
+        var builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions { ApplicationName = typeof(NodeServer).Assembly.GetName().Name });
         builder.Services.AddSingleton(logging);
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = StopLimit);
@@ -199,7 +209,8 @@ internal sealed class NodeServer : IAsyncDisposable
             kestrel.Limits.MaxConcurrentConnections = 256;
             kestrel.Limits.MaxRequestBodySize = 4 * 1024 * 1024;
             kestrel.Limits.RequestHeadersTimeout = TimeSpan.FromSeconds(10);
-            // gRPC rejects an oversized message by its length prefix and reports an error. Kestrel's limit would truncate the message silently.
+            // gRPC rejects an oversized message by its length prefix and reports an error. Kestrel's limit would truncate the message
+            // silently.
             if (add is not null) kestrel.Limits.MaxRequestBodySize = null;
             Listen(kestrel, endpoint, shared);
         });
@@ -241,7 +252,8 @@ internal sealed class NodeServer : IAsyncDisposable
         }
     }
 
-    private static async Task<Uri> StartAsync(WebApplication application, string key, EndpointOptions endpoint, CancellationToken cancellation)
+    private static async Task<Uri> StartAsync(
+        WebApplication application, string key, EndpointOptions endpoint, CancellationToken cancellation)
     {
         try
         {
@@ -258,7 +270,8 @@ internal sealed class NodeServer : IAsyncDisposable
 
     private static string Explain(string key, EndpointOptions endpoint, Exception failure)
     {
-        var socket = failure as SocketException ?? failure.InnerException as SocketException ?? failure.InnerException?.InnerException as SocketException;
+        var socket = failure as SocketException ?? failure.InnerException as SocketException
+            ?? failure.InnerException?.InnerException as SocketException;
         var isTaken = failure.InnerException is Microsoft.AspNetCore.Connections.AddressInUseException
             || socket?.SocketErrorCode == SocketError.AddressAlreadyInUse;
         if (isTaken)

@@ -17,7 +17,8 @@ using OpenTelemetry.Trace;
 namespace Analytics.Actors.Node.Logging;
 
 /// <summary>
-/// Exports traces, metrics and logs to an OpenTelemetry collector. If the collector is unavailable, a warning is logged and the data is dropped.
+/// Exports traces, metrics and logs to an OpenTelemetry collector. If the collector is unavailable, a warning is logged and the data is
+/// dropped.
 /// </summary>
 internal sealed class TelemetryExport : IDisposable
 {
@@ -28,7 +29,8 @@ internal sealed class TelemetryExport : IDisposable
     private readonly OpenTelemetrySdk sdk;
     private readonly FailureListener failures;
 
-    private TelemetryExport(NodeOptions options, Dictionary<string, Uri> endpoints, Dictionary<string, string?> variables, ILoggerFactory logging)
+    private TelemetryExport(
+        NodeOptions options, Dictionary<string, Uri> endpoints, Dictionary<string, string?> variables, ILoggerFactory logging)
     {
         var endpoint = options.Telemetry.Endpoint ?? endpoints.Values.First();
         failures = new FailureListener(logging.CreateLogger("Analytics.Actors.Node"), endpoint);
@@ -40,9 +42,11 @@ internal sealed class TelemetryExport : IDisposable
             var version = ProductVersion.Text;
             // Resource attributes from the environment take precedence over these values.
             builder
-                .ConfigureResource(resource => resource.AddService("analytics", options.Group, version, false, options.NodeId).AddEnvironmentVariableDetector())
+                .ConfigureResource(resource =>
+                    resource.AddService("analytics", options.Group, version, false, options.NodeId).AddEnvironmentVariableDetector())
                 .WithLogging(null, lines => lines.IncludeFormattedMessage = true)
-                .UseOtlpExporter(ProtocolOf(endpoint, variables) == Grpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf, endpoint);
+                .UseOtlpExporter(
+                    ProtocolOf(endpoint, variables) == Grpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf, endpoint);
             // The exporter serves all three signals. A signal is switched off by giving it no source.
             if (endpoints.ContainsKey(TraceSignal)) builder.WithTracing(tracing => tracing.AddSource(Traces.Name));
             if (endpoints.ContainsKey(MetricSignal)) builder.WithMetrics(metrics => metrics.AddMeter(NodeMetrics.MeterName));
@@ -53,7 +57,8 @@ internal sealed class TelemetryExport : IDisposable
     /// <summary>Starts the export. Returns null if no signal has an endpoint.</summary>
     /// <param name="logging">The logger factory whose entries are exported.</param>
     /// <param name="environment">The OpenTelemetry variables, or null to use the process environment.</param>
-    public static TelemetryExport? Begin(NodeOptions options, ILoggerFactory logging, IReadOnlyDictionary<string, string>? environment = null)
+    public static TelemetryExport? Begin(
+        NodeOptions options, ILoggerFactory logging, IReadOnlyDictionary<string, string>? environment = null)
     {
         var variables = (environment ?? NodeConfiguration.ProcessEnvironment())
             .Where(variable => variable.Key.StartsWith("OTEL_", StringComparison.Ordinal) && variable.Value.Length > 0)
@@ -65,7 +70,8 @@ internal sealed class TelemetryExport : IDisposable
         foreach (var signal in (string[])[TraceSignal, MetricSignal, LogSignal])
         {
             if (string.Equals(variables.GetValueOrDefault($"OTEL_{signal}_EXPORTER"), "none", StringComparison.OrdinalIgnoreCase)) continue;
-            if ((OwnEndpoint(signal, options.Telemetry, variables) ?? options.Telemetry.Endpoint) is { } endpoint) endpoints[signal] = endpoint;
+            if ((OwnEndpoint(signal, options.Telemetry, variables) ?? options.Telemetry.Endpoint) is { } endpoint)
+                endpoints[signal] = endpoint;
         }
 
         return endpoints.Count == 0 ? null : new TelemetryExport(options, endpoints, variables, logging);
@@ -88,14 +94,16 @@ internal sealed class TelemetryExport : IDisposable
         if (variables.GetValueOrDefault(prefix + "ENDPOINT") is not { } text) return null;
         var isInsecure = bool.TryParse(variables.GetValueOrDefault(prefix + "INSECURE"), out var own) ? own : options.IsInsecure;
         var endpoint = TelemetryOptions.ParseEndpoint(text, isInsecure)
-            ?? throw new BadArgumentsException($"{prefix}ENDPOINT must be the URL of an OpenTelemetry collector, such as http://127.0.0.1:4317.");
+            ?? throw new BadArgumentsException(
+                $"{prefix}ENDPOINT must be the URL of an OpenTelemetry collector, such as http://127.0.0.1:4317.");
         variables[prefix + "ENDPOINT"] = endpoint.AbsoluteUri;
         variables.TryAdd(prefix + "PROTOCOL", ProtocolOf(endpoint, variables));
         return endpoint;
     }
 
     private static string ProtocolOf(Uri endpoint, Dictionary<string, string?> variables) =>
-        variables.GetValueOrDefault("OTEL_EXPORTER_OTLP_PROTOCOL") is (Grpc or Http) and var named ? named : endpoint.Port == GrpcPort ? Grpc : Http;
+        variables.GetValueOrDefault("OTEL_EXPORTER_OTLP_PROTOCOL") is (Grpc or Http) and var named ? named : endpoint.Port == GrpcPort
+            ? Grpc : Http;
 
     private sealed class Lines(ILoggerFactory exported) : ILoggerProvider
     {

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Node.Membership;
 
 /// <summary>
-/// Keeps this node in its cluster. It discovers the other nodes in the store and forms a new cluster if none exists. If the node is removed, it
-/// rejoins without restarting the process.
+/// Keeps this node in its cluster. It discovers the other nodes in the store and forms a new cluster if none exists. If the node is
+/// removed, it rejoins without restarting the process.
 /// </summary>
 internal sealed class ClusterMembership : IAsyncDisposable
 {
@@ -30,7 +30,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     // Retry starting an unallocated shard after this delay.
     private static readonly TimeSpan StartAgainAfter = TimeSpan.FromSeconds(1);
 
-    // The time allowed for shard allocation, in addition to the handoff timeout. Akka may lose the shard coordinator while every node looks healthy.
+    // The time allowed for shard allocation, in addition to the handoff timeout. Akka may lose the shard coordinator while every node looks
+    // healthy.
     private static readonly TimeSpan PlacedWithin = TimeSpan.FromSeconds(10);
 
     private static readonly IReadOnlySet<string> NoShards = new HashSet<string>();
@@ -41,8 +42,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     // A running node with a heartbeat this old has lost the store. It cannot make progress on its shards, but other nodes can.
     private static readonly TimeSpan StoreLostAfter = TimeSpan.FromSeconds(10);
 
-    // A node that reaches no broker gives up its shards only if other nodes have been connected for a while. So no node leaves during a total broker
-    // outage, or when some nodes reconnect earlier than others.
+    // A node that reaches no broker gives up its shards only if other nodes have been connected for a while. So no node leaves during a
+    // total broker outage, or when some nodes reconnect earlier than others.
     internal static readonly TimeSpan BrokersMissedAfter = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan BrokersLostAfter = TimeSpan.FromSeconds(10), PeersConnectedFor = TimeSpan.FromSeconds(5);
 
@@ -67,7 +68,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     /// <param name="seeds">Seed nodes to contact in addition to the nodes in the store.</param>
     /// <param name="withoutBrokers">Returns the time since a Kafka broker last responded, or null before the first request.</param>
     public ClusterMembership(
-        ClusterSystemSettings settings, ClusterRegistrar registrar, IReadOnlyList<DnsEndPoint> seeds, Func<TimeSpan?> withoutBrokers, ILogger logger)
+        ClusterSystemSettings settings, ClusterRegistrar registrar, IReadOnlyList<DnsEndPoint> seeds, Func<TimeSpan?> withoutBrokers,
+        ILogger logger)
     {
         this.settings = settings;
         this.registrar = registrar;
@@ -102,13 +104,15 @@ internal sealed class ClusterMembership : IAsyncDisposable
     public void Send(ShardMessage message) => current?.Send(message);
 
     /// <summary>
-    /// Returns whether all members are reachable and the cluster assigns the shard to this node. A fenced owner checks this before it reacquires the shard.
+    /// Returns whether all members are reachable and the cluster assigns the shard to this node. A fenced owner checks this before it
+    /// reacquires the shard.
     /// </summary>
     public async Task<bool> RunsAsync(ShardId shard)
     {
         try
         {
-            return current is { } system && system.Cluster.State.Unreachable.IsEmpty && await system.RunsAsync(shard, AskTimeout).ConfigureAwait(false);
+            return current is { } system && system.Cluster.State.Unreachable.IsEmpty
+                && await system.RunsAsync(shard, AskTimeout).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is AskTimeoutException or TaskCanceledException)
         {
@@ -117,8 +121,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     }
 
     /// <summary>
-    /// Removes a fenced node. A reachable node is asked to leave, which is fast because it has lost its shards. Downing it would make the other nodes wait
-    /// for failure detection.
+    /// Removes a fenced node. A reachable node is asked to leave, which is fast because it has lost its shards. Downing it would make the
+    /// other nodes wait for failure detection.
     /// </summary>
     public void Remove(string member)
     {
@@ -185,7 +189,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
             registrar.Member = MemberEntry.None;
             current = null;
             if (system is not null) await system.DisposeAsync().ConfigureAwait(false);
-            await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(200, 1_000)), time, stopping.Token)).ConfigureAwait(false);
+            await Task.WhenAny(Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(200, 1_000)), time, stopping.Token))
+                .ConfigureAwait(false);
         }
     }
 
@@ -201,7 +206,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
         {
             stopping.Token.ThrowIfCancellationRequested();
             strandedAt = IsStranded(system.Cluster) ? strandedAt ?? time.GetTimestamp() : null;
-            if (strandedAt is { } since && time.GetElapsedTime(since) >= StrandedAfter) return "the node that was handling the join request is gone";
+            if (strandedAt is { } since && time.GetElapsedTime(since) >= StrandedAfter)
+                return "the node that was handling the join request is gone";
             try
             {
                 // The other nodes admit a node only if its certificate fingerprint is in a heartbeat row.
@@ -225,9 +231,11 @@ internal sealed class ClusterMembership : IAsyncDisposable
                 }
                 else
                 {
-                    var members = registrar.Rows.Where(row => row.IsAlive && row.Entry.Member.Cluster == cluster && row.Entry.Session != registrar.Session)
+                    var members = registrar.Rows.Where(
+                        row => row.IsAlive && row.Entry.Member.Cluster == cluster && row.Entry.Session != registrar.Session)
                         .Select(row => row.Entry).ToList();
-                    if (!logged) logger.NodeJoining(members.Count == 0 ? "a node that is starting" : string.Join(", ", members.Select(member => member.Node)));
+                    if (!logged) logger.NodeJoining(
+                        members.Count == 0 ? "a node that is starting" : string.Join(", ", members.Select(member => member.Node)));
                     logged = true;
                     List<Address> addresses =
                     [
@@ -258,7 +266,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
         return null;
     }
 
-    // Only full members can down an unreachable node, and no node can join until then. Without a reachable full member, joining nodes would wait forever.
+    // Only full members can down an unreachable node, and no node can join until then. Without a reachable full member, joining nodes would
+    // wait forever.
     private static bool IsStranded(Cluster cluster)
     {
         var members = cluster.State.Members;
@@ -269,7 +278,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     // Finds a node with an incompatible protocol. Of two nodes that start at the same time, the one with the older protocol proceeds.
     private NodeEntry? FindIncompatible() =>
         registrar.Rows.Where(row => row.IsAlive && row.Entry.Session != registrar.Session).Select(row => row.Entry).FirstOrDefault(other =>
-        other.Member.Protocol < MemberEntry.CurrentProtocol || (other.Member.Protocol > MemberEntry.CurrentProtocol && other.Member.Cluster.Length > 0));
+        other.Member.Protocol < MemberEntry.CurrentProtocol
+            || (other.Member.Protocol > MemberEntry.CurrentProtocol && other.Member.Cluster.Length > 0));
 
     private async Task RunShardsAsync(ClusterSystem system)
     {
@@ -332,7 +342,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
             {
                 var gone = before.Except(members).ToList();
                 // A node that was removed sees all other members disappear, and must not record them as removed.
-                if (gone.Count > 0 && members.Contains(system.Address)) await registrar.Store.NoteRemovedAsync(gone, stopping.Token).ConfigureAwait(false);
+                if (gone.Count > 0 && members.Contains(system.Address))
+                    await registrar.Store.NoteRemovedAsync(gone, stopping.Token).ConfigureAwait(false);
                 if (rows.Any(row => row.IsAlive && row.Entry.Member.Cluster is { Length: > 0 } other && other != registrar.Member.Cluster)
                     && await registrar.Store.FoundAsync(registrar.Session, registrar.Member.Cluster, stopping.Token)
                     .ConfigureAwait(false) != registrar.Member.Cluster)
@@ -352,7 +363,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
             }
 
             DownNodesWithoutStore(system.Cluster, rows);
-            await Task.WhenAny(system.Terminated, Task.Delay(TimerAlignment.Until(PollInterval, time), time, stopping.Token)).ConfigureAwait(false);
+            await Task.WhenAny(system.Terminated, Task.Delay(TimerAlignment.Until(PollInterval, time), time, stopping.Token))
+                .ConfigureAwait(false);
         }
     }
 
@@ -407,7 +419,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
 
     private void DownNodesWithoutStore(Cluster cluster, IReadOnlyList<NodeRow> rows)
     {
-        // Only a node whose own heartbeats were punctual for the whole period may judge the others. The registrar can have a different clock.
+        // Only a node whose own heartbeats were punctual for the whole period may judge the others. The registrar can have a different
+        // clock.
         if (registrar.SteadyFor < StoreLostAfter || time.GetElapsedTime(createdAt) < StoreLostAfter) return;
         // Check membership against the cluster state, because a node may have lost the store before it recorded its cluster.
         foreach (var row in rows.Where(row => row.AgeMs > StoreLostAfter.TotalMilliseconds))

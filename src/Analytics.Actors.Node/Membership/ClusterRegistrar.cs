@@ -12,16 +12,16 @@ namespace Analytics.Actors.Node.Membership;
 internal readonly record struct NodeStats(int Shards, double RecordsApplied, int CallsRunning, long ConfigurationVersion);
 
 /// <summary>The fixed values of a node's heartbeat row, and callbacks for the values that change.</summary>
-/// <param name="Address">Returns the address of the node's API. It is called for every heartbeat, because the listener's port may be known only
-/// later.</param>
+/// <param name="Address">Returns the address of the node's API. It is called for every heartbeat, because the listener's port may be known
+/// only later.</param>
 /// <param name="Read">Returns the changing values within one second. If the loop is blocked, it returns the last known values.</param>
 internal sealed record NodeIdentity(
     string Node, string Version, IReadOnlyList<string> Roles, DateTimeOffset StartedAt, Func<string> Address, Func<Task<NodeStats>> Read);
 
 /// <summary>
-/// Writes this node's heartbeat row to the store every two seconds and caches the rows of all nodes. It also writes cluster events, and detects when
-/// another process has taken the node's id or an operator has declared the node down. It runs in the background. While the store is unavailable, the
-/// node keeps running and a bounded number of the newest events is buffered.
+/// Writes this node's heartbeat row to the store every two seconds and caches the rows of all nodes. It also writes cluster events, and
+/// detects when another process has taken the node's id or an operator has declared the node down. It runs in the background. While the
+/// store is unavailable, the node keeps running and a bounded number of the newest events is buffered.
 /// </summary>
 internal sealed class ClusterRegistrar : IAsyncDisposable
 {
@@ -82,7 +82,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     public MemberEntry Member { get; set; } = MemberEntry.None;
 
     /// <summary>The time for which all heartbeats have been punctual, including the heartbeat in progress.</summary>
-    public TimeSpan SteadyFor => steadySince is { } since && Age?.TotalMilliseconds <= NodeRow.VanishedAfterMs ? time.GetElapsedTime(since) : TimeSpan.Zero;
+    public TimeSpan SteadyFor =>
+        steadySince is { } since && Age?.TotalMilliseconds <= NodeRow.VanishedAfterMs ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
     /// <summary>The rows last read from the store, with their current ages. Empty before the first heartbeat completes.</summary>
     public IReadOnlyList<NodeRow> Rows
@@ -112,8 +113,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     public void Start() => running = Task.Run(RunAsync);
 
     /// <summary>
-    /// Returns whether the certificate with this fingerprint belongs to a node of the cluster. An unknown node may have just written its row, so the
-    /// rows are read again, once for all waiting callers.
+    /// Returns whether the certificate with this fingerprint belongs to a node of the cluster. An unknown node may have just written its
+    /// row, so the rows are read again, once for all waiting callers.
     /// </summary>
     public async Task<bool> IsTrustedAsync(string fingerprint, CancellationToken cancellation)
     {
@@ -149,8 +150,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     public void Wake() => Volatile.Read(ref wake).TrySetResult();
 
     /// <summary>
-    /// Declares a node down in the store, which then rejects its checkpoints. A node that froze during a commit keeps the locks on its shards' rows until
-    /// the database ends its transaction.
+    /// Declares a node down in the store, which then rejects its checkpoints. A node that froze during a commit keeps the locks on its
+    /// shards' rows until the database ends its transaction.
     /// </summary>
     /// <returns>The shards that were fenced.</returns>
     public async Task<IReadOnlyList<ShardId>> FenceAsync(string node, string by, CancellationToken cancellation)
@@ -175,10 +176,13 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     /// <exception cref="StoreUnavailableException">The store is unreachable.</exception>
     public async Task RefreshAsync(CancellationToken cancellation)
     {
-        if (!await HeartbeatAsync(cancellation).ConfigureAwait(false)) throw new StoreUnavailableException(storeFailure ?? "The store did not respond.");
+        if (!await HeartbeatAsync(cancellation).ConfigureAwait(false))
+            throw new StoreUnavailableException(storeFailure ?? "The store did not respond.");
     }
 
-    /// <summary>Sends a final heartbeat that reports that the node has left. Returns false if the store does not accept it within a few seconds.</summary>
+    /// <summary>
+    /// Sends a final heartbeat that reports that the node has left. Returns false if the store does not accept it within a few seconds.
+    /// </summary>
     public async Task<bool> LeaveAsync(string detail)
     {
         await StopAsync().ConfigureAwait(false);
@@ -205,7 +209,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
     }
 
     private bool IsKnown(string fingerprint) => Member.Certificate == fingerprint
-        || rows.Any(row => row.Entry.Member.Certificate == fingerprint && row.Entry.Member.Protocol == MemberEntry.CurrentProtocol && row.IsExpected
+        || rows.Any(row =>
+            row.Entry.Member.Certificate == fingerprint && row.Entry.Member.Protocol == MemberEntry.CurrentProtocol && row.IsExpected
             && row.AgeMs <= KnownForMs);
 
     private static TaskCompletionSource NewWake() => new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -227,7 +232,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
             {
                 await HeartbeatAsync(stopping.Token).ConfigureAwait(false);
                 // Linger briefly, so that simultaneous events are written together.
-                if (await Task.WhenAny(next.Task, Task.Delay(TimerAlignment.Until(Interval, time), time, stopping.Token)).ConfigureAwait(false) == next.Task)
+                if (await Task.WhenAny(next.Task, Task.Delay(TimerAlignment.Until(Interval, time), time, stopping.Token))
+                    .ConfigureAwait(false) == next.Task)
                     await Task.Delay(Linger, time, stopping.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException)
@@ -251,7 +257,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         {
             var reading = await identity.Read().ConfigureAwait(false);
             var entry = new NodeEntry(
-                identity.Node, session, identity.Address(), identity.Version, identity.Roles, state, identity.StartedAt.ToUnixTimeMilliseconds(),
+                identity.Node, session, identity.Address(), identity.Version, identity.Roles, state,
+                identity.StartedAt.ToUnixTimeMilliseconds(),
                 reading.Shards, meter.Read(reading), reading.ConfigurationVersion)
             {
                 Member = Member,
@@ -347,7 +354,8 @@ internal sealed class ClusterRegistrar : IAsyncDisposable
         dismissed.TrySetResult(reason);
     }
 
-    // Only one running node reports a vanished node, so that the event is written once. Its successor first checks whether the event exists.
+    // Only one running node reports a vanished node, so that the event is written once. Its successor first checks whether the event
+    // exists.
     private async Task ReportVanishedAsync(IReadOnlyList<NodeRow> fetched, CancellationToken cancellation)
     {
         foreach (var row in fetched.Where(row => !row.IsVanished)) loggedVanished.Remove(row.Entry.Session);

@@ -10,8 +10,8 @@ namespace Analytics.Actors.Node.Membership;
 /// An Akka scheduler that sleeps until the next task is due. Akka's default scheduler wakes up at every tick, which multiplies the CPU time
 /// of an idle cluster member.
 /// </summary>
-/// <remarks>Repeating tasks run at multiples of their interval, so that one wake-up serves as many tasks as possible. A sole member needs no gossip,
-/// failure detection or join handling, so its tasks repeat at most twice per second.</remarks>
+/// <remarks>Repeating tasks run at multiples of their interval, so that one wake-up serves as many tasks as possible. A sole member needs
+/// no gossip, failure detection or join handling, so its tasks repeat at most twice per second.</remarks>
 internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimeProvider, IDisposable
 {
     // While due tasks run, the timer is not rearmed. RunDue checks for the next task when it finishes.
@@ -52,7 +52,8 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
                 var waiting = entries.UnorderedItems.OrderBy(item => item.Priority).ToList();
                 var nowMs = Environment.TickCount64;
                 entries.Clear();
-                foreach (var (entry, due) in waiting) Add(entry, entry.IntervalMs > 0 ? Math.Min(due.DueMs, nowMs + entry.IntervalMs) : due.DueMs);
+                foreach (var (entry, due) in waiting)
+                    Add(entry, entry.IntervalMs > 0 ? Math.Min(due.DueMs, nowMs + entry.IntervalMs) : due.DueMs);
                 Sleep();
             }
         }
@@ -80,14 +81,16 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
         left.ForEach(Run);
     }
 
-    protected override void InternalScheduleTellOnce(TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
+    protected override void InternalScheduleTellOnce(
+        TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
         Add(delay, TimeSpan.Zero, () => receiver.Tell(message, sender), cancelable);
 
     protected override void InternalScheduleTellRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
         Add(initialDelay, interval, () => receiver.Tell(message, sender), cancelable);
 
-    protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) => Add(delay, TimeSpan.Zero, action, cancelable);
+    protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
+        Add(delay, TimeSpan.Zero, action, cancelable);
 
     protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) =>
         Add(delay, TimeSpan.Zero, action.Run, cancelable);
@@ -95,7 +98,8 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
     protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, Action action, ICancelable cancelable) =>
         Add(initialDelay, interval, action, cancelable);
 
-    protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
+    protected override void InternalScheduleRepeatedly(
+        TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         Add(initialDelay, interval, action.Run, cancelable);
 
     private void Add(TimeSpan delay, TimeSpan interval, Action action, ICancelable? cancelable)
@@ -142,7 +146,8 @@ internal sealed class ClusterScheduler : SchedulerBase, IDateTimeOffsetNowTimePr
                 entries.Dequeue();
                 if (entry.Cancelable?.IsCancellationRequested == true) continue;
                 due.Add(entry);
-                if (entry.IntervalMs > 0) Add(entry, NextMs(at.DueMs, isAlone ? Math.Max(entry.IntervalMs, AloneMs) : entry.IntervalMs, nowMs));
+                if (entry.IntervalMs > 0)
+                    Add(entry, NextMs(at.DueMs, isAlone ? Math.Max(entry.IntervalMs, AloneMs) : entry.IntervalMs, nowMs));
             }
         }
 

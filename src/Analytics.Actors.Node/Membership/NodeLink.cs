@@ -21,11 +21,13 @@ internal sealed class NodeLink : AssociationHandle
 
     private readonly Stream stream;
     private readonly int payloadMax;
-    private readonly Channel<ByteString> outgoing = Channel.CreateUnbounded<ByteString>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly Channel<ByteString> outgoing = Channel.CreateUnbounded<ByteString>(
+        new UnboundedChannelOptions { SingleReader = true });
     private readonly CancellationTokenSource closing;
     private long waiting;
 
-    public NodeLink(Stream stream, int payloadMax, Address local, Address remote, TimeProvider time, CancellationToken stopping) : base(local, remote)
+    public NodeLink(
+        Stream stream, int payloadMax, Address local, Address remote, TimeProvider time, CancellationToken stopping) : base(local, remote)
     {
         this.stream = stream;
         this.payloadMax = payloadMax;
@@ -94,7 +96,8 @@ internal sealed class NodeLink : AssociationHandle
         payload = ByteString.Empty;
         var reader = new SequenceReader<byte>(rest);
         if (!reader.TryReadBigEndian(out int length)) return false;
-        if (length < 0 || length > payloadMax) throw new InvalidDataException($"Received a message with an invalid length of {length} bytes.");
+        if (length < 0 || length > payloadMax)
+            throw new InvalidDataException($"Received a message with an invalid length of {length} bytes.");
         if (!reader.TryReadExact(length, out var bytes)) return false;
         payload = UnsafeByteOperations.UnsafeWrap(bytes.ToArray());
         rest = rest.Slice(reader.Position);

@@ -4,8 +4,8 @@ using Analytics.Actors.Core.Forecasts;
 namespace Analytics.Actors.Node.Metrics;
 
 /// <summary>
-/// The counters from which queries compute the errors of forecasts for any time range. The label <c>yesterday</c> separates the periods for which
-/// the baseline has a value, so that a query can compare a module with the baseline on the same periods.
+/// The counters from which queries compute the errors of forecasts for any time range. The label <c>yesterday</c> separates the periods for
+/// which the baseline has a value, so that a query can compare a module with the baseline on the same periods.
 /// </summary>
 internal sealed class ForecastMetrics(Meter meter)
 {
@@ -23,7 +23,8 @@ internal sealed class ForecastMetrics(Meter meter)
     private readonly Counter<double> error = meter.CreateCounter<double>("data_analysis_forecast_error_total", null,
         "Sum of the amounts by which forecast values were too high (direction over) or too low (direction under), by module.");
 
-    private readonly Counter<double> yesterdayError = meter.CreateCounter<double>("data_analysis_forecast_yesterday_absolute_error_total", null,
+    private readonly Counter<double> yesterdayError = meter.CreateCounter<double>(
+        "data_analysis_forecast_yesterday_absolute_error_total", null,
         "Sum of the absolute errors of the baseline \"same time yesterday\" in the scored periods for which it is known, by module.");
 
     public void Add(string module, in ForecastScores scores)
@@ -33,7 +34,8 @@ internal sealed class ForecastMetrics(Meter meter)
         var name = new KeyValuePair<string, object?>("module", module);
         Add(name, "known", compared.Count, compared.AbsoluteError, compared.AbsoluteActual);
         if (all.Count > compared.Count)
-            Add(name, "missing", all.Count - compared.Count, all.AbsoluteError - compared.AbsoluteError, all.AbsoluteActual - compared.AbsoluteActual);
+            Add(name, "missing", all.Count - compared.Count, all.AbsoluteError - compared.AbsoluteError,
+                all.AbsoluteActual - compared.AbsoluteActual);
         yesterdayError.Add(scores.Yesterday.AbsoluteError, name);
         error.Add(NotNegative((all.AbsoluteError + all.Error) / 2), name, new("direction", "over"));
         error.Add(NotNegative((all.AbsoluteError - all.Error) / 2), name, new("direction", "under"));

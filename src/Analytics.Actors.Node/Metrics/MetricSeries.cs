@@ -2,7 +2,9 @@ using System.Numerics;
 
 namespace Analytics.Actors.Node.Metrics;
 
-/// <summary>The measurements of one label set. Each processor adds to a cell of its own, so that the shard executors do not wait for each other.</summary>
+/// <summary>
+/// The measurements of one label set. Each processor adds to a cell of its own, so that the shard executors do not wait for each other.
+/// </summary>
 internal sealed class MetricSeries
 {
     private const int CellsMax = 16;

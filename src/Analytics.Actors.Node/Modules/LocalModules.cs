@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Node.Modules;
 
 /// <summary>
-/// Loads a pipeline's modules for a CLI command that runs them locally. It provides the built-in modules and finds other code as a node would. The
-/// user who runs the command could run that code anyway.
+/// Loads a pipeline's modules for a CLI command that runs them locally. It provides the built-in modules and finds other code as a node
+/// would. The user who runs the command could run that code anyway.
 /// </summary>
 internal sealed class LocalModules : IAsyncDisposable
 {
@@ -29,7 +29,8 @@ internal sealed class LocalModules : IAsyncDisposable
     /// <param name="limitsOf">Returns the worker limits of a pool. If null, each module gets one process.</param>
     /// <param name="warn">Receives the warnings instead of <paramref name="error"/>.</param>
     public static LocalModules Load(
-        PipelineConfiguration pipeline, CodeOptions code, TextWriter error, Func<string, WorkerLimits>? limitsOf = null, Action<string>? warn = null)
+        PipelineConfiguration pipeline, CodeOptions code, TextWriter error, Func<string, WorkerLimits>? limitsOf = null,
+        Action<string>? warn = null)
     {
         var logging = LoggerFactory.Create(builder => builder.AddProvider(new PlainLog(error)));
         var loader = new ModuleLoader(
@@ -40,18 +41,22 @@ internal sealed class LocalModules : IAsyncDisposable
         return new LocalModules(loader, logging, modules);
     }
 
-    /// <summary>Waits until a module's code has loaded, and returns null. Otherwise it returns the reason, which includes a load that takes too long.</summary>
+    /// <summary>
+    /// Waits until a module's code has loaded, and returns null. Otherwise it returns the reason, which includes a load that takes too
+    /// long.
+    /// </summary>
     public static Task<string?> LoadFailureAsync(IModule module, CancellationToken cancellation) => module switch
     {
         MissingModule missing => Task.FromResult<string?>(missing.Reason),
-        // The worker group ends a process that does not load in time, and retries only a few times after a crash, so this wait needs no timeout.
+        // The worker group ends a process that does not load in time, and retries only a few times after a crash, so this wait needs no
+        // timeout.
         PythonModule python => python.Workers.LoadAsync().WaitAsync(cancellation),
         _ => Task.FromResult<string?>(null),
     };
 
     /// <summary>
-    /// Waits until the Python modules have loaded, and returns those whose function has, or lacks, the parameter <c>state</c>. Other code is in neither
-    /// set, because any of its calls can return a state.
+    /// Waits until the Python modules have loaded, and returns those whose function has, or lacks, the parameter <c>state</c>. Other code
+    /// is in neither set, because any of its calls can return a state.
     /// </summary>
     public async Task<(HashSet<string> Stateful, HashSet<string> Stateless)> FindStateUseAsync(CancellationToken cancellation)
     {

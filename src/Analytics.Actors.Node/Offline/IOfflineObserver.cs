@@ -4,7 +4,9 @@ using Analytics.Actors.Core.Records;
 
 namespace Analytics.Actors.Node.Offline;
 
-/// <summary>Receives the module calls and the events of an <see cref="OfflineRunner"/>. Each offline command implements this interface.</summary>
+/// <summary>
+/// Receives the module calls and the events of an <see cref="OfflineRunner"/>. Each offline command implements this interface.
+/// </summary>
 internal interface IOfflineObserver
 {
     /// <summary>Handles one attempt at a module call, usually with <see cref="OfflineModules.Run"/>.</summary>

@@ -14,8 +14,8 @@ using Analytics.Actors.Kafka;
 namespace Analytics.Actors.Node.Offline;
 
 /// <summary>
-/// Runs records through the production reader and node core on virtual time, without a broker or a database. All offline commands and the test kits
-/// use this class, so they see the module inputs that a node builds. The same records always produce the same calls and events.
+/// Runs records through the production reader and node core on virtual time, without a broker or a database. All offline commands and the
+/// test kits use this class, so they see the module inputs that a node builds. The same records always produce the same calls and events.
 /// </summary>
 internal sealed class OfflineRunner
 {
@@ -42,16 +42,19 @@ internal sealed class OfflineRunner
     private readonly LogRecord[] oneRecord = new LogRecord[1];
 
     /// <param name="skipsIdleWork">
-    /// True for a long history. The runner then omits the checkpoints and sweeps that nothing waits for. Module inputs stay the same, but an event that
-    /// reports expired data may come later.
+    /// True for a long history. The runner then omits the checkpoints and sweeps that nothing waits for. Module inputs stay the same, but
+    /// an event that reports expired data may come later.
     /// </param>
-    /// <param name="divertsViewItems">True to pass the items of OCPP views to the observer as <see cref="ViewItemDiverted"/>. Windows stay empty.</param>
+    /// <param name="divertsViewItems">True to pass the items of OCPP views to the observer as <see cref="ViewItemDiverted"/>. Windows stay
+    /// empty.</param>
     public OfflineRunner(
-        PipelineConfiguration pipeline, IOfflineObserver observer, long startMs, int shards = 1, bool skipsIdleWork = false, bool divertsViewItems = false)
+        PipelineConfiguration pipeline, IOfflineObserver observer, long startMs, int shards = 1, bool skipsIdleWork = false,
+        bool divertsViewItems = false)
     {
         this.skipsIdleWork = skipsIdleWork;
         // A local result is already in its station's window. Reading it back would only take the offset of another producer's record.
-        loopedTopics = pipeline.SourceTopics.Where(topic => topic.OutputOf is null || !pipeline.IsLocalOutput(topic.Name)).Select(topic => topic.Name)
+        loopedTopics = pipeline.SourceTopics.Where(topic => topic.OutputOf is null || !pipeline.IsLocalOutput(topic.Name))
+            .Select(topic => topic.Name)
             .ToHashSet(StringComparer.Ordinal);
         this.pipeline = pipeline;
         this.observer = observer;
@@ -59,10 +62,12 @@ internal sealed class OfflineRunner
         Groups = new OfflineGroups(effects);
         settings = new ShardSettings
         {
-            Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true, DivertsViewItems = divertsViewItems,
+            Pipeline = pipeline, Group = "trace", ShardCount = shards, StoreId = StoreId, DetailedEvents = true,
+            DivertsViewItems = divertsViewItems,
         }.WithoutStore();
         // Outputs are committed at once, so that effects appear together with their cause.
-        core = new NodeCore(new NodeSettings { Shards = settings, CheckpointIntervalMs = skipsIdleWork ? Shard.SweepIntervalMs : 0, UrgentIntervalMs = 0 });
+        core = new NodeCore(
+            new NodeSettings { Shards = settings, CheckpointIntervalMs = skipsIdleWork ? Shard.SweepIntervalMs : 0, UrgentIntervalMs = 0 });
         reader = new RunBuilder(_ => settings);
         Handle(new ShardsAssigned(Enumerable.Range(0, shards).Select(shard => new ShardId(shard)).ToList()));
         Drain();
@@ -77,10 +82,12 @@ internal sealed class OfflineRunner
     /// <summary>Applies a record of a source topic at the current virtual time.</summary>
     /// <param name="value">Null for a tombstone.</param>
     public void Record(
-        TopicPartition partition, long offset, long timestampMs, ReadOnlyMemory<byte>? value, string? origin = null, ReadOnlyMemory<byte>? key = null,
+        TopicPartition partition, long offset, long timestampMs, ReadOnlyMemory<byte>? value, string? origin = null,
+        ReadOnlyMemory<byte>? key = null,
         IReadOnlyList<RecordHeader>? headers = null, EncodedValue? encoded = null)
     {
-        var record = RecordHeader.Mark(new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null), headers);
+        var record = RecordHeader.Mark(
+            new LogRecord(partition, offset, timestampMs, value ?? default, key, origin, HasValue: value is not null), headers);
         if (pipeline.Sources.GetValueOrDefault(partition.Topic) is { NeedsHeaders: true })
             record = record with { Headers = RecordHeader.AsText(headers ?? []) };
         if (encoded is not null) record = record with { Encoded = encoded };
@@ -89,7 +96,9 @@ internal sealed class OfflineRunner
         Drain();
     }
 
-    /// <summary>Supplies the outcome of a call for which the observer returned none. Do not call it from a method of the observer.</summary>
+    /// <summary>
+    /// Supplies the outcome of a call for which the observer returned none. Do not call it from a method of the observer.
+    /// </summary>
     public void Return(CallId call, CallOutcome outcome)
     {
         Handle(new CallReturned(call, outcome, true));
@@ -105,7 +114,9 @@ internal sealed class OfflineRunner
             ? window.FindMeasured(forecast.Of)
             : null;
 
-    /// <summary>Returns the station whose <see cref="Measured"/> series the event may have changed, or null if it changes no window.</summary>
+    /// <summary>
+    /// Returns the station whose <see cref="Measured"/> series the event may have changed, or null if it changes no window.
+    /// </summary>
     public static string? ChangedStation(ShardEvent happened) => happened switch
     {
         EventApplied applied => applied.Station,
@@ -129,7 +140,8 @@ internal sealed class OfflineRunner
         NowMs = Math.Max(NowMs, untilMs);
     }
 
-    // Of several consecutive sweeps, only the last two matter: one drops the expired entries, and the next one removes the stations that are empty.
+    // Of several consecutive sweeps, only the last two matter: one drops the expired entries, and the next one removes the stations that
+    // are empty.
     private long AfterIdleSweeps(long dueMs, long untilMs)
     {
         foreach (var shard in core.Running) untilMs = Math.Min(untilMs, shard.SweepDueMs == dueMs ? shard.TimerDueMs : dueMs);
@@ -166,7 +178,8 @@ internal sealed class OfflineRunner
         while (work.TryDequeue(out var next))
         {
             if (next.Output is not { } entry) Handle(next.Message!);
-            else Route(new LogRecord(entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: Header.OriginOf(entry)));
+            else Route(new LogRecord(
+                entry.Destination, nextOffsets.GetValueOrDefault(entry.Destination), NowMs, entry.Value, Origin: Header.OriginOf(entry)));
         }
     }
 

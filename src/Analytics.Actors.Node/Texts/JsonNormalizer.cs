@@ -4,19 +4,21 @@ using System.Text.RegularExpressions;
 namespace Analytics.Actors.Node.Texts;
 
 /// <summary>
-/// Normalizes hand-typed or pasted JSON. Outside strings, it converts Unicode whitespace, typographic quotes and full-width punctuation to their
-/// ASCII equivalents. Each character is replaced by exactly one character, so line and column numbers are preserved.
+/// Normalizes hand-typed or pasted JSON. Outside strings, it converts Unicode whitespace, typographic quotes and full-width punctuation to
+/// their ASCII equivalents. Each character is replaced by exactly one character, so line and column numbers are preserved.
 /// </summary>
 internal static partial class JsonNormalizer
 {
     private const string Curly = "“”„‟″＂";
 
-    /// <param name="isSequence">Whether the text is a sequence of values, as in a record file. If so, commas and comments between the values are
-    /// removed. So are trailing commas before a closing bracket, which would otherwise end up in a record.</param>
+    /// <param name="isSequence">Whether the text is a sequence of values, as in a record file. If so, commas and comments between the
+    /// values are removed. So are trailing commas before a closing bracket, which would otherwise end up in a record.</param>
     /// <exception cref="NotReadableException">The end of a string is ambiguous.</exception>
     public static string Normalize(string text, bool isSequence = false) => Normalize(text, isSequence, out _);
 
-    /// <summary>Normalizes a sequence of values that arrives in chunks of whole lines. Each returned chunk ends between two values.</summary>
+    /// <summary>
+    /// Normalizes a sequence of values that arrives in chunks of whole lines. Each returned chunk ends between two values.
+    /// </summary>
     /// <exception cref="NotReadableException">The end of a string is ambiguous, or a value exceeds the limit.</exception>
     public static IEnumerable<string> NormalizeSequence(IEnumerable<string> chunks, TextLimit limit)
     {
@@ -81,7 +83,8 @@ internal static partial class JsonNormalizer
                 end = end < 0 ? text.Length : end;
                 var last = Math.Min(isLine ? end - 1 : end + 1, text.Length - 1);
                 // The JSON reader rejects U+2028 and U+2029 in comments as line breaks, and it accepts no comments between records.
-                for (var at = index; at <= last; at++) if (text[at] is '\u2028' or '\u2029' || isSequence && text[at] != '\n') Changed()[at] = ' ';
+                for (var at = index; at <= last; at++) if (text[at] is '\u2028' or '\u2029' || isSequence && text[at] != '\n')
+                    Changed()[at] = ' ';
                 index = last;
                 continue;
             }
@@ -144,7 +147,9 @@ internal static partial class JsonNormalizer
             $"the string starts with the typographic quote {text[begin]}, and its end is ambiguous. Enclose the string in straight quotes (\")");
     }
 
-    /// <summary>Replaces the NaN and Infinity literals that Python and other producers write with null, as nodes do when they read a record.</summary>
+    /// <summary>
+    /// Replaces the NaN and Infinity literals that Python and other producers write with null, as nodes do when they read a record.
+    /// </summary>
     public static string ReplaceNonFinite(string text) =>
         !text.Contains("nan", StringComparison.OrdinalIgnoreCase) && !text.Contains("inf", StringComparison.OrdinalIgnoreCase) ? text
         : StringOrNonFinite().Replace(text, found => found.Value[0] == '"' ? found.Value : "null");

@@ -5,14 +5,15 @@ using System.Text.Unicode;
 namespace Analytics.Actors.Node.Texts;
 
 /// <summary>
-/// Detects the encoding of a user's file. All encoding detection happens here. A file is decoded if it has a byte-order mark, if only one encoding
-/// fits, or if the user names the encoding. Otherwise it is rejected and the likely encoding is suggested, because a wrong guess would produce
-/// plausible ids that match no station.
+/// Detects the encoding of a user's file. All encoding detection happens here. A file is decoded if it has a byte-order mark, if only one
+/// encoding fits, or if the user names the encoding. Otherwise it is rejected and the likely encoding is suggested, because a wrong guess
+/// would produce plausible ids that match no station.
 /// </summary>
 internal static class TextEncodings
 {
     /// <summary>The encoding names that the option accepts, for error messages.</summary>
-    public const string Known = "utf-8, utf-16, gbk, gb2312, gb18030, windows-1252, latin1, or another code page, such as big5 or windows-1251";
+    public const string Known =
+        "utf-8, utf-16, gbk, gb2312, gb18030, windows-1252, latin1, or another code page, such as big5 or windows-1251";
 
     private const string Gbk = "GBK";
     private const string Western = "WINDOWS-1252";
@@ -39,12 +40,16 @@ internal static class TextEncodings
         return Encoding.UTF8.GetString(bytes);
     }
 
-    /// <summary>Returns the byte order mark that selects the encoding of a file with this beginning, and the line ends in that encoding.</summary>
+    /// <summary>
+    /// Returns the byte order mark that selects the encoding of a file with this beginning, and the line ends in that encoding.
+    /// </summary>
     public static (byte[] Mark, byte[] LineFeed, byte[] CarriageReturn) Framing(ReadOnlySpan<byte> beginning, string? named)
     {
         var encoding = DetectBom(beginning)?.Encoding
-            ?? (named is not null && !IsUtf(named) ? null : Unmarked16(beginning) ?? (named is null ? null : Find(named) as UnicodeEncoding));
-        return encoding is null ? ([], [(byte)'\n'], [(byte)'\r']) : (encoding.GetBytes("\uFEFF"), encoding.GetBytes("\n"), encoding.GetBytes("\r"));
+            ?? (named is not null && !IsUtf(named)
+                ? null : Unmarked16(beginning) ?? (named is null ? null : Find(named) as UnicodeEncoding));
+        return encoding is null
+            ? ([], [(byte)'\n'], [(byte)'\r']) : (encoding.GetBytes("\uFEFF"), encoding.GetBytes("\n"), encoding.GetBytes("\r"));
     }
 
     private static (Encoding Encoding, int Length)? DetectBom(ReadOnlySpan<byte> bytes) =>
@@ -111,7 +116,8 @@ internal static class TextEncodings
             var end = bytes[at..].IndexOf((byte)'\n') is var length and >= 0 ? at + length : bytes.Length;
             var line = bytes[at..end];
             if (!Ascii.IsValid(line) && Utf8.IsValid(line)
-                && (encoding.IsSingleByte || line.ContainsAnyInRange((byte)0xE0, (byte)0xF4) && Encoding.UTF8.GetCharCount(line) < line.Length - 2))
+                && (encoding.IsSingleByte
+                    || line.ContainsAnyInRange((byte)0xE0, (byte)0xF4) && Encoding.UTF8.GetCharCount(line) < line.Length - 2))
                 throw At(bytes, at + line.IndexOfAnyInRange((byte)0x80, (byte)0xFF), $"the text is UTF-8, not {name}. Omit --encoding");
             at = end + 1;
         }
@@ -233,7 +239,8 @@ internal static class TextEncodings
         }
 
         if (plain.StartsWith("utf", StringComparison.Ordinal)) return null;
-        var number = plain.AsSpan(plain.StartsWith("cp", StringComparison.Ordinal) ? 2 : plain.StartsWith("windows", StringComparison.Ordinal) ? 7 : 0);
+        var number = plain.AsSpan(
+            plain.StartsWith("cp", StringComparison.Ordinal) ? 2 : plain.StartsWith("windows", StringComparison.Ordinal) ? 7 : 0);
         if (int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var page)) return CodePage(page);
         try
         {

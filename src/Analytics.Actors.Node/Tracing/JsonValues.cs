@@ -10,8 +10,8 @@ namespace Analytics.Actors.Node.Tracing;
 internal readonly record struct FileValue(byte[] Bytes, long Line);
 
 /// <summary>
-/// Splits a stream into values without changing their bytes. It reads either JSON values, which may span several lines, or arbitrary lines. It reads
-/// incrementally, so values from a pipe are available immediately.
+/// Splits a stream into values without changing their bytes. It reads either JSON values, which may span several lines, or arbitrary lines.
+/// It reads incrementally, so values from a pipe are available immediately.
 /// </summary>
 /// <param name="name">The file name for error messages.</param>
 /// <param name="advice">The description of the expected format for error messages.</param>
@@ -46,7 +46,8 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
     }
 
     /// <summary>Returns each non-blank line without its line ending.</summary>
-    /// <param name="isText">True if a carriage return without a line feed also ends a line. Otherwise it is part of the line's bytes.</param>
+    /// <param name="isText">True if a carriage return without a line feed also ends a line. Otherwise it is part of the line's
+    /// bytes.</param>
     public IEnumerable<FileValue> Lines(bool isText = false)
     {
         var otherEnd = (byte)(isText ? '\r' : '\n');
@@ -83,7 +84,8 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
         if (!Utf8.IsValid(value.Bytes))
             throw new TraceInputException(
                 $"{name}:{line}: the text is not UTF-8. Pass its --encoding, such as gbk, or pass --as lines to send the bytes of each line unchanged");
-        column = Encoding.UTF8.GetCharCount(value.Bytes.AsSpan(value.Bytes.AsSpan().LastIndexOf((byte)'\n') + 1)) + (lines == 0 ? column : 0);
+        column = Encoding.UTF8.GetCharCount(value.Bytes.AsSpan(value.Bytes.AsSpan().LastIndexOf((byte)'\n') + 1))
+            + (lines == 0 ? column : 0);
         begin += length;
         line += lines;
         return value;
@@ -132,7 +134,8 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
             var text = Encoding.UTF8.GetString(buffer.AsSpan(begin, end - begin));
             var (at, character) = ConfigurationText.Place(wrong, text);
             var place = at == 1 ? $"column {column + character}" : $"line {line + at - 1}, column {character}";
-            throw new TraceInputException($"{name}:{line}: invalid JSON ({place}: {ConfigurationText.Reason(wrong, text).ReplaceLineEndings(" ")}). {advice}");
+            throw new TraceInputException(
+                $"{name}:{line}: invalid JSON ({place}: {ConfigurationText.Reason(wrong, text).ReplaceLineEndings(" ")}). {advice}");
         }
 
         return (scanned, buffer.AsSpan(begin, scanned).Count((byte)'\n'));
@@ -142,13 +145,15 @@ internal sealed class JsonValues(Stream input, string name, string advice, TextL
     {
         var reader = new Utf8JsonReader(buffer.AsSpan(begin + scanned, end - begin - scanned), isEnded, state);
         var isWhole = false;
-        while (!isWhole && reader.Read()) isWhole = reader.CurrentDepth == 0 && reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray);
+        while (!isWhole && reader.Read())
+            isWhole = reader.CurrentDepth == 0 && reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray);
         scanned += (int)reader.BytesConsumed;
         state = reader.CurrentState;
         return isWhole;
     }
 
-    // The JSON reader scans an unfinished token again from its start. Waiting until a long token has doubled or its line has ended keeps the work linear.
+    // The JSON reader scans an unfinished token again from its start. Waiting until a long token has doubled or its line has ended keeps
+    // the work linear.
     private void FillToken(int scanned)
     {
         var wanted = end - begin - scanned < ChunkBytes ? 0 : Math.Min(2 * (end - begin) - scanned, limit.BytesMax);

@@ -10,9 +10,9 @@ using Analytics.Actors.Core.Records.Timestamps;
 namespace Analytics.Actors.Node.Tracing;
 
 /// <summary>
-/// Fills in the metadata that recorded lines omit and that Kafka would supply: topic, partition, offset and timestamp. The topic is inferred if
-/// exactly one topic of the pipeline fits. The timestamp is the record's event time if its topic declares one, so the same input always has the same
-/// meaning.
+/// Fills in the metadata that recorded lines omit and that Kafka would supply: topic, partition, offset and timestamp. The topic is
+/// inferred if exactly one topic of the pipeline fits. The timestamp is the record's event time if its topic declares one, so the same
+/// input always has the same meaning.
 /// </summary>
 internal static partial class RecordDefaults
 {
@@ -49,7 +49,8 @@ internal static partial class RecordDefaults
             if (timeMs != RecordTimestamp.None) lastMs = timeMs;
             yield return line with
             {
-                Topic = place.Topic, Partition = place.Partition, Offset = offset, TimestampMs = line.TimestampMs ?? timeMs - (line.AgoMs ?? 0),
+                Topic = place.Topic, Partition = place.Partition, Offset = offset,
+                TimestampMs = line.TimestampMs ?? timeMs - (line.AgoMs ?? 0),
             };
         }
 
@@ -63,19 +64,21 @@ internal static partial class RecordDefaults
             return pipeline.Topics.GetValueOrDefault(name)?.SourceName ?? name;
         }
 
-        long? TimeOf(RecordedLine line) => line.IsRecord ? line.TimestampMs ?? OwnTime(pipeline, KafkaTopicOf(line), line, split, derived) : null;
+        long? TimeOf(RecordedLine line) =>
+            line.IsRecord ? line.TimestampMs ?? OwnTime(pipeline, KafkaTopicOf(line), line, split, derived) : null;
 
         long DefaultTime(RecordedLine line, string name)
         {
             if (!pipeline.Sources.ContainsKey(name) && pipeline.FindKafkaTopic(name) is not { Grid.IsSampled: true })
                 return TimeOf(line) ?? lastMs ?? LeadingTime();
-            // Raw telemetry arrives late and out of order, which must not set the clock back. Leading lines without a time, such as lookup entries,
-            // get the first time of the input.
+            // Raw telemetry arrives late and out of order, which must not set the clock back. Leading lines without a time, such as lookup
+            // entries, get the first time of the input.
             var ownMs = TimeOf(line) is >= PlausibleFromMs and var plausible ? plausible : (long?)null;
             return lastMs is { } last ? Math.Max(last, ownMs ?? last) : ownMs ?? FirstTime() ?? StartMs;
         }
 
-        // Input that was written for the default start keeps it. In any other history, that start would put the line months away from its neighbors.
+        // Input that was written for the default start keeps it. In any other history, that start would put the line months away from its
+        // neighbors.
         long LeadingTime() => FirstTime() is { } firstMs && Math.Abs(firstMs - StartMs) > TimeSpan.MillisecondsPerDay ? firstMs : StartMs;
 
         long? FirstTime() => lines.Select(TimeOf).FirstOrDefault(ms => ms >= PlausibleFromMs);
@@ -85,12 +88,16 @@ internal static partial class RecordDefaults
     public static long? OwnTime(PipelineConfiguration pipeline, string name, RecordedLine line, SplitRecord split, SourceItems derived) =>
         ItemTimes(pipeline, name, line, split, derived).Max();
 
-    /// <summary>Returns the event time of each item in a record. The result is valid until the next use of <paramref name="split"/>.</summary>
-    public static IEnumerable<long?> ItemTimes(PipelineConfiguration pipeline, string name, RecordedLine line, SplitRecord split, SourceItems derived)
+    /// <summary>
+    /// Returns the event time of each item in a record. The result is valid until the next use of <paramref name="split"/>.
+    /// </summary>
+    public static IEnumerable<long?> ItemTimes(
+        PipelineConfiguration pipeline, string name, RecordedLine line, SplitRecord split, SourceItems derived)
     {
         if (line.Value is null) return [];
         if (pipeline.Sources.ContainsKey(name))
-            return derived.Of(name, line).Select(item => item.Reader.Views.Count > 0 ? FrameTime(item.Json) : ItemTime(pipeline, item.Reader, item.Json));
+            return derived.Of(name, line)
+                .Select(item => item.Reader.Views.Count > 0 ? FrameTime(item.Json) : ItemTime(pipeline, item.Reader, item.Json));
         if (pipeline.FindKafkaTopic(name) is not { TimeField: not null } topic) return [];
         RecordSplitter.Split(topic, line.Value, split);
         return split.Items.Select(item => ItemTime(pipeline, topic, item));
@@ -99,7 +106,8 @@ internal static partial class RecordDefaults
     // An amount for a time span is known only at the end of the span.
     private static long? ItemTime(PipelineConfiguration pipeline, TopicConfiguration topic, ReadOnlyMemory<byte> item)
     {
-        var ends = topic.Grid is { IsSampled: true } grid ? grid.KeyedSeries.Concat(grid.RowSeries).Select(series => series.Sampling?.Until) : [];
+        var ends = topic.Grid is { IsSampled: true } grid
+            ? grid.KeyedSeries.Concat(grid.RowSeries).Select(series => series.Sampling?.Until) : [];
         return item.IsEmpty ? null : ends.Append(topic.TimeField).OfType<string>().Max(path =>
             new FieldLocator([path]).First(item.Span) is { IsPresent: true } found
             && EventTime.TryRead(found.Of(item.Span), topic.TimeZone ?? pipeline.TimeZone, out var timeMs) ? timeMs : (long?)null);
@@ -115,8 +123,8 @@ internal static partial class RecordDefaults
     }
 
     /// <summary>
-    /// Infers the topic of the values, or returns null if it is ambiguous. The result is the pipeline's only topic, or the topic whose matching
-    /// fields are a strict superset of those of every other topic.
+    /// Infers the topic of the values, or returns null if it is ambiguous. The result is the pipeline's only topic, or the topic whose
+    /// matching fields are a strict superset of those of every other topic.
     /// </summary>
     public static string? InferTopic(PipelineConfiguration pipeline, IEnumerable<RecordedLine> lines)
     {
@@ -124,9 +132,11 @@ internal static partial class RecordDefaults
         if (topics.Count == 1) return topics[0].Name;
         HashSet<string> fields = new(StringComparer.Ordinal);
         foreach (var line in lines) Collect(line.Value, fields);
-        var fitting = topics.Select(topic => (topic.Name, Own: Declared(pipeline, topic).Where(fields.Contains).ToHashSet(StringComparer.Ordinal)))
+        var fitting = topics.Select(
+            topic => (topic.Name, Own: Declared(pipeline, topic).Where(fields.Contains).ToHashSet(StringComparer.Ordinal)))
             .OrderByDescending(topic => topic.Own.Count).ToList();
-        return fitting is [{ Own.Count: > 0 } first, ..] && fitting.Skip(1).All(other => other.Own.IsProperSubsetOf(first.Own)) ? first.Name : null;
+        return fitting is [{ Own.Count: > 0 } first, ..] && fitting.Skip(1).All(other => other.Own.IsProperSubsetOf(first.Own))
+            ? first.Name : null;
     }
 
     /// <summary>Returns the field names that the pipeline reads from the records of a Kafka topic.</summary>
@@ -155,11 +165,13 @@ internal static partial class RecordDefaults
 
     private static IEnumerable<string> Declared(TopicConfiguration topic)
     {
-        var paths = topic.Fields.Select(field => field.IndexOf ?? field.Source).Append(topic.TimeField).Append(topic.DeviceField).Append(topic.ColumnsField)
+        var paths = topic.Fields.Select(field => field.IndexOf ?? field.Source).Append(topic.TimeField).Append(topic.DeviceField)
+            .Append(topic.ColumnsField)
             .Concat(topic.Grid is { } grid ? [grid.Keys, .. grid.KeyedSeries.Concat(grid.RowSeries).Select(series => series.Source)] : [])
             .Concat(topic.Aligned is { } aligned ? [aligned.Keys, .. aligned.Series.Select(series => series.Source)] : [])
             .Append(topic.Tariff is { Count: > 0 } tariff ? $"{tariff.Prefix}1" : null);
-        return paths.OfType<string>().SelectMany(path => path.Split('.')).Concat(topic.Envelope.Select(form => form.Member).OfType<string>())
+        return paths.OfType<string>().SelectMany(path => path.Split('.'))
+            .Concat(topic.Envelope.Select(form => form.Member).OfType<string>())
             .Except(topic.StationPaths);
     }
 

@@ -40,17 +40,20 @@ internal sealed class TraceObserver(
         return true;
     }
 
-    void IOfflineObserver.OnRecord(in LogRecord record) => currentItems = derived.Of(record).ToLookup(item => item.Id, StringComparer.Ordinal);
+    void IOfflineObserver.OnRecord(in LogRecord record) =>
+        currentItems = derived.Of(record).ToLookup(item => item.Id, StringComparer.Ordinal);
 
     CallOutcome? IOfflineObserver.OnCall(OfflineRunner runner, ModuleCall call)
     {
         if (call.Module.HandlerOf is { } module)
         {
-            Print("handler", [("module", module), ("batch", call.Input.Station), .. HandlerFields.Select(name => (name, (object)call.Input.GetJson(name)))]);
+            Print("handler",
+                [("module", module), ("batch", call.Input.Station), .. HandlerFields.Select(name => (name, (object)call.Input.GetJson(name)))]);
         }
         else
         {
-            (string, object)[] arrays = call.Module.Arrays is { } rules ? [("arrays", (ReadOnlyMemory<byte>)ArrayInput.Describe(call.Input, rules))] : [];
+            (string, object)[] arrays = call.Module.Arrays is { } rules
+                ? [("arrays", (ReadOnlyMemory<byte>)ArrayInput.Describe(call.Input, rules))] : [];
             Print("call", [("module", call.Module.Name), ("station", call.Input.Station), ("batch", runner.BatchOf(call.Id) ?? ""),
                 ("input", (ReadOnlyMemory<byte>)call.Input.ToJson()), .. arrays]);
         }
@@ -78,7 +81,8 @@ internal sealed class TraceObserver(
         switch (shardEvent)
         {
             case EventApplied applied:
-                foreach (var (topic, isRemoval) in TargetsOf(applied)) Print(isRemoval ? "removed" : "applied", ("station", applied.Station), ("topic", topic));
+                foreach (var (topic, isRemoval) in TargetsOf(applied))
+                    Print(isRemoval ? "removed" : "applied", ("station", applied.Station), ("topic", topic));
                 break;
             case OutputStored stored:
                 Print("applied", ("station", stored.Station), ("topic", stored.Topic));
@@ -97,21 +101,24 @@ internal sealed class TraceObserver(
                 break;
             case DeadLettered { DeadLetter: var deadLetter }:
                 Print(
-                    "dead-letter", ("topic", deadLetter.Source.Topic), ("partition", deadLetter.Source.Partition), ("offset", deadLetter.Offset),
+                    "dead-letter", ("topic", deadLetter.Source.Topic), ("partition", deadLetter.Source.Partition),
+                    ("offset", deadLetter.Offset),
                     ("reason", deadLetter.Reason.Code), ("index", deadLetter.Index), ("detail", deadLetter.Reason.Detail));
                 break;
             case WarningsRaised raised:
                 foreach (var (kind, what, count) in raised.Warnings.Describe(raised.Station))
                 {
                     (string, object)[] station = raised.Station.Length > 0 ? [("station", raised.Station)] : [];
-                    Print("notice", [.. station, ("topic", raised.Topic), ("reason", kind), ("count", count), ("detail", WindowWarnings.Format(count, what))]);
+                    Print("notice",
+                        [.. station, ("topic", raised.Topic), ("reason", kind), ("count", count), ("detail", WindowWarnings.Format(count, what))]);
                 }
 
                 break;
             case ChargerWarned { Warning: var warning } warned:
                 (string, object)[] gun = warning.Gun.Length > 0 ? [("gun", warning.Gun)] : [];
                 (string, object)[] energy = double.IsNaN(warning.Kwh) ? [] : [("kwh", Math.Round(warning.Kwh, 3))];
-                Print("notice", [("station", warned.Charger), ("topic", warned.Topic), ("reason", warning.Name), ("count", 1), .. gun, .. energy,
+                Print("notice",
+                    [("station", warned.Charger), ("topic", warned.Topic), ("reason", warning.Name), ("count", 1), .. gun, .. energy,
                     ("detail", warning.Describe(warned.Charger))]);
                 break;
             case SourceSilent silent:
@@ -132,7 +139,8 @@ internal sealed class TraceObserver(
 
     private void NoteHandled(ModuleCall call, CallOutcome outcome)
     {
-        if (outcome.Kind == CallOutcomeKind.Result && call.Module.HandlerOf is { } module) handled.Add((call.Module.OutputTopic, call.Input.Station, module));
+        if (outcome.Kind == CallOutcomeKind.Result && call.Module.HandlerOf is { } module)
+            handled.Add((call.Module.OutputTopic, call.Input.Station, module));
     }
 
     private string? TakeHandled(Uploaded uploaded)
@@ -144,7 +152,8 @@ internal sealed class TraceObserver(
         return module;
     }
 
-    // The event names only the Kafka topic. That name remains for lookup entries and OCPP frames, which go to a device and not to one declaration.
+    // The event names only the Kafka topic. That name remains for lookup entries and OCPP frames, which go to a device and not to one
+    // declaration.
     private IEnumerable<(string Topic, bool IsRemoval)> TargetsOf(EventApplied applied) =>
         (pipeline.Sources.ContainsKey(applied.Source.Topic) ? currentItems?[applied.Station] ?? [] : [])
         .Select(item => (item.Reader.IsDeviceWindow ? applied.Source.Topic : item.Reader.Name, item.Json.IsEmpty)).Distinct()

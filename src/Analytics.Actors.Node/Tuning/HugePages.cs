@@ -5,11 +5,11 @@ using System.Runtime.InteropServices;
 namespace Analytics.Actors.Node.Tuning;
 
 /// <summary>
-/// Collapses the managed heap into 2 MB pages on Linux, where transparent huge pages in <c>madvise</c> mode leave this to the process. With a 1 GB
-/// heap, each record causes several TLB misses. With a million stations, huge pages reduce the cost per record by a sixth.
+/// Collapses the managed heap into 2 MB pages on Linux, where transparent huge pages in <c>madvise</c> mode leave this to the process. With
+/// a 1 GB heap, each record causes several TLB misses. With a million stations, huge pages reduce the cost per record by a sixth.
 /// </summary>
-/// <remarks>The garbage collector commits memory in small steps, so requesting huge pages in advance has no effect. The collapsed memory is already
-/// committed, but its untouched pages become resident. If any step is unsupported, nothing happens.</remarks>
+/// <remarks>The garbage collector commits memory in small steps, so requesting huge pages in advance has no effect. The collapsed memory is
+/// already committed, but its untouched pages become resident. If any step is unsupported, nothing happens.</remarks>
 internal sealed partial class HugePages
 {
     /// <summary>The committed heap size below which collapsing is not worthwhile. A lightly loaded node stays below it.</summary>
@@ -19,7 +19,8 @@ internal sealed partial class HugePages
     private const int Collapse = 25;
     private const ulong PageBytes = 2UL * 1024 * 1024;
 
-    // Garbage collector regions have this size and alignment. Stacks do not have both, and a C library arena has both only after it has grown large.
+    // Garbage collector regions have this size and alignment. Stacks do not have both, and a C library arena has both only after it has
+    // grown large.
     private const ulong RegionBytes = 4UL * 1024 * 1024;
 
     // The bytes collapsed per system call. A thread that needs a new page at that moment waits for at most one such call.
@@ -48,7 +49,8 @@ internal sealed partial class HugePages
     }
 
     /// <summary>
-    /// Returns true if the heap is large and no complete <see cref="CollapseHeap(TimeSpan, long)"/> pass has followed the last full collection.
+    /// Returns true if the heap is large and no complete <see cref="CollapseHeap(TimeSpan, long)"/> pass has followed the last full
+    /// collection.
     /// </summary>
     /// <param name="heapBytes">The committed size of the heap.</param>
     /// <param name="fullCollections">The number of full collections so far.</param>
@@ -85,7 +87,8 @@ internal sealed partial class HugePages
                 }
             }
         }
-        catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException or EntryPointNotFoundException or DllNotFoundException)
+        catch (Exception unknown)
+            when (unknown is IOException or UnauthorizedAccessException or EntryPointNotFoundException or DllNotFoundException)
         {
             // The system has no /proc or has a different C library.
         }

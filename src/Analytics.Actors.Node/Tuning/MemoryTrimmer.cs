@@ -8,14 +8,15 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Node.Tuning;
 
 /// <summary>
-/// Returns unused memory to the operating system after a load spike. The garbage collector and the C library keep freed memory for minutes or
-/// indefinitely, but operators size small machines by a node's memory usage and need to see it drop. Create one instance per process.
+/// Returns unused memory to the operating system after a load spike. The garbage collector and the C library keep freed memory for minutes
+/// or indefinitely, but operators size small machines by a node's memory usage and need to see it drop. Create one instance per process.
 /// </summary>
 internal sealed class MemoryTrimmer : IDisposable
 {
     private const long Megabyte = 1024 * 1024;
 
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(5), SpikeEvery = TimeSpan.FromSeconds(30), IdleEvery = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromSeconds(5), SpikeEvery = TimeSpan.FromSeconds(
+        30), IdleEvery = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan MaxDelay = TimeSpan.FromHours(1), CollapseLimit = TimeSpan.FromMilliseconds(100);
 
     private readonly ILogger logger;
@@ -47,7 +48,8 @@ internal sealed class MemoryTrimmer : IDisposable
         var isOver = IsSpikeOver(reading);
         var isIdle = IsIdle(reading);
         // A busy heap may commit twice its live size. Memory far beyond that is left over from a load spike.
-        var isBloated = reading.Committed - reading.Live > Math.Max(64 * Megabyte, reading.Live) && reading.SinceCollection >= reading.Patience;
+        var isBloated = reading.Committed - reading.Live > Math.Max(64 * Megabyte, reading.Live)
+            && reading.SinceCollection >= reading.Patience;
         if (!isOver && !isIdle && !isBloated) return MemoryStep.None;
         // Compaction stops all threads for about one millisecond per live megabyte.
         if (reading.Live <= 128 * Megabyte) return MemoryStep.Compact;
@@ -56,8 +58,8 @@ internal sealed class MemoryTrimmer : IDisposable
     }
 
     /// <summary>Returns how long an oversized heap is left alone after a collection.</summary>
-    /// <remarks>A heap that regrows under load needs that size. A pause of 100 ms or more every 30 seconds is not worth the memory. The delay resets
-    /// after a load spike.</remarks>
+    /// <remarks>A heap that regrows under load needs that size. A pause of 100 ms or more every 30 seconds is not worth the memory. The
+    /// delay resets after a load spike.</remarks>
     public static TimeSpan NextDelay(in MemoryReading reading)
     {
         if (IsSpikeOver(reading) || IsIdle(reading)) return MinDelay;
@@ -65,8 +67,8 @@ internal sealed class MemoryTrimmer : IDisposable
         return twice < MaxDelay ? twice : MaxDelay;
     }
 
-    // A load spike has ended and left garbage that nothing prompts the collector to find. In a bursty workload every burst looks like a spike, and
-    // not every burst justifies a pause.
+    // A load spike has ended and left garbage that nothing prompts the collector to find. In a bursty workload every burst looks like a
+    // spike, and not every burst justifies a pause.
     private static bool IsSpikeOver(in MemoryReading reading) =>
         reading.PeakAllocated >= 32 * Megabyte && reading.Allocated <= reading.PeakAllocated / 4 && reading.SinceCollection >= SpikeEvery;
 
@@ -135,7 +137,8 @@ internal sealed class MemoryTrimmer : IDisposable
 /// <param name="Committed">The committed size after the last collection of any kind.</param>
 /// <param name="Live">The size of the objects that survived that collection or that it did not examine.</param>
 /// <param name="Patience">How long an oversized heap is left alone after a collection.</param>
-internal readonly record struct MemoryReading(long Allocated, long PeakAllocated, TimeSpan SinceCollection, long Committed, long Live, TimeSpan Patience);
+internal readonly record struct MemoryReading(
+    long Allocated, long PeakAllocated, TimeSpan SinceCollection, long Committed, long Live, TimeSpan Patience);
 
 /// <summary>The kind of garbage collection to force on the managed heap.</summary>
 internal enum MemoryStep

@@ -10,13 +10,13 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Upgrade;
 
 /// <summary>
-/// Migrates the state of an earlier release to the current format before any shard starts. The upgrade is idempotent. If several nodes run it
-/// concurrently, one of them completes it.
+/// Migrates the state of an earlier release to the current format before any shard starts. The upgrade is idempotent. If several nodes run
+/// it concurrently, one of them completes it.
 /// </summary>
-/// <remarks>The earlier release sent two kinds of data through Kafka. Nodes exchanged station events, manifests and outcomes through two internal
-/// topics, and modules read each other's results back from the output topics. The upgrade sends the pending results to those output topics and
-/// converts unread records of both kinds to shard messages. A new configuration version applies to everything that the shards read
-/// afterwards.</remarks>
+/// <remarks>The earlier release sent two kinds of data through Kafka. Nodes exchanged station events, manifests and outcomes through two
+/// internal topics, and modules read each other's results back from the output topics. The upgrade sends the pending results to those
+/// output topics and converts unread records of both kinds to shard messages. A new configuration version applies to everything that the
+/// shards read afterwards.</remarks>
 /// <param name="settings">The settings of the earlier release's last configuration.</param>
 /// <param name="warn">Receives warnings for operators.</param>
 internal sealed class StoreUpgrade(
@@ -30,10 +30,12 @@ internal sealed class StoreUpgrade(
 
     private readonly string reader = ShardSettings.PositionsGroupOf(settings.Group);
 
-    /// <returns>The configuration version that applies after the upgrade, or null if another node is upgrading concurrently and got ahead.</returns>
+    /// <returns>The configuration version that applies after the upgrade, or null if another node is upgrading concurrently and got
+    /// ahead.</returns>
     public async Task<long?> RunAsync(string node, DateTimeOffset now, CancellationToken cancellation)
     {
-        if ((await store.ListConfigurationsAsync(cancellation).ConfigureAwait(false)).MaxBy(version => version.Number) is { HasExecutionPlans: true } ended)
+        if ((await store.ListConfigurationsAsync(cancellation).ConfigureAwait(false)).MaxBy(
+            version => version.Number) is { HasExecutionPlans: true } ended)
             return ended.Number;
         var counts = await lookup.PartitionCountsAsync().ConfigureAwait(false);
         var outputTopics = LegacyOutputs.TopicsOf(settings.Pipeline);
@@ -51,7 +53,8 @@ internal sealed class StoreUpgrade(
         if (!await UnsentMessages.MoveAsync(store, settings.Group, shards, cancellation).ConfigureAwait(false)) return null;
         await TakePositionsAsync(cancellation).ConfigureAwait(false);
         foreach (var topic in outputTopics)
-            if (!await MigrateResultsAsync(shards, topic, counts.GetValueOrDefault(topic.Name), cancellation).ConfigureAwait(false)) return null;
+            if (!await MigrateResultsAsync(shards, topic, counts.GetValueOrDefault(topic.Name), cancellation).ConfigureAwait(false))
+                return null;
         if (!await CommitAsync(shards, true, cancellation).ConfigureAwait(false)) return null;
         var change = new ConfigurationChange(settings.ConfigurationVersion, settings.Pipeline.Text, node, now.ToUnixTimeMilliseconds(),
             "upgrade: deliver module results within the station instead of through Kafka", Reroutes: true);
@@ -60,11 +63,13 @@ internal sealed class StoreUpgrade(
 
     // Returns false if another node has taken over one of the shards.
     private async Task<bool> CommitAsync(IEnumerable<LegacyShard> shards, bool isLast, CancellationToken cancellation) =>
-        (await store.CommitAsync([.. shards.Where(shard => shard.NeedsCheckpoint).Select(shard => shard.TakeCheckpoint(isLast))], cancellation)
+        (await store.CommitAsync(
+            [.. shards.Where(shard => shard.NeedsCheckpoint).Select(shard => shard.TakeCheckpoint(isLast))], cancellation)
             .ConfigureAwait(false)).All(outcome => outcome == CheckpointOutcome.Committed);
 
     // Migrates the shard's unread incoming messages. The shard drops duplicates by its deduplication offsets.
-    private async Task<bool> MigrateMessagesAsync(LegacyShard shard, IReadOnlyDictionary<string, int> counts, CancellationToken cancellation)
+    private async Task<bool> MigrateMessagesAsync(
+        LegacyShard shard, IReadOnlyDictionary<string, int> counts, CancellationToken cancellation)
     {
         var events = settings.EventsTopic;
         var batches = settings.BatchTopic;
@@ -82,7 +87,8 @@ internal sealed class StoreUpgrade(
             }
 
             var range = await RangeOfAsync(partition).ConfigureAwait(false);
-            foreach (var record in LogReader.Read(kafka, reader, partition, ClampOffset(range, partition, shard, from ?? 0), range.High, log))
+            foreach (var record in LogReader.Read(
+                kafka, reader, partition, ClampOffset(range, partition, shard, from ?? 0), range.High, log))
             {
                 shard.Enqueue(topic == events, record.Value.ToArray(), record.TimestampMs);
                 if (shard.QueuedBytes < TransactionBytes) continue;
@@ -97,20 +103,24 @@ internal sealed class StoreUpgrade(
     }
 
     // Reads each partition once, starting at the position of the shard that is furthest behind.
-    private async Task<bool> MigrateResultsAsync(List<LegacyShard> shards, TopicConfiguration topic, int partitions, CancellationToken cancellation)
+    private async Task<bool> MigrateResultsAsync(
+        List<LegacyShard> shards, TopicConfiguration topic, int partitions, CancellationToken cancellation)
     {
         var outputs = new LegacyOutputs(settings, shards);
-        var rows = (await store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Where(row => row.Next >= 0).ToDictionary(row => row.Partition);
+        var rows = (await store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Where(row => row.Next >= 0)
+            .ToDictionary(row => row.Partition);
         for (var number = 0; number < partitions; number++)
         {
             var partition = new TopicPartition(topic.Name, number);
             var range = await RangeOfAsync(partition).ConfigureAwait(false);
             var (begin, incarnation) = rows.TryGetValue(partition, out var row) ? (row.Next, row.Incarnation)
                 : (await lookup.FindAsync(partition, topic.Start, range).ConfigureAwait(false), 0);
-            var offsets = shards.ConvertAll(shard => ClampOffset(range, partition, shard, shard.PositionIn(partition, incarnation) ?? begin));
+            var offsets = shards.ConvertAll(
+                shard => ClampOffset(range, partition, shard, shard.PositionIn(partition, incarnation) ?? begin));
             void AdvanceAll(long next)
             {
-                foreach (var shard in shards) shard.Advance(new PartitionPosition(partition, Math.Max(offsets[shard.Id.Value], next), -1, 0, incarnation));
+                foreach (var shard in shards)
+                    shard.Advance(new PartitionPosition(partition, Math.Max(offsets[shard.Id.Value], next), -1, 0, incarnation));
             }
 
             foreach (var record in LogReader.Read(kafka, reader, partition, offsets.Min(), range.High, log))
@@ -128,7 +138,8 @@ internal sealed class StoreUpgrade(
     }
 
     private async Task<LogRange> RangeOfAsync(TopicPartition partition) =>
-        (await lookup.ReadAsync(new Dictionary<TopicPartition, long?> { [partition] = null }).ConfigureAwait(false)).TryGetValue(partition, out var facts)
+        (await lookup.ReadAsync(new Dictionary<TopicPartition, long?> { [partition] = null }).ConfigureAwait(false)).TryGetValue(
+            partition, out var facts)
             ? facts.Log : throw new BrokerUnavailableException($"The offsets of {partition} are not available yet.");
 
     private long ClampOffset(LogRange range, TopicPartition partition, LegacyShard shard, long from)
@@ -146,8 +157,10 @@ internal sealed class StoreUpgrade(
         using var producer = PartitionProducer.WithoutGaps(kafka, BatchBytes, log);
         var outcomes = waiting.ConvertAll(entry => Send(producer, entry));
         if (!await Task.Run(() => producer.Flush(SendLimit), cancellation).ConfigureAwait(false))
-            throw new BrokerUnavailableException($"Cannot send {waiting.Count} results of shard {shard.Id} within {SendLimit.TotalSeconds:0} s.");
-        foreach (var destination in waiting.Select((entry, index) => (Entry: entry, Outcome: outcomes[index].Result)).GroupBy(one => one.Entry.Destination))
+            throw new BrokerUnavailableException(
+                $"Cannot send {waiting.Count} results of shard {shard.Id} within {SendLimit.TotalSeconds:0} s.");
+        foreach (var destination in waiting.Select((entry, index) => (Entry: entry, Outcome: outcomes[index].Result))
+            .GroupBy(one => one.Entry.Destination))
         {
             // An entry that its topic rejects stays in the shard's outbox, together with all later entries.
             if (destination.TakeWhile(one => one.Outcome.Result == SendResult.Sent).LastOrDefault().Entry is { } last)
@@ -163,20 +176,25 @@ internal sealed class StoreUpgrade(
         return outcome.Task;
     }
 
-    // Fills in missing source positions. For keyed topics, only the shards stored positions. The first release's routers stored theirs only in their
-    // consumer group.
+    // Fills in missing source positions. For keyed topics, only the shards stored positions. The first release's routers stored theirs only
+    // in their consumer group.
     private async Task TakePositionsAsync(CancellationToken cancellation)
     {
-        var rows = (await store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Where(row => row.Next < 0).ToDictionary(row => row.Partition);
+        var rows = (await store.UpdateSourcesAsync([], cancellation).ConfigureAwait(false)).Where(row => row.Next < 0)
+            .ToDictionary(row => row.Partition);
         if (rows.Count == 0) return;
-        var positionsByPartition = (await store.ReadPositionsAsync(cancellation).ConfigureAwait(false)).Select(position => position.Position)
+        var positionsByPartition = (await store.ReadPositionsAsync(cancellation).ConfigureAwait(false)).Select(
+            position => position.Position)
             .Where(position => rows.TryGetValue(position.Partition, out var row) && row.Incarnation == position.Incarnation)
-            .GroupBy(position => position.Partition).ToDictionary(positions => positions.Key, positions => positions.Min(position => position.Next));
-        foreach (var (partition, next) in await lookup.CommittedAsync([.. rows.Keys.Where(partition => !positionsByPartition.ContainsKey(partition))])
+            .GroupBy(position => position.Partition)
+            .ToDictionary(positions => positions.Key, positions => positions.Min(position => position.Next));
+        foreach (var (partition, next) in await lookup.CommittedAsync(
+            [.. rows.Keys.Where(partition => !positionsByPartition.ContainsKey(partition))])
             .ConfigureAwait(false))
             positionsByPartition.Add(partition, next);
         if (positionsByPartition.Count > 0)
-            await store.UpdateSourcesAsync([.. positionsByPartition.Select(place => rows[place.Key] with { Next = place.Value })], cancellation)
+            await store.UpdateSourcesAsync(
+                [.. positionsByPartition.Select(place => rows[place.Key] with { Next = place.Value })], cancellation)
                 .ConfigureAwait(false);
     }
 }

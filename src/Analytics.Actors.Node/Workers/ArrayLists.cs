@@ -21,7 +21,8 @@ internal static class ArrayLists
     private const long NotATime = long.MinValue;
 
     /// <summary>Appends a list of numbers, or a list of equally long lists of numbers. A JSON null becomes NaN.</summary>
-    /// <param name="mayRound">If false, the list is refused if it has an integer that is too large for a double, because that is probably an id.</param>
+    /// <param name="mayRound">If false, the list is refused if it has an integer that is too large for a double, because that is probably
+    /// an id.</param>
     public static ArrayShape? TryAddNumbers(ReadOnlySpan<byte> json, bool mayRound, PooledBuffer to)
     {
         var at = JsonScanner.SkipSpace(json, 1);
@@ -97,7 +98,8 @@ internal static class ArrayLists
         if (json[at..].StartsWith("null"u8)) return at + "null"u8.Length;
         if (JsonScanner.At(json, at) is not ((byte)'-' or (>= (byte)'0' and <= (byte)'9'))) return JsonScanner.Failed;
         var end = JsonScanner.SkipValue(json, at, 1);
-        if (end < 0 || !double.TryParse(json[at..end], NumberStyles.Float, CultureInfo.InvariantCulture, out value)) return JsonScanner.Failed;
+        if (end < 0 || !double.TryParse(json[at..end], NumberStyles.Float, CultureInfo.InvariantCulture, out value))
+            return JsonScanner.Failed;
         if (!JsonText.IsInteger(json[at..end])) return end;
         // Python reads the integer -0 as 0.
         value += 0.0;

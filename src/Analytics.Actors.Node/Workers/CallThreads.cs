@@ -5,12 +5,12 @@ using Analytics.Actors.Storage;
 namespace Analytics.Actors.Node.Workers;
 
 /// <summary>
-/// A thread pool that runs module calls with a concurrency limit. It serves modules round-robin, so that no module waits behind another module's
-/// queue.
+/// A thread pool that runs module calls with a concurrency limit. It serves modules round-robin, so that no module waits behind another
+/// module's queue.
 /// </summary>
-/// <remarks>Blocking code must not stall other calls. If calls are queued and none has completed for <see cref="StallAfter"/>, calls that have run
-/// that long stop counting toward the limit. CPU load alone never triggers this, because calls keep completing. The number of such blocked calls is
-/// bounded per module. A module that reaches the bound waits for its own calls and does not delay other modules.</remarks>
+/// <remarks>Blocking code must not stall other calls. If calls are queued and none has completed for <see cref="StallAfter"/>, calls that
+/// have run that long stop counting toward the limit. CPU load alone never triggers this, because calls keep completing. The number of such
+/// blocked calls is bounded per module. A module that reaches the bound waits for its own calls and does not delay other modules.</remarks>
 internal sealed class CallThreads : ICallExecutor, IDisposable
 {
     /// <summary>The threads count as blocked if calls are queued and no call completes for this long.</summary>
@@ -140,8 +140,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         return (queues[^1].Calls, queues[^1].Groups);
     }
 
-    // Cancels on another thread, because the module's callbacks may block or throw. The source is never disposed: it has no timer, and the module may keep
-    // its token after the call.
+    // Cancels on another thread, because the module's callbacks may block or throw. The source is never disposed: it has no timer, and the
+    // module may keep its token after the call.
     private static void Cancel(CancellationTokenSource cancellation) => _ = cancellation.CancelAsync();
 
     private async ValueTask<CallOutcome> RunAsync(ScheduledCall call, CancellationToken cancellation)
@@ -189,7 +189,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         }
     }
 
-    private async Task EndAsync(ScheduledCall call, ValueTask<CallOutcome> outcome) => End(call, await outcome.ConfigureAwait(false), false);
+    private async Task EndAsync(ScheduledCall call, ValueTask<CallOutcome> outcome) =>
+        End(call, await outcome.ConfigureAwait(false), false);
 
     /// <param name="takesNext">True if the thread that ran the call takes the next call.</param>
     private void End(ScheduledCall call, in CallOutcome outcome, bool takesNext)
@@ -248,8 +249,8 @@ internal sealed class CallThreads : ICallExecutor, IDisposable
         for (var woken = 0; woken < Math.Min(readyGroups, limit); woken++) Wake();
     }
 
-    // Requires the gate. Wakes or starts one thread if there is work and capacity. A thread that was woken or started but has not arrived yet already
-    // counts, because otherwise two calls would wait for one thread.
+    // Requires the gate. Wakes or starts one thread if there is work and capacity. A thread that was woken or started but has not arrived
+    // yet already counts, because otherwise two calls would wait for one thread.
     private void Wake()
     {
         if (Backlog <= waking || Active + waking >= limit) return;

@@ -3,19 +3,20 @@ using Analytics.Actors.Core.Modules;
 namespace Analytics.Actors.Node.Workers;
 
 /// <summary>
-/// Queues the calls of one vectorized module, forms groups of them when an executor has capacity, and splits failed groups until each failing station
-/// is alone. Splitting is invisible to the shards, so it uses none of a station's attempts.
+/// Queues the calls of one vectorized module, forms groups of them when an executor has capacity, and splits failed groups until each
+/// failing station is alone. Splitting is invisible to the shards, so it uses none of a station's attempts.
 /// </summary>
-/// <remarks><para>Timeouts and crashes are costly, and a module that always hangs would need one timeout per station. After a costly failure, the
-/// queue therefore first probes single stations. One probe that returns starts the split. If all probes fail, the module itself is failing, and the
-/// remaining stations fail together.</para><para>The executor's lock guards this object.</para></remarks>
+/// <remarks><para>Timeouts and crashes are costly, and a module that always hangs would need one timeout per station. After a costly
+/// failure, the queue therefore first probes single stations. One probe that returns starts the split. If all probes fail, the module
+/// itself is failing, and the remaining stations fail together.</para><para>The executor's lock guards this object.</para></remarks>
 internal sealed class GroupQueue
 {
     // Each level of a search costs a timeout or a process, so a wide split is cheaper than bisection.
     private const int Parts = 10;
     private const int Probes = 5;
 
-    // This many costly failures in a row are unlikely to be caused by a few stations, so even small groups are probed. Twice as many end a search.
+    // This many costly failures in a row are unlikely to be caused by a few stations, so even small groups are probed. Twice as many end a
+    // search.
     private const int LongStreak = 20;
 
     // Limits the single calls that follow an outage in which every station has failed.
@@ -43,11 +44,14 @@ internal sealed class GroupQueue
     public int ReadyGroups => parts.Count + (waiting.First is { } first ? ((waiting.Count - 1) / SizeFor(first.Value)) + 1 : 0);
 
     /// <summary>The calls that are not running.</summary>
-    public IEnumerable<ScheduledCall> Waiting => waiting.Concat(parts.SelectMany(part => part.Calls)).Concat(held.SelectMany(calls => calls));
+    public IEnumerable<ScheduledCall> Waiting =>
+        waiting.Concat(parts.SelectMany(part => part.Calls)).Concat(held.SelectMany(calls => calls));
 
     public void Add(ModuleCall call, Action<ModuleCall, CallReport> onReport) => waiting.AddLast(new ScheduledCall(call, onReport));
 
-    /// <summary>Returns the next group to run, or null if there is none. New calls and parts alternate, so that neither can starve the other.</summary>
+    /// <summary>
+    /// Returns the next group to run, or null if there is none. New calls and parts alternate, so that neither can starve the other.
+    /// </summary>
     public CallGroup? Take()
     {
         isPartsTurn = !isPartsTurn;
@@ -85,7 +89,8 @@ internal sealed class GroupQueue
         if (group.Calls is [{ } only]) separated.Remove(only.Call.Input.Station);
         // A module that is too slow for a full group would otherwise time out on every record.
         var timeoutMs = group.Calls[0].Call.Module.CallTimeoutMs;
-        var fitting = (int)Math.Clamp(group.Calls.Count * TimeoutShare * timeoutMs / Math.Max(ran.TotalMilliseconds, 0.001), group.Calls.Count, int.MaxValue);
+        var fitting = (int)Math.Clamp(
+            group.Calls.Count * TimeoutShare * timeoutMs / Math.Max(ran.TotalMilliseconds, 0.001), group.Calls.Count, int.MaxValue);
         sizeLimit = group.Search is { MayBeTooLarge: true } ? fitting : Math.Max(sizeLimit, fitting);
         if (group.Search is { } search) search.MayBeTooLarge = false;
         if (group.Probe is { } probe) AddParts(Release(probe), group.Search!);
@@ -104,7 +109,8 @@ internal sealed class GroupQueue
         }
 
         var search = group.Search ?? new FailureSearch { MayBeTooLarge = isTimeout };
-        if (isCostly && (IsModuleFailing || streak >= LongStreak || (group.Search is null && calls.Count > Parts))) AddProbe(calls, 0, search);
+        if (isCostly && (IsModuleFailing || streak >= LongStreak || (group.Search is null && calls.Count > Parts)))
+            AddProbe(calls, 0, search);
         else AddParts(calls, search);
     }
 
@@ -129,7 +135,8 @@ internal sealed class GroupQueue
         {
             IsModuleFailing = true;
             separated.Clear();
-            var shared = outcome with { Reason = $"{outcome.Reason} (the module failed for this station's group and for every station that was tried alone)" };
+            var shared =
+                outcome with { Reason = $"{outcome.Reason} (the module failed for this station's group and for every station that was tried alone)" };
             if (streak >= 2 * LongStreak)
             {
                 foreach (var part in parts.Where(part => part.Search == group.Search && part.Probe is null))
@@ -185,7 +192,8 @@ internal sealed class GroupQueue
     private void AddParts(List<ScheduledCall> calls, FailureSearch search)
     {
         if (calls.Count == 0) return;
-        foreach (var part in calls.Chunk(((calls.Count - 1) / Parts) + 1)) parts.AddLast(new CallGroup(this, [.. part]) { Search = search });
+        foreach (var part in calls.Chunk(((calls.Count - 1) / Parts) + 1))
+            parts.AddLast(new CallGroup(this, [.. part]) { Search = search });
     }
 
     private void AddProbe(List<ScheduledCall> calls, int failures, FailureSearch search)

@@ -10,8 +10,8 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Node.Workers;
 
 /// <summary>
-/// Converts JSON to a pickle of the object that Python's <c>json.loads</c> would return. Inputs consist mostly of numbers, and Python parses a number
-/// from digits ten times slower than from binary.
+/// Converts JSON to a pickle of the object that Python's <c>json.loads</c> would return. Inputs consist mostly of numbers, and Python
+/// parses a number from digits ten times slower than from binary.
 /// </summary>
 /// <remarks>Invariant: the output contains only plain values, and never an opcode that imports or calls anything.</remarks>
 internal static class Pickle
@@ -44,8 +44,8 @@ internal static class Pickle
     public static ReadOnlySpan<byte> End => [Stop];
 
     /// <param name="json">One well-formed JSON value.</param>
-    /// <returns>False if the JSON contains something that Python must interpret itself, such as an unpaired surrogate. The caller must then discard
-    /// the output.</returns>
+    /// <returns>False if the JSON contains something that Python must interpret itself, such as an unpaired surrogate. The caller must then
+    /// discard the output.</returns>
     public static bool TryWrite(ReadOnlySpan<byte> json, PooledBuffer to)
     {
         if (!TryAppend(json, to.Add([Proto, 4]))) return false;

@@ -4,8 +4,8 @@ namespace Analytics.Actors.Node.Workers;
 
 /// <summary>The limits of a module's worker processes: their number, concurrency and memory.</summary>
 /// <param name="Threads">The number of concurrent calls per process.</param>
-/// <param name="MemoryBytes">The memory usage above which a process is replaced. If null, processes are replaced only when the machine is low on
-/// memory.</param>
+/// <param name="MemoryBytes">The memory usage above which a process is replaced. If null, processes are replaced only when the machine is
+/// low on memory.</param>
 internal sealed record WorkerLimits(int Processes, int Threads, long? MemoryBytes = null)
 {
     /// <summary>Set if the process runs under an interactive debugger. It then has no limits on time and memory.</summary>
@@ -26,15 +26,16 @@ internal sealed record WorkerStatus(IReadOnlyList<int> Processes, string? Failur
 }
 
 /// <summary>
-/// Manages the worker processes of one module. It queues calls, dispatches them to processes, and starts and replaces the processes. Modules never
-/// share a process, so a faulty module cannot affect another.
+/// Manages the worker processes of one module. It queues calls, dispatches them to processes, and starts and replaces the processes.
+/// Modules never share a process, so a faulty module cannot affect another.
 /// </summary>
-/// <remarks><para>A process with a free thread receives a call immediately. If several short calls are queued, it also receives as many as it can
-/// start within <see cref="AheadMs"/>. Calls that arrive in the meantime wait for the next dispatch, so calls and outcomes cross the pipe in groups.
-/// A process starts its calls in order, so the first calls without an outcome are the running ones. The remaining calls move to another process if a
-/// call is slow or the process dies.</para> <para>When a process dies, its running calls become suspects. Each suspect is retried in a process that
-/// runs nothing else. A suspect fails if that process also dies, and the others complete normally. A call that was running alone when memory ran out
-/// fails immediately. Its shard counts that failure, and the shard's next owner continues the count.</para></remarks>
+/// <remarks><para>A process with a free thread receives a call immediately. If several short calls are queued, it also receives as many as
+/// it can start within <see cref="AheadMs"/>. Calls that arrive in the meantime wait for the next dispatch, so calls and outcomes cross the
+/// pipe in groups. A process starts its calls in order, so the first calls without an outcome are the running ones. The remaining calls
+/// move to another process if a call is slow or the process dies.</para> <para>When a process dies, its running calls become suspects. Each
+/// suspect is retried in a process that runs nothing else. A suspect fails if that process also dies, and the others complete normally. A
+/// call that was running alone when memory ran out fails immediately. Its shard counts that failure, and the shard's next owner continues
+/// the count.</para></remarks>
 internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDisposable
 {
     /// <summary>A process that has not loaded the module within this time is killed.</summary>
@@ -98,7 +99,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     /// <param name="start">Starts a process that reports its events to this group.</param>
     /// <param name="shareOfMemory">Returns the memory limit per process if the limits specify none. Null means unlimited.</param>
     public WorkerGroup(
-        WorkerLimits limits, Func<IWorkerListener, IWorker> start, WorkerLog log, TimeProvider time, Func<long?> shareOfMemory, bool isVectorized = false)
+        WorkerLimits limits, Func<IWorkerListener, IWorker> start, WorkerLog log, TimeProvider time, Func<long?> shareOfMemory,
+        bool isVectorized = false)
     {
         groups = isVectorized ? new GroupQueue() : null;
         this.limits = limits;
@@ -125,8 +127,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
     }
 
     /// <summary>
-    /// The sources that the next process must run, or null if it reads the files. While no process can run, the attempts alternate between both,
-    /// because either the loaded code or the files may be broken.
+    /// The sources that the next process must run, or null if it reads the files. While no process can run, the attempts alternate between
+    /// both, because either the loaded code or the files may be broken.
     /// </summary>
     public IReadOnlyDictionary<string, string>? PinnedSources
     {
@@ -411,7 +413,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         ? new CallOutcome(CallOutcomeKind.Error, default, log.Raised(message.Payload))
         : CallOutcome.Of(message.ToResult() with { Version = slot.Version });
 
-    private void Fail(WorkerCall call, string reason) => call.End(new CallOutcome(CallOutcomeKind.Error, default, reason), call.Elapsed(time));
+    private void Fail(WorkerCall call, string reason) =>
+        call.End(new CallOutcome(CallOutcomeKind.Error, default, reason), call.Elapsed(time));
 
     private WorkerCall? Take(Slot slot, uint number)
     {
@@ -435,8 +438,10 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         }
 
         // One process receives no new calls, so that it becomes free for the suspects, which must run alone.
-        var draining = suspects.Count == 0 || slots.Exists(slot => slot.IsAlone) ? null : slots.Where(IsOpen).MinBy(slot => slot.Calls.Count);
-        foreach (var slot in slots) slot.MaxCalls = IsOpen(slot) && slot != draining && slot.Calls.Count < limits.Threads ? limits.Threads + Ahead(slot) : 0;
+        var draining = suspects.Count == 0 || slots.Exists(slot => slot.IsAlone)
+            ? null : slots.Where(IsOpen).MinBy(slot => slot.Calls.Count);
+        foreach (var slot in slots)
+            slot.MaxCalls = IsOpen(slot) && slot != draining && slot.Calls.Count < limits.Threads ? limits.Threads + Ahead(slot) : 0;
         while (waiting.Count > 0 || groups is { ReadyGroups: > 0 })
         {
             Slot? free = null;
@@ -469,7 +474,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         timer.Change(CheckEvery, CheckEvery);
     }
 
-    private static bool IsOpen(Slot slot) => slot is { IsReady: true, IsAlone: false, IsHung: false, DrainingSince: null, StoppingSince: null };
+    private static bool IsOpen(Slot slot) =>
+        slot is { IsReady: true, IsAlone: false, IsHung: false, DrainingSince: null, StoppingSince: null };
 
     private static bool NeedsTimer(Slot slot) => !slot.IsReady || slot.Calls.Count > 0 || slot.DrainingSince is not null;
 
@@ -616,7 +622,8 @@ internal sealed class WorkerGroup : ICallExecutor, IWorkerListener, IAsyncDispos
         public uint Number { get; set; }
 
         /// <summary>
-        /// True if a process died while the call was running. The call is retried alone in a process, and only a crash there is attributed to it.
+        /// True if a process died while the call was running. The call is retried alone in a process, and only a crash there is attributed
+        /// to it.
         /// </summary>
         public bool IsSuspect { get; set; }
 

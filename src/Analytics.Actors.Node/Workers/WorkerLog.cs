@@ -46,7 +46,8 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
     }
 
     public void CannotGrow(string reason) =>
-        Note("grow", true, $"Module {module} cannot start another worker process, and continues with its running processes. Cause: {reason}");
+        Note("grow", true,
+            $"Module {module} cannot start another worker process, and continues with its running processes. Cause: {reason}");
 
     /// <summary>Returns the first line of an error for the caller. The traceback is logged once per rate-limit period.</summary>
     public string Raised(byte[] payload)
@@ -79,7 +80,8 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         warn($"Module {module} is not running; retrying in {pause.TotalSeconds:0} s. Cause: {reason}");
 
     public void Forked(int process) =>
-        Note("forks", false, $"Module {module} forks in worker process {process}. Its child processes handle no calls and stop with their worker.");
+        Note("forks", false,
+            $"Module {module} forks in worker process {process}. Its child processes handle no calls and stop with their worker.");
 
     public void Printed(int process, string line)
     {
@@ -93,8 +95,8 @@ internal sealed class WorkerLog(string module, ILogger logger, Action<string> wa
         Note("prints", null, $"Module {module} prints output. Read it with \"analytics log tail\" (event ModuleOutput).");
     }
 
-    /// <param name="isWarning">True warns every time, false warns only if there is no recent note of this kind, and null never warns because the log has
-    /// the information.</param>
+    /// <param name="isWarning">True warns every time, false warns only if there is no recent note of this kind, and null never warns
+    /// because the log has the information.</param>
     private void Note(string kind, bool? isWarning, string text)
     {
         bool isFirst;

@@ -75,7 +75,8 @@ internal sealed partial class WorkerProcess : IWorker
         Send(new WorkerTask(traceParent is null ? WorkerRequest.Call : WorkerRequest.TracedCall, number, input, TraceParent: traceParent));
 
     public void Call(uint number, IReadOnlyList<ModuleInput> inputs, string? traceParent) =>
-        Send(new WorkerTask(traceParent is null ? WorkerRequest.Call : WorkerRequest.TracedCall, number, TraceParent: traceParent, Inputs: inputs));
+        Send(new WorkerTask(
+            traceParent is null ? WorkerRequest.Call : WorkerRequest.TracedCall, number, TraceParent: traceParent, Inputs: inputs));
 
     public void Cancel(uint number) => Send(new WorkerTask(WorkerRequest.Cancel, number));
 
@@ -173,7 +174,8 @@ internal sealed partial class WorkerProcess : IWorker
         }
 
         var wasKilled = !isKilled && process is { HasExited: true, ExitCode: SignalBase + KillSignal };
-        listener.OnExited(this, how, !wasKilled ? WorkerExit.Own : Memory.OomKills > oomKillsBefore ? WorkerExit.Memory : WorkerExit.Killed);
+        listener.OnExited(
+            this, how, !wasKilled ? WorkerExit.Own : Memory.OomKills > oomKillsBefore ? WorkerExit.Memory : WorkerExit.Killed);
     }
 
     private string Describe(Process ended)
@@ -226,7 +228,8 @@ internal sealed partial class WorkerProcess : IWorker
         }
         catch (Exception)
         {
-            // Either the process has exited, which the reading thread reports, or an input cannot be written and the process must be killed.
+            // Either the process has exited, which the reading thread reports, or an input cannot be written and the process must be
+            // killed.
             Kill();
         }
     }

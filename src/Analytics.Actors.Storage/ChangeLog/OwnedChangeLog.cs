@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Checkpoints;
 namespace Analytics.Actors.Storage.ChangeLog;
 
 /// <summary>
-/// The change log of a shard that this process has taken over: a copy of its committed changes, and the encoder that continues it. One commit at a
-/// time may claim the log. Readers run concurrently and see only committed changes.
+/// The change log of a shard that this process has taken over: a copy of its committed changes, and the encoder that continues it. One
+/// commit at a time may claim the log. Readers run concurrently and see only committed changes.
 /// </summary>
 internal sealed class OwnedChangeLog : IDisposable
 {
@@ -55,18 +55,22 @@ internal sealed class OwnedChangeLog : IDisposable
     /// <summary>The committed changes. Only the commit that has claimed the log may use this property.</summary>
     public ShardChanges Changes => changes;
 
-    /// <summary>The encoder of the stored rows. It is null if the log is empty, or if the log cannot be continued and must be compacted.</summary>
+    /// <summary>
+    /// The encoder of the stored rows. It is null if the log is empty, or if the log cannot be continued and must be compacted.
+    /// </summary>
     public ChangeLogEncoder? Encoder => encoder;
 
-    /// <summary>Claims the log for a checkpoint. Returns false if the checkpoint does not follow the last one that this object has seen.</summary>
+    /// <summary>
+    /// Claims the log for a checkpoint. Returns false if the checkpoint does not follow the last one that this object has seen.
+    /// </summary>
     public bool TryClaim(ShardCheckpoint checkpoint)
     {
         lock (gate) return !isClaimed && !isDisposed && checkpoint.Epoch == Epoch && checkpoint.Number == number + 1 && (isClaimed = true);
     }
 
     /// <summary>
-    /// Returns false if a table might reject one of the checkpoint's rows. Such a checkpoint goes to the tables directly, so that its own commit fails.
-    /// In the log, the row would make every later compaction fail.
+    /// Returns false if a table might reject one of the checkpoint's rows. Such a checkpoint goes to the tables directly, so that its own
+    /// commit fails. In the log, the row would make every later compaction fail.
     /// </summary>
     public bool Accepts(ShardCheckpoint checkpoint)
     {
@@ -143,7 +147,9 @@ internal sealed class OwnedChangeLog : IDisposable
         }
     }
 
-    /// <summary>Ends the claim of a checkpoint that has not committed. The encoder may have consumed it, so the log cannot be continued.</summary>
+    /// <summary>
+    /// Ends the claim of a checkpoint that has not committed. The encoder may have consumed it, so the log cannot be continued.
+    /// </summary>
     public void RolledBack()
     {
         lock (gate) EndClaim(keepsEncoder: false);
@@ -155,13 +161,18 @@ internal sealed class OwnedChangeLog : IDisposable
         lock (gate) return (changes.Entities(kind, keys), number, tableVersion);
     }
 
-    /// <summary>Returns true if this process has not written to the tables during or after the <see cref="Read"/> that returned this version.</summary>
+    /// <summary>
+    /// Returns true if this process has not written to the tables during or after the <see cref="Read"/> that returned this version.
+    /// </summary>
     public bool AreTablesUnchanged(long version)
     {
         lock (gate) return version == tableVersion && long.IsEvenInteger(version);
     }
 
-    /// <summary>Returns true if a shard row with these values shows that nobody else has written the shard since checkpoint <paramref name="since"/>.</summary>
+    /// <summary>
+    /// Returns true if a shard row with these values shows that nobody else has written the shard since checkpoint
+    /// <paramref name="since"/>.
+    /// </summary>
     public bool IsOnlyWriter(Epoch epoch, long stored, long since)
     {
         lock (gate) return epoch == Epoch && stored >= since && stored <= (isClaimed ? number + 1 : number);

@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Checkpoints;
 namespace Analytics.Actors.Storage.ChangeLog;
 
 /// <summary>
-/// The net effect of the checkpoints in a shard's change log: the last version of each row, and the outputs that are still unacknowledged. Readers
-/// lay it over the tables, and compaction writes it to them. This class is not thread-safe.
+/// The net effect of the checkpoints in a shard's change log: the last version of each row, and the outputs that are still unacknowledged.
+/// Readers lay it over the tables, and compaction writes it to them. This class is not thread-safe.
 /// </summary>
 internal sealed class ShardChanges
 {
@@ -38,12 +38,15 @@ internal sealed class ShardChanges
     }
 
     /// <summary>Returns the stored entities with the changes applied, ordered by kind and key like the entity table.</summary>
-    public static IReadOnlyList<EntityState> Merge(IReadOnlyList<EntityState> stored, IReadOnlyList<EntityState> changed) => changed.Count == 0
+    public static IReadOnlyList<EntityState> Merge(IReadOnlyList<EntityState> stored, IReadOnlyList<EntityState> changed) =>
+        changed.Count == 0
         ? stored
         : [.. changed.Concat(stored).DistinctBy(entity => (entity.Kind, entity.Key)).Where(entity => entity.State is not null)
             .OrderBy(entity => entity.Kind).ThenBy(entity => entity.Key, Utf8Order.Instance)];
 
-    /// <summary>Adds the next checkpoint. Its outputs must have higher sequence numbers than all earlier outputs of their destinations.</summary>
+    /// <summary>
+    /// Adds the next checkpoint. Its outputs must have higher sequence numbers than all earlier outputs of their destinations.
+    /// </summary>
     public void Add(ShardCheckpoint checkpoint)
     {
         last = checkpoint;
@@ -72,12 +75,16 @@ internal sealed class ShardChanges
         }
     }
 
-    /// <summary>Returns the changed entities of one kind, including the deleted ones. If <paramref name="keys"/> is null, returns all of them.</summary>
+    /// <summary>
+    /// Returns the changed entities of one kind, including the deleted ones. If <paramref name="keys"/> is null, returns all of them.
+    /// </summary>
     public List<EntityState> Entities(EntityKind kind, IReadOnlyList<string>? keys) => keys is null
         ? [.. entities.Values.Where(entity => entity.Kind == kind)]
         : [.. keys.Select(key => entities.GetValueOrDefault((kind, key))).OfType<EntityState>()];
 
-    /// <summary>Returns one checkpoint with the effect of all added checkpoints on the entities, the deduplication offsets and the outbox.</summary>
+    /// <summary>
+    /// Returns one checkpoint with the effect of all added checkpoints on the entities, the deduplication offsets and the outbox.
+    /// </summary>
     public ShardCheckpoint ToCheckpoint() => new()
     {
         Shard = last!.Shard,
@@ -95,7 +102,8 @@ internal sealed class ShardChanges
     public RecoveredShard ApplyTo(RecoveredShard stored) => last is null ? stored : stored with
     {
         ShardState = last.ShardState,
-        Entities = Merge(stored.Entities, [.. entities.Values.Where(entity => entity.Kind is not (EntityKind.Station or EntityKind.Window))]),
+        Entities = Merge(
+            stored.Entities, [.. entities.Values.Where(entity => entity.Kind is not (EntityKind.Station or EntityKind.Window))]),
         DedupOffsets =
         [
             .. offsets.Values.Concat(stored.DedupOffsets).DistinctBy(offset => (offset.Log, offset.Source))
@@ -106,7 +114,8 @@ internal sealed class ShardChanges
         [
             .. stored.Outbox.Where(entry => !acknowledged.TryGetValue(entry.Destination, out var upTo) || entry.Sequence > upTo)
                 .Concat(outbox.Values.SelectMany(waiting => waiting))
-                .OrderBy(entry => entry.Destination.Topic, Utf8Order.Instance).ThenBy(entry => entry.Destination.Partition).ThenBy(entry => entry.Sequence),
+                .OrderBy(entry => entry.Destination.Topic, Utf8Order.Instance).ThenBy(entry => entry.Destination.Partition)
+                .ThenBy(entry => entry.Sequence),
         ],
     };
 

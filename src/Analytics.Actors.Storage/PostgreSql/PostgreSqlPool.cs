@@ -5,8 +5,8 @@ using Npgsql;
 namespace Analytics.Actors.Storage.PostgreSql;
 
 /// <summary>
-/// The connection pools of one node. Every connection gets the same session settings, regardless of the server's defaults. With several hosts, only
-/// the primary is used. The pool keeps that host until it fails, so an unresponsive host costs only one timeout.
+/// The connection pools of one node. Every connection gets the same session settings, regardless of the server's defaults. With several
+/// hosts, only the primary is used. The pool keeps that host until it fails, so an unresponsive host costs only one timeout.
 /// </summary>
 internal sealed class PostgreSqlPool : IAsyncDisposable
 {
@@ -67,7 +67,8 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
                     await pooler.RunAsync(connection).ConfigureAwait(false);
                     var session = new PostgreSqlSession(connection, name);
                     await session.RunAsync(setup).ConfigureAwait(false);
-                    if (names.Length > 1 && (await session.ReadAsync("SELECT pg_is_in_recovery()", row => row.Boolean(0)).ConfigureAwait(false))[0])
+                    if (names.Length > 1
+                        && (await session.ReadAsync("SELECT pg_is_in_recovery()", row => row.Boolean(0)).ConfigureAwait(false))[0])
                         throw new NpgsqlException($"{name} is a standby");
                 });
             return builder.Build();
@@ -102,7 +103,9 @@ internal sealed class PostgreSqlPool : IAsyncDisposable
         throw new NpgsqlException($"no host is available: {string.Join("; ", failures)}");
     }
 
-    /// <summary>Discards the pooled connections after their host has become read-only. The next connection looks for the new primary.</summary>
+    /// <summary>
+    /// Discards the pooled connections after their host has become read-only. The next connection looks for the new primary.
+    /// </summary>
     public void Clear()
     {
         foreach (var host in hosts) host.Clear();

@@ -9,8 +9,8 @@ using Npgsql;
 namespace Analytics.Actors.Storage.PostgreSql;
 
 /// <summary>
-/// A PostgreSQL connection for the duration of one operation. The statements that are queued between two calls of <see cref="SendAsync"/> take one
-/// round trip. No method accepts a cancellation token: a started operation ends with its response or its timeout.
+/// A PostgreSQL connection for the duration of one operation. The statements that are queued between two calls of <see cref="SendAsync"/>
+/// take one round trip. No method accepts a cancellation token: a started operation ends with its response or its timeout.
 /// </summary>
 internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, string place) : StoreSession
 {
@@ -18,8 +18,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     private const int StatementBytesMax = 16 * 1024 * 1024;
 
     /// <summary>
-    /// The advisory lock key, which is "analytic" in ASCII. A transaction that changes the schema or the pinned settings holds this lock until it ends. The
-    /// lock is database-wide, so two schemas in one database wait for each other, which is harmless.
+    /// The advisory lock key, which is "analytic" in ASCII. A transaction that changes the schema or the pinned settings holds this lock
+    /// until it ends. The lock is database-wide, so two schemas in one database wait for each other, which is harmless.
     /// </summary>
     private const long SchemaLock = 0x616e616c79746963;
 
@@ -56,7 +56,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
 
     public override ISqlRows Each(string sql) => Each(new Statement(sql, null));
 
-    public override ISqlRows QueryEach<T>(string sql, Func<ISqlRow, T> row, List<T> results) => Each(new Statement(sql, found => results.Add(row(found))));
+    public override ISqlRows QueryEach<T>(string sql, Func<ISqlRow, T> row, List<T> results) =>
+        Each(new Statement(sql, found => results.Add(row(found))));
 
     public override IEnumerable<T> LastPerKey<T, TKey>(IEnumerable<T> rows, Func<T, TKey> key)
     {
@@ -107,7 +108,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         Lock($"SELECT pg_advisory_xact_lock({SchemaLock})");
         var encoding = (await ReadAsync("SHOW server_encoding", row => row.Text(0)).ConfigureAwait(false)).Single();
         if (encoding == "UTF8") return;
-        throw new StoreRefusedException($"The encoding of {place} is {encoding}, which cannot store all characters. Create a database with the encoding UTF8.");
+        throw new StoreRefusedException(
+            $"The encoding of {place} is {encoding}, which cannot store all characters. Create a database with the encoding UTF8.");
     }
 
     /// <exception cref="StoreRefusedException">The session is shared.</exception>
@@ -142,8 +144,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
     }
 
     /// <summary>
-    /// Terminates this user's sessions whose client has stalled in the middle of a request, because they keep rows locked. The server ends sessions that
-    /// are idle between two requests by itself, but waits indefinitely within a request.
+    /// Terminates this user's sessions whose client has stalled in the middle of a request, because they keep rows locked. The server ends
+    /// sessions that are idle between two requests by itself, but waits indefinitely within a request.
     /// </summary>
     public async Task<int> EndFrozenAsync(TimeSpan silent) => (await ReadAsync(
         """
@@ -154,8 +156,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         row => row.Boolean(0), silent.TotalSeconds).ConfigureAwait(false)).Count;
 
     /// <summary>
-    /// Runs the work in one transaction. <paramref name="commits"/> may decide to roll it back instead of committing. A failure before COMMIT is sent
-    /// leaves no changes, because the server rolls back a transaction whose client is gone.
+    /// Runs the work in one transaction. <paramref name="commits"/> may decide to roll it back instead of committing. A failure before
+    /// COMMIT is sent leaves no changes, because the server rolls back a transaction whose client is gone.
     /// </summary>
     /// <exception cref="CommitOutcomeUnknownException">COMMIT failed and nothing proves that it was rolled back.</exception>
     public async Task<T> WriteAsync<T>(
@@ -171,13 +173,14 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
 
     /// <summary>Returns the message with its inner cause, because the library's own message often states only that a read failed.</summary>
     public static string Explain(Exception failure) =>
-        failure is NpgsqlException and not PostgresException && failure.InnerException is { } inner ? $"{failure.Message}: {inner.Message}" : failure.Message;
+        failure is NpgsqlException and not PostgresException && failure.InnerException is { } inner
+            ? $"{failure.Message}: {inner.Message}" : failure.Message;
 
     /// <summary>
-    /// Commits the transaction. Only an error of class 40 (transaction rollback, except 40003, which means an unknown outcome) or class 23 (constraint
-    /// violation) proves that nothing was committed. Any other failure may occur after the commit record was written: the connection may break or time out,
-    /// or the server may shut down (57P01) or be asked to cancel (57014) while it waits for its standbys. During that wait, the server may even report
-    /// success, with a warning that the standbys may lack the commit.
+    /// Commits the transaction. Only an error of class 40 (transaction rollback, except 40003, which means an unknown outcome) or class 23
+    /// (constraint violation) proves that nothing was committed. Any other failure may occur after the commit record was written: the
+    /// connection may break or time out, or the server may shut down (57P01) or be asked to cancel (57014) while it waits for its standbys.
+    /// During that wait, the server may even report success, with a warning that the standbys may lack the commit.
     /// </summary>
     private async Task CommitAsync(NpgsqlTransaction transaction)
     {
@@ -195,7 +198,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         }
         catch (Exception failure)
         {
-            throw new CommitOutcomeUnknownException($"COMMIT failed in {place}, and the transaction's outcome is unknown: {Explain(failure)}", failure);
+            throw new CommitOutcomeUnknownException(
+                $"COMMIT failed in {place}, and the transaction's outcome is unknown: {Explain(failure)}", failure);
         }
         finally
         {
@@ -203,7 +207,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         }
 
         if (warning is not null)
-            throw new CommitOutcomeUnknownException($"COMMIT returned a warning in {place}, so the transaction may not be durable: {warning}");
+            throw new CommitOutcomeUnknownException(
+                $"COMMIT returned a warning in {place}, so the transaction may not be durable: {warning}");
     }
 
     // Nodes are identified by their application name, which this session also uses.
@@ -250,7 +255,9 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         _ => new List<byte[]?>(),
     };
 
-    /// <summary>Rewrites a single-row statement for many rows. The parameter values become the columns of a table that is inserted before WHERE.</summary>
+    /// <summary>
+    /// Rewrites a single-row statement for many rows. The parameter values become the columns of a table that is inserted before WHERE.
+    /// </summary>
     private static string ForAll(string sql, int values)
     {
         sql = OneRow().Replace(sql, "SELECT $1 WHERE true $2");
@@ -298,7 +305,8 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         {
             var command = new NpgsqlBatchCommand(ForAllRows.GetOrAdd((sql, values.Length), text => ForAll(text.Sql, text.Values)));
             columns = new IList[values.Length];
-            for (var i = 0; i < values.Length; i++) command.Parameters.Add(new NpgsqlParameter { Value = columns[i] = ColumnOf(values[i].Type) });
+            for (var i = 0; i < values.Length; i++)
+                command.Parameters.Add(new NpgsqlParameter { Value = columns[i] = ColumnOf(values[i].Type) });
             Commands.Add(command);
         }
 

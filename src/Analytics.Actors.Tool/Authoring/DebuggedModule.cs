@@ -10,8 +10,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Analytics.Actors.Tool.Authoring;
 
 /// <summary>
-/// A Python module whose worker uses this command's terminal. It runs only the call that <c>modules try --debug</c> prints. Earlier calls run in an
-/// ordinary worker, so that they do not stop at breakpoints.
+/// A Python module whose worker uses this command's terminal. It runs only the call that <c>modules try --debug</c> prints. Earlier calls
+/// run in an ordinary worker, so that they do not stop at breakpoints.
 /// </summary>
 internal sealed partial class DebuggedModule : IAsyncDisposable
 {
@@ -24,12 +24,14 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
     private readonly byte[] terminalModes = new byte[256];
     private readonly bool isTerminal;
 
-    private DebuggedModule(PipelineConfiguration pipeline, ModuleConfiguration module, CodeOptions code, bool readsStandardInput, TextWriter error)
+    private DebuggedModule(
+        PipelineConfiguration pipeline, ModuleConfiguration module, CodeOptions code, bool readsStandardInput, TextWriter error)
     {
         input = readsStandardInput ? OpenTerminal() : Duplicate(StandardInput);
         output = Duplicate(StandardError);
         isTerminal = tcgetattr((int)input.DangerousGetHandle(), terminalModes) == 0;
-        var limits = new WorkerLimits(1, 1) { Terminal = new WorkerTerminal((int)input.DangerousGetHandle(), (int)output.DangerousGetHandle()) };
+        var limits = new WorkerLimits(
+            1, 1) { Terminal = new WorkerTerminal((int)input.DangerousGetHandle(), (int)output.DangerousGetHandle()) };
         var alone = new Dictionary<string, ModuleConfiguration> { [module.Name] = module with { Handler = null } };
         loaded = LocalModules.Load(pipeline with { Modules = alone }, code, error, _ => limits, _ => { });
     }
@@ -40,7 +42,8 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
     /// <param name="readsStandardInput">True if the records come from standard input, so that the debugger must open the terminal.</param>
     /// <exception cref="BadArgumentsException">The module cannot be debugged or loaded.</exception>
     public static async Task<DebuggedModule> LoadAsync(
-        PipelineConfiguration pipeline, string name, CodeOptions code, bool readsStandardInput, TextWriter error, CancellationToken cancellation)
+        PipelineConfiguration pipeline, string name, CodeOptions code, bool readsStandardInput, TextWriter error,
+        CancellationToken cancellation)
     {
         if (pipeline.Modules[name] is not { Code.Language: ModuleLanguage.Python } module)
         {
@@ -53,7 +56,8 @@ internal sealed partial class DebuggedModule : IAsyncDisposable
         try
         {
             using var interrupts = StopSignals.LeaveInterruptsToChild();
-            return await LocalModules.LoadFailureAsync(debugged.loaded.ByName[name], cancellation).ConfigureAwait(false) is not { } reason ? debugged
+            return await LocalModules.LoadFailureAsync(debugged.loaded.ByName[name], cancellation).ConfigureAwait(false) is not { } reason
+                ? debugged
                 : throw new BadArgumentsException($"Cannot load module {name}: {reason}");
         }
         catch

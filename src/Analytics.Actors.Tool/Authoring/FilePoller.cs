@@ -2,12 +2,15 @@ using System.IO.Enumeration;
 
 namespace Analytics.Actors.Tool.Authoring;
 
-/// <summary>Watches code folders and single files for changes. It polls, because some file systems do not send change notifications.</summary>
+/// <summary>
+/// Watches code folders and single files for changes. It polls, because some file systems do not send change notifications.
+/// </summary>
 internal sealed class FilePoller(IReadOnlyList<string> folders, IReadOnlyList<string?> files)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(300);
 
-    private static readonly EnumerationOptions Visible = new() { RecurseSubdirectories = true, MaxRecursionDepth = 8, IgnoreInaccessible = true };
+    private static readonly EnumerationOptions Visible =
+        new() { RecurseSubdirectories = true, MaxRecursionDepth = 8, IgnoreInaccessible = true };
 
     private Dictionary<string, (DateTime, long)> known = Scan(folders, files);
     private IReadOnlyList<string?> watched = files;
@@ -42,14 +45,17 @@ internal sealed class FilePoller(IReadOnlyList<string> folders, IReadOnlyList<st
     }
 
     private static Dictionary<string, (DateTime, long)> Scan(IReadOnlyList<string> folders, IReadOnlyList<string?> files) =>
-        folders.Where(Directory.Exists).SelectMany(Code).Concat(files.OfType<string>().Where(File.Exists).Select(file => new FileInfo(file)))
-            .DistinctBy(file => file.FullName).ToDictionary(file => file.FullName, file => (file.LastWriteTimeUtc, file.Exists ? file.Length : 0));
+        folders.Where(Directory.Exists).SelectMany(Code)
+            .Concat(files.OfType<string>().Where(File.Exists).Select(file => new FileInfo(file)))
+            .DistinctBy(file => file.FullName)
+            .ToDictionary(file => file.FullName, file => (file.LastWriteTimeUtc, file.Exists ? file.Length : 0));
 
     // Skips virtual environments, which contain no user code.
     private static FileSystemEnumerable<FileInfo> Code(string folder) =>
         new(folder, (ref FileSystemEntry entry) => (FileInfo)entry.ToFileSystemInfo(), Visible)
         {
-            ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory && Path.GetExtension(entry.FileName) is ".py" or ".dll",
+            ShouldIncludePredicate = (ref FileSystemEntry entry) =>
+                !entry.IsDirectory && Path.GetExtension(entry.FileName) is ".py" or ".dll",
             ShouldRecursePredicate = (ref FileSystemEntry entry) => !File.Exists(Path.Combine(entry.ToFullPath(), "pyvenv.cfg")),
         };
 }

@@ -17,8 +17,8 @@ internal static class ModuleScaffold
 {
     private const string Topic = "SCHEDULE-STATION-REALTIME-DATA";
 
-    /// <param name="named">The pipeline file, or null for the one in the current directory. If that has none, the program's bundled configuration is copied
-    /// there.</param>
+    /// <param name="named">The pipeline file, or null for the one in the current directory. If that has none, the program's bundled
+    /// configuration is copied there.</param>
     /// <returns>A description of the written files and the next steps.</returns>
     /// <exception cref="BadArgumentsException">The name or the file cannot be used. Nothing was written.</exception>
     public static string Write(string name, ModuleLanguage language, string? named, bool isVectorized = false)
@@ -33,29 +33,34 @@ internal static class ModuleScaffold
             + $"{ProjectFiles.DescribeLocalZone()}\n{written}";
     }
 
-    private static string Write(string name, ModuleLanguage language, bool isVectorized, PipelineConfiguration pipeline, string original, string pipelineFile)
+    private static string Write(
+        string name, ModuleLanguage language, bool isVectorized, PipelineConfiguration pipeline, string original, string pipelineFile)
     {
         if (name.Length is 0 or > 100 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_') || !char.IsAsciiLetter(name[0]))
             throw new BadArgumentsException(
                 $"\"{name}\" is not a valid module name. It is used in file names, so use 1 to 100 letters, digits and underscores, starting with a letter.");
         if (language == ModuleLanguage.Python && IsTaken(name))
-            throw new BadArgumentsException($"\"{name}\" would shadow a Python module of the same name for all other modules. Choose another name.");
+            throw new BadArgumentsException(
+                $"\"{name}\" would shadow a Python module of the same name for all other modules. Choose another name.");
         if (pipeline.Modules.ContainsKey(name)) throw new BadArgumentsException($"Module \"{name}\" already exists in {pipelineFile}.");
         var topic = pipeline.Topics.ContainsKey(Topic)
             ? Topic
             // The template reads the fields of the OCPP view "power".
             : pipeline.Topics.Values.FirstOrDefault(declared => declared.Ocpp == OcppView.Power)?.Name
-            ?? pipeline.Topics.Keys.FirstOrDefault() ?? throw new BadArgumentsException($"{pipelineFile} declares no topic for a module to read.");
+            ?? pipeline.Topics.Keys.FirstOrDefault()
+            ?? throw new BadArgumentsException($"{pipelineFile} declares no topic for a module to read.");
         var type = Template.TypeName(name);
         var folder = Path.Combine(Path.GetDirectoryName(pipelineFile) ?? "", CodeOptions.DefaultFolder);
-        var (code, files, next) = language == ModuleLanguage.Python ? Python(name, folder, isVectorized) : CSharp(type, name, folder, isVectorized);
+        var (code, files, next) = language == ModuleLanguage.Python
+            ? Python(name, folder, isVectorized) : CSharp(type, name, folder, isVectorized);
         var entry = $$"""
             "{{name}}": { "topics": ["{{topic}}"], "code": "{{code}}"{{(isVectorized ? ", \"vectorized\": true" : "")}} }
             """;
         var text = AddEntry(original, "modules", $"    {entry}", pipeline.Modules.Count > 0);
         var wrong = ConfigurationFile.ReadPipeline(text, pipelineFile).Problems;
         if (wrong.Count > 0)
-            throw new BadArgumentsException($"Cannot add the module to {pipelineFile}: {wrong[0].Rule}\nAdd this entry under \"modules\":\n{entry}");
+            throw new BadArgumentsException(
+                $"Cannot add the module to {pipelineFile}: {wrong[0].Rule}\nAdd this entry under \"modules\":\n{entry}");
         if (files.FirstOrDefault(file => File.Exists(file.Path)) is { Path: not null } taken)
             throw new BadArgumentsException($"{taken.Path} already exists.");
         foreach (var (path, content) in files)
@@ -91,10 +96,12 @@ internal static class ModuleScaffold
     internal static string AddEntry(string text, string section, string entry, bool hasOthers)
     {
         var bytes = Encoding.UTF8.GetBytes(text);
-        var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
+        var reader = new Utf8JsonReader(
+            bytes, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
         while (reader.Read())
         {
-            if (reader.CurrentDepth != 1 || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(section) || !reader.Read()) continue;
+            if (reader.CurrentDepth != 1 || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(section)
+                || !reader.Read()) continue;
             var at = (int)reader.TokenStartIndex + 1;
             var (before, after) = (Encoding.UTF8.GetString(bytes.AsSpan(0, at)), Encoding.UTF8.GetString(bytes.AsSpan(at)).TrimStart('\n'));
             return $"{before}\n{entry}{(hasOthers ? ",\n" : "\n  ")}{after}";
@@ -108,7 +115,8 @@ internal static class ModuleScaffold
         ($"python:{name}:{name}",
             [
                 (Path.Combine(folder, $"{name}.py"), Template.Read(isVectorized ? "vectorized_module.py" : "module.py", name)),
-                (Path.Combine(folder, $"test_{name}.py"), Template.Read(isVectorized ? "vectorized_test_module.py" : "test_module.py", name)),
+                (Path.Combine(folder, $"test_{name}.py"), Template.Read(
+                    isVectorized ? "vectorized_test_module.py" : "test_module.py", name)),
             ],
             [$"python3 -m unittest discover {folder}"]);
 
@@ -141,8 +149,8 @@ internal static class ModuleScaffold
         .. topic is { Name: Topic, IsDerived: false } ? ["analytics demo     # run it with simulated stations"] : Array.Empty<string>(),
     ];
 
-    // An installed tool's folder changes with every version and machine, so projects refer to its packages. A built or unpacked tool has no packages, so
-    // projects refer to its folder.
+    // An installed tool's folder changes with every version and machine, so projects refer to its packages. A built or unpacked tool has no
+    // packages, so projects refer to its folder.
     private static string FromPackage(string reference) => $"""
           <!-- This package comes from the same source as the analytics tool. If "dotnet nuget list source" does not show that source,
                add it with "dotnet nuget add source FOLDER". -->
@@ -164,7 +172,8 @@ internal static class ModuleScaffold
     // The program already provides this assembly at run time.
     private static string Core(string project) => ProgramName.IsInstalled
         ? FromPackage($"""Include="Analytics.Actors.Core" Version="{ProductVersion.Text}" ExcludeAssets="runtime" """.TrimEnd())
-        : FromProgram(project, """<Reference Include="Analytics.Actors.Core" HintPath="$(Analytics)/Analytics.Actors.Core.dll" Private="false" />""");
+        : FromProgram(
+            project, """<Reference Include="Analytics.Actors.Core" HintPath="$(Analytics)/Analytics.Actors.Core.dll" Private="false" />""");
 
     // The test kit runs records as a node does, so it needs all files of a node.
     private static string TestKit(string project) => ProgramName.IsInstalled

@@ -25,7 +25,8 @@ internal sealed record PastBatch(string Id, long TimeMs)
 
     /// <exception cref="BadArgumentsException">The id is invalid, or Kafka does not have the record that it names.</exception>
     public static async Task<PastBatch> FindAsync(
-        KafkaTarget target, PipelineConfiguration pipeline, ModuleConfiguration module, string id, string station, long nowMs, CancellationToken cancellation)
+        KafkaTarget target, PipelineConfiguration pipeline, ModuleConfiguration module, string id, string station, long nowMs,
+        CancellationToken cancellation)
     {
         var (topic, rest) = id.Split(':', 2) is [var first, var second] ? (first, second) : (id, "");
         if (rest.Length > 0 && (topic == module.Name || pipeline.Topics.ContainsKey(topic)) && rest.Split(':') is [.., var marked]
@@ -42,13 +43,16 @@ internal sealed record PastBatch(string Id, long TimeMs)
         if (RecomputeObserver.NumberedPrefix(pipeline, id, station) is not null)
         {
             if (target.Pipeline.Modules[module.Name].Handler is not null)
-                throw Refused(id, "This id ends in a node's call counter, so only its upload has its time, and the batch handler has replaced that upload.");
+                throw Refused(
+                    id, "This id ends in a node's call counter, so only its upload has its time, and the batch handler has replaced that upload.");
             var outputs = await log.RangesAsync([module.OutputTopic], cancellation).ConfigureAwait(false);
-            using var uploads = KafkaLog.Reader(target, outputs.Count == 0 ? [] : [outputs[Murmur2.Partition(id, outputs.Count)]], cancellation);
+            using var uploads = KafkaLog.Reader(
+                target, outputs.Count == 0 ? [] : [outputs[Murmur2.Partition(id, outputs.Count)]], cancellation);
             return uploads.TakeAll().Where(fetched => fetched.Header(Core.Outputs.Header.Batch) == id)
                 .Select(fetched => RecomputedUpload.Read(fetched.Record.Value.Span)).FirstOrDefault() is { } upload
                 ? new PastBatch(id, upload.TimeMs) { IsFoundByTime = true }
-                : throw Refused(id, $"This id ends in a node's call counter, so only its upload has its time, and {module.OutputTopic} has no such upload.");
+                : throw Refused(
+                    id, $"This id ends in a node's call counter, so only its upload has its time, and {module.OutputTopic} has no such upload.");
         }
 
         var offset = rest.Split(':') is [var left, var right] && Number(left) is not null ? Number(right) : null;
@@ -73,7 +77,8 @@ internal sealed record PastBatch(string Id, long TimeMs)
     private static PastBatch FindRecord(
         KafkaTarget target, string id, OffsetRange range, long? offset, string origin, long nowMs, CancellationToken cancellation)
     {
-        if (offset < range.From) throw Refused(id, $"Retention has removed this record. {range.Partition} now starts at offset {range.From}.");
+        if (offset < range.From)
+            throw Refused(id, $"Retention has removed this record. {range.Partition} now starts at offset {range.From}.");
         if (offset >= range.End) throw Refused(id, $"There is no such record. {range.Partition} ends before offset {range.End}.");
         using var reader = KafkaLog.Reader(target, [range with { From = offset ?? range.From }], cancellation, offset is null ? null : 0);
         while (offset is null && reader.Peek(0) is { } other && other.Record.Origin != origin) reader.Take(0);
@@ -85,5 +90,6 @@ internal sealed record PastBatch(string Id, long TimeMs)
             : throw Refused(id, $"{range.Partition} does not have this record. Retention or compaction may have removed it.");
     }
 
-    private static long? Number(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static long? Number(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 }

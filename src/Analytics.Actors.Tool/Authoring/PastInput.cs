@@ -15,7 +15,8 @@ namespace Analytics.Actors.Tool.Authoring;
 /// <summary>Finds the input of one past call in an offline run: the call of a batch, or else the last call.</summary>
 /// <param name="station">Null selects any station.</param>
 /// <param name="batch">Null selects the last call.</param>
-internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfiguration module, string? station, PastBatch? batch, PastCalls calls)
+internal sealed class PastInput(
+    PipelineConfiguration pipeline, ModuleConfiguration module, string? station, PastBatch? batch, PastCalls calls)
     : IOfflineObserver
 {
     // A record's calls have long ended by then, even if they waited for dependencies.
@@ -70,13 +71,15 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
         if (stations.Count < StationsMax) stations.Add(outcome.Station);
         if (outcome.Station != station) return;
         // The outcome belongs to the station's latest call, which may have served several batches.
-        if (outcome.Attempt > 0) Found(latest!, outcome.HasWindowStartMs ? KafkaLeadIn.BatchSpanMs(module) + module.Batch.RetentionMs : null);
+        if (outcome.Attempt > 0)
+            Found(latest!, outcome.HasWindowStartMs ? KafkaLeadIn.BatchSpanMs(module) + module.Batch.RetentionMs : null);
         else whyNotCalled = outcome.Reason;
     }
 
     private static string? ManualModuleOf(RecordedLine line) =>
         line.Outcome is not { } outcome ? null
-        : outcome.ValueKind == System.Text.Json.JsonValueKind.Object && outcome.TryGetProperty("module", out var name) ? name.ToString() : "";
+        : outcome.ValueKind == System.Text.Json.JsonValueKind.Object && outcome.TryGetProperty("module", out var name)
+        ? name.ToString() : "";
 
     private void Note(ModuleInput input)
     {
@@ -111,7 +114,8 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
 
         yield return new RecordedLine(0, null, null) { AdvanceMs = OfflineRunner.SettleMs };
         // The records may end before their first period does.
-        if (found is null && pipeline.Topics.Values.Where(topic => topic.Grid is { IsSampled: true }).Max(topic => topic.PeriodMs) is { } periodMs)
+        if (found is null
+            && pipeline.Topics.Values.Where(topic => topic.Grid is { IsSampled: true }).Max(topic => topic.PeriodMs) is { } periodMs)
             yield return new RecordedLine(0, null, null) { AdvanceMs = periodMs };
         isClosed = true;
     }
@@ -126,9 +130,11 @@ internal sealed class PastInput(PipelineConfiguration pipeline, ModuleConfigurat
                 : $"These records do not trigger {module.Name} for station {station}.{NameHint.DidYouMean(station!, stations)}");
         }
 
-        var named = string.Join(", ", stations.Order(StringComparer.Ordinal).Take(10).Select(id => Visible(id))) + (stations.Count > 10 ? ", ..." : "");
+        var named = string.Join(", ", stations.Order(StringComparer.Ordinal).Take(10).Select(id => Visible(id)))
+            + (stations.Count > 10 ? ", ..." : "");
         return PastBatch.Refused(batch.Id,
-            whyNotCalled is not null ? $"Station {Visible(station!)} is in this batch, but {module.Name} was not called for it: {Visible(whyNotCalled)}"
+            whyNotCalled is not null
+                ? $"Station {Visible(station!)} is in this batch, but {module.Name} was not called for it: {Visible(whyNotCalled)}"
             : stations.Count > 0 ? $"Station {Visible(station!)} is not in this batch. Its stations are {named}."
             : $"The records open no such batch of {module.Name}. The record may be a dead letter, its topic may not trigger the module, or retention may "
                 + "have removed it.");

@@ -5,7 +5,8 @@ namespace Analytics.Actors.Tool.Authoring;
 /// <summary>Creates the node configuration of a project folder, and describes the time zone of its new pipeline.</summary>
 internal static class ProjectFiles
 {
-    private static readonly string[] NodeFiles = [InputFiles.NodeConfigPath, "cluster-config/node.schema.json", "cluster-config/pipeline.schema.json"];
+    private static readonly string[] NodeFiles =
+        [InputFiles.NodeConfigPath, "cluster-config/node.schema.json", "cluster-config/pipeline.schema.json"];
 
     /// <summary>Returns the message for a new pipeline that has got the time zone of this machine.</summary>
     public static string DescribeLocalZone() =>

@@ -35,19 +35,25 @@ internal sealed class SuggestedPipeline
         : topics.Count > 0 ? PipelineReader.DefaultTimeZone
         : null;
 
-    /// <summary>Adds the declarations and returns the report. The file stays unchanged if it has them already, or if they conflict with its content.</summary>
+    /// <summary>
+    /// Adds the declarations and returns the report. The file stays unchanged if it has them already, or if they conflict with its content.
+    /// </summary>
     /// <param name="given">The zone of <c>--time-zone</c>.</param>
     /// <param name="found">The zone that the sample shows.</param>
     public string Write(string topic, SuggestedTopic suggested, LocalClock? given, PipelineZone? found)
     {
         var same = Parse($"{{\n{suggested.Text}\n}}")!.ToDictionary(added => added.Key, string? (added) =>
-            topics.Where(old => JsonNode.DeepEquals(Identity(old), Identity(added))).OrderBy(old => !ShippedNames.Contains(old.Key)).FirstOrDefault().Key);
-        var missing = suggested.Names.Zip(suggested.Entries, (name, entry) => (Name: name, Entry: entry)).Where(added => same[added.Name] is null).ToList();
+            topics.Where(old => JsonNode.DeepEquals(Identity(old), Identity(added))).OrderBy(old => !ShippedNames.Contains(old.Key))
+                .FirstOrDefault().Key);
+        var missing = suggested.Names.Zip(suggested.Entries, (name, entry) => (Name: name, Entry: entry))
+            .Where(added => same[added.Name] is null).ToList();
         if (missing.Count == 0)
-            throw new BadArgumentsException($"{file} already declares {topic} in this way, as {string.Join(", ", same.Values)}. The file was not changed.");
+            throw new BadArgumentsException(
+                $"{file} already declares {topic} in this way, as {string.Join(", ", same.Values)}. The file was not changed.");
 
         var sibling = suggested.OcppViews.Select(view => same[view]).OfType<string>().Select(name => topics[name]).FirstOrDefault();
-        var changed = ModuleScaffold.AddEntry(text, "topics", string.Join(",\n", missing.Select(added => Like(sibling, added.Entry))), topics.Count > 0);
+        var changed = ModuleScaffold.AddEntry(
+            text, "topics", string.Join(",\n", missing.Select(added => Like(sibling, added.Entry))), topics.Count > 0);
         List<string> report = [$"Added {string.Join(", ", missing.Select(added => added.Name))} to {file}."];
         var modules = suggested.Modules(name => same[name] ?? name);
         // Modules that the user has chosen get no others beside them.
@@ -78,9 +84,12 @@ internal sealed class SuggestedPipeline
         return string.Join('\n', report);
     }
 
-    /// <summary>Returns a sentence that begins with a space if the sample shows a zone other than the one in effect. Otherwise returns no text.</summary>
+    /// <summary>
+    /// Returns a sentence that begins with a space if the sample shows a zone other than the one in effect. Otherwise returns no text.
+    /// </summary>
     public static string DescribeConflict(LocalClock inEffect, PipelineZone? found) =>
-        found is null || Offsets(inEffect).Intersect(Offsets(found.Zone)).Any() ? "" : $" The sample suggests \"{found.Zone.Text}\", {found.Origin}.";
+        found is null || Offsets(inEffect).Intersect(Offsets(found.Zone)).Any()
+            ? "" : $" The sample suggests \"{found.Zone.Text}\", {found.Origin}.";
 
     // A fixed offset fits a zone that has this offset in one of its seasons.
     private static IEnumerable<long> Offsets(LocalClock zone) =>
@@ -119,7 +128,8 @@ internal sealed class SuggestedPipeline
     }
 
     private static JsonObject? Parse(string json) =>
-        JsonNode.Parse(json, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }) as JsonObject;
+        JsonNode.Parse(
+            json, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }) as JsonObject;
 
     // An OCPP view stays the same view if the user changes its options.
     private static JsonNode? Identity(KeyValuePair<string, JsonNode?> declaration)

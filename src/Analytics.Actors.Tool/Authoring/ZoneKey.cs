@@ -10,18 +10,21 @@ internal static class ZoneKey
     public const string Name = "timeZone";
 
     /// <summary>The time zone of this machine. It is the current UTC offset if the zone has no known name.</summary>
-    public static LocalClock Local => LocalClock.TryParse(TimeZoneInfo.Local.Id, out var named) ? named : LocalClock.Of(DateTimeOffset.Now.Offset);
+    public static LocalClock Local =>
+        LocalClock.TryParse(TimeZoneInfo.Local.Id, out var named) ? named : LocalClock.Of(DateTimeOffset.Now.Offset);
 
     /// <summary>Returns the text with the zone. Comments and all other keys stay as they are.</summary>
     public static string Set(string pipeline, LocalClock zone)
     {
         var bytes = Encoding.UTF8.GetBytes(pipeline);
-        var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
+        var reader = new Utf8JsonReader(
+            bytes, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
         reader.Read();
         var contentStart = reader.BytesConsumed;
         while (reader.Read())
         {
-            if (reader.CurrentDepth != 1 || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(Name) || !reader.Read()) continue;
+            if (reader.CurrentDepth != 1 || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(Name)
+                || !reader.Read()) continue;
             var valueStart = reader.TokenStartIndex;
             reader.Skip();
             return Replace(valueStart, reader.BytesConsumed, $"\"{zone.Text}\"");

@@ -30,13 +30,15 @@ internal sealed record CliContext(TimeProvider Time, bool IsRedrawn)
     /// <summary>True if a user at a terminal can answer a prompt.</summary>
     public bool IsInteractive { get; init; }
 
-    /// <summary>Lengthens the timeouts of requests to nodes and brokers. Tests set it, so that a stalled machine does not change their result.</summary>
+    /// <summary>
+    /// Lengthens the timeouts of requests to nodes and brokers. Tests set it, so that a stalled machine does not change their result.
+    /// </summary>
     public TimeSpan MinTimeout { get; init; }
 }
 
 /// <summary>
-/// Adds the common options to a command that queries a running cluster, and prints the node's response as a table or as JSON. With <c>--watch</c>, it
-/// repeats the query until Ctrl-C. It redraws a terminal in place and appends to a pipe.
+/// Adds the common options to a command that queries a running cluster, and prints the node's response as a table or as JSON. With
+/// <c>--watch</c>, it repeats the query until Ctrl-C. It redraws a terminal in place and appends to a pipe.
 /// </summary>
 internal sealed class ApiView
 {
@@ -75,17 +77,21 @@ internal sealed class ApiView
     public bool AsJson(ParseResult parse) => parse.GetValue(json);
 
     /// <summary>
-    /// Prepares text from a node for display. Commands get the program name that the user typed, and long lines are wrapped at word boundaries.
+    /// Prepares text from a node for display. Commands get the program name that the user typed, and long lines are wrapped at word
+    /// boundaries.
     /// </summary>
     public string Fit(string text) => Screen.Fit(HelpText.AsTyped(text, context.Program), context.Width);
 
     public DateTimeOffset Now => context.Time.GetUtcNow();
 
-    /// <summary>Queries a node and prints the response. Returns 1 if no node responded. With <c>--watch</c>, a failed query is retried.</summary>
+    /// <summary>
+    /// Queries a node and prints the response. Returns 1 if no node responded. With <c>--watch</c>, a failed query is retried.
+    /// </summary>
     /// <param name="show">Formats the response as human-readable text.</param>
     /// <param name="exitCodeOf">Returns the exit code for a response. Null means success.</param>
     public Task<int> ShowAsync(
-        ParseResult parse, Func<NodeClient, CancellationToken, Task<JsonNode?>> query, Func<JsonNode, string> show, CancellationToken cancellation,
+        ParseResult parse, Func<NodeClient, CancellationToken, Task<JsonNode?>> query, Func<JsonNode, string> show,
+        CancellationToken cancellation,
         Func<JsonNode, int>? exitCodeOf = null, bool isVerbatim = false) =>
         WithNodeAsync(parse, async node =>
         {
@@ -93,7 +99,8 @@ internal sealed class ApiView
             if (watch is null || parse.GetResult(watch) is null)
             {
                 if (await query(node, cancellation).ConfigureAwait(false) is not { } response) return CommandRoot.Failed;
-                await output.WriteLineAsync(AsJson(parse) ? Tables.Json(response) : isVerbatim ? show(response) : Fit(show(response))).ConfigureAwait(false);
+                await output.WriteLineAsync(AsJson(parse) ? Tables.Json(response) : isVerbatim ? show(response) : Fit(show(response)))
+                    .ConfigureAwait(false);
                 return exitCodeOf?.Invoke(response) ?? CommandRoot.Done;
             }
 
@@ -103,7 +110,8 @@ internal sealed class ApiView
                 while (true)
                 {
                     if (await query(node, cancellation).ConfigureAwait(false) is { } response)
-                        await DrawAsync(output, AsJson(parse) ? Tables.Json(response) : Fit(show(response)), AsJson(parse)).ConfigureAwait(false);
+                        await DrawAsync(output, AsJson(parse) ? Tables.Json(response) : Fit(show(response)), AsJson(parse))
+                            .ConfigureAwait(false);
                     await Task.Delay(interval, context.Time, cancellation).ConfigureAwait(false);
                 }
             }, cancellation).ConfigureAwait(false);
@@ -162,8 +170,10 @@ internal sealed class ApiView
         if (isJson) await output.WriteLineAsync(text).ConfigureAwait(false);
         // Move to the top left, and clear the remains of the previous frame: the rest of each line and everything below.
         else if (context.IsRedrawn)
-            await output.WriteAsync($"\u001b[H{Cut(text).Replace("\n", "\u001b[K\n", StringComparison.Ordinal)}\u001b[K\n\u001b[J").ConfigureAwait(false);
-        else await output.WriteLineAsync($"{Now.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture)}\n{text}\n").ConfigureAwait(false);
+            await output.WriteAsync($"\u001b[H{Cut(text).Replace("\n", "\u001b[K\n", StringComparison.Ordinal)}\u001b[K\n\u001b[J")
+                .ConfigureAwait(false);
+        else await output.WriteLineAsync($"{Now.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture)}\n{text}\n")
+            .ConfigureAwait(false);
         await output.FlushAsync().ConfigureAwait(false);
     }
 
@@ -173,14 +183,16 @@ internal sealed class ApiView
         var lines = text.Split('\n');
         return context.Height is not { } height || lines.Length < height ? text
             : string.Join('\n',
-                lines.Take(Math.Max(1, height - 2)).Append($"... {lines.Length - Math.Max(1, height - 2)} more lines (omit --watch or enlarge the terminal)"));
+                lines.Take(Math.Max(1, height - 2))
+                    .Append($"... {lines.Length - Math.Max(1, height - 2)} more lines (omit --watch or enlarge the terminal)"));
     }
 
     private static double? Seconds(ArgumentResult argument)
     {
         if (argument.Tokens.Count == 0) return null;
         var text = argument.Tokens[0].Value;
-        if (double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds) && seconds is >= 0.1 and <= 86_400)
+        if (double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
+            && seconds is >= 0.1 and <= 86_400)
             return seconds;
         argument.AddError($"--watch {text}: The value must be between 0.1 and 86400 seconds.");
         return null;

@@ -16,8 +16,8 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Tool.Cli;
 
 /// <summary>
-/// Defines the commands of the executable and runs them. The exit code is 0 for success, 1 for failure, and 2 for invalid arguments or configuration.
-/// Error messages go to standard error and name the problem, its location and the fix.
+/// Defines the commands of the executable and runs them. The exit code is 0 for success, 1 for failure, and 2 for invalid arguments or
+/// configuration. Error messages go to standard error and name the problem, its location and the fix.
 /// </summary>
 internal static class CommandRoot
 {
@@ -60,7 +60,8 @@ internal static class CommandRoot
             // By default, System.CommandLine ends the process two seconds after a signal, even if work is still in progress.
             var invocation = new CliInvocation
             {
-                EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = error, MinTimeout = context.MinTimeout,
+                EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null, Output = output, Error = error,
+                MinTimeout = context.MinTimeout,
             };
             if (parsed.Action == parsed.CommandResult.Command.Action && InitCommand.NoteFor(parsed) is { } note)
                 await error.WriteLineAsync(HelpText.AsTyped(note)).ConfigureAwait(false);
@@ -95,7 +96,8 @@ internal static class CommandRoot
 
     private static CommandTree Commands(CliContext context, WorkshopCommands workshop)
     {
-        var root = new CommandTree("Analytics.Actors: a Kafka stream processor that keeps windows per charging station and runs analysis modules on them.");
+        var root = new CommandTree(
+            "Analytics.Actors: a Kafka stream processor that keeps windows per charging station and runs analysis modules on them.");
         root.AddSection("run",
             ([Demo(workshop)], "Run the whole system locally and verify it."),
             ([Node()], "Run one node of a cluster."),
@@ -156,7 +158,8 @@ internal static class CommandRoot
             HelpName = "drop=N,dup=N",
         };
         var pipeline = PipelineOption();
-        var keep = new Option<string?>("--keep") { Description = "Keep the database and the node log in this directory.", HelpName = "DIR" };
+        var keep = new Option<string?>(
+            "--keep") { Description = "Keep the database and the node log in this directory.", HelpName = "DIR" };
         var bootstrap = BootstrapOption.Create("DEMO_BOOTSTRAP", "an embedded broker");
         var ocpp = new Option<bool>("--ocpp")
         {
@@ -181,7 +184,8 @@ internal static class CommandRoot
             OptionRange.Require("--nodes", parse.GetValue(nodes), 8);
             OptionRange.Require("--port", parse.GetValue(port), ushort.MaxValue);
             if (parse.GetValue(nodes) > 1 && parse.GetValue(fault) is { } planted)
-                throw new BadArgumentsException($"--fault {planted} requires a single node that runs inside the demo process. Remove --nodes.");
+                throw new BadArgumentsException(
+                    $"--fault {planted} requires a single node that runs inside the demo process. Remove --nodes.");
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));
             var (drop, duplicate) = Faults(parse.GetValue(fault));
             var chosen = InputFiles.Pipeline(pipelineFile);
@@ -192,7 +196,8 @@ internal static class CommandRoot
                     IsOcpp = isOcpp,
                     Stations = isOcpp && !IsGiven(parse, stations) ? OcppDemo.DefaultChargers : parse.GetValue(stations),
                     Rate = parse.GetValue(rate),
-                    Records = parse.GetValue(data) is { } directory ? workshop.Measurements(directory, parse.GetValue(duration), chosen.TimeZone) : null,
+                    Records = parse.GetValue(data) is { } directory
+                        ? workshop.Measurements(directory, parse.GetValue(duration), chosen.TimeZone) : null,
                     Report = parse.GetValue(report),
                     Drop = drop,
                     Duplicate = duplicate,
@@ -227,9 +232,11 @@ internal static class CommandRoot
         {
             Description = "Also shut down gracefully when standard input closes, so that the node does not outlive its parent process.",
         };
-        var command = new Command("node", "Run one node of a cluster until SIGTERM, Ctrl-C or \"analytics cluster leave\" stops it.") { config, set, input };
+        var command = new Command(
+            "node", "Run one node of a cluster until SIGTERM, Ctrl-C or \"analytics cluster leave\" stops it.") { config, set, input };
         command.SetAction((parse, cancellation) => NodeCommand.RunAsync(
-            parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(input) ? Console.In : null, Console.Out, Console.Error, cancellation));
+            parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(input) ? Console.In : null, Console.Out, Console.Error,
+            cancellation));
         return command;
     }
 
@@ -247,8 +254,10 @@ internal static class CommandRoot
             Description = "Cluster group name for which to create the internal topics.",
             DefaultValueFactory = _ => "analytics-dev",
         };
-        var shards = new Option<int>("--shards") { Description = "Number of partitions of each internal topic.", DefaultValueFactory = _ => 16 };
-        var partitions = new Option<int>("--partitions") { Description = "Number of partitions of every other topic.", DefaultValueFactory = _ => 4 };
+        var shards = new Option<int>(
+            "--shards") { Description = "Number of partitions of each internal topic.", DefaultValueFactory = _ => 16 };
+        var partitions = new Option<int>(
+            "--partitions") { Description = "Number of partitions of every other topic.", DefaultValueFactory = _ => 4 };
         var command = new Command("broker",
             "Run an in-memory Kafka broker for development. To inject faults, type 'down N', 'up N', 'rtt N MS' or 'errors API CODE...' on standard input. "
             + "To create a topic, type 'topic NAME PARTITIONS'. "
@@ -257,7 +266,8 @@ internal static class CommandRoot
             brokers, port, pipeline, group, shards, partitions,
         };
         command.SetAction((parse, cancellation) => BrokerCommand.RunAsync(
-            parse.GetValue(brokers), parse.GetValue(port), InputFiles.Pipeline(parse.GetValue(pipeline)), parse.GetValue(group)!, parse.GetValue(shards),
+            parse.GetValue(brokers), parse.GetValue(port), InputFiles.Pipeline(parse.GetValue(pipeline)), parse.GetValue(group)!,
+            parse.GetValue(shards),
             parse.GetValue(partitions), BrokerCommand.CommandInput(), Console.Out, cancellation));
         return command;
     }
@@ -271,12 +281,14 @@ internal static class CommandRoot
             HelpName = "TIME",
             CustomParser = argument => Duration(argument),
         };
-        var command = new Command("simulate", "Send records of the demo's simulated stations to your Kafka cluster.") { stations, rate, seed, duration };
+        var command = new Command(
+            "simulate", "Send records of the demo's simulated stations to your Kafka cluster.") { stations, rate, seed, duration };
         var kafka = new KafkaTargetOptions(command);
         command.SetAction(async (parse, cancellation) =>
         {
             CheckFleet(parse.GetValue(stations), parse.GetValue(rate));
-            var request = new SimulateRequest(parse.GetValue(stations), parse.GetValue(rate), parse.GetValue(seed), parse.GetValue(duration));
+            var request = new SimulateRequest(
+                parse.GetValue(stations), parse.GetValue(rate), parse.GetValue(seed), parse.GetValue(duration));
             using var found = await kafka.FindAsync(parse, "analytics-simulate", cancellation).ConfigureAwait(false);
             return await SimulateCommand.RunAsync(request, found, parse.InvocationConfiguration.Output, cancellation).ConfigureAwait(false);
         });
@@ -291,7 +303,8 @@ internal static class CommandRoot
     private static void CheckFleet(int stations, double rate)
     {
         OptionRange.Require("--stations", stations, 100_000);
-        if (rate is < 0.1 or > 100_000) throw new BadArgumentsException($"--rate {rate}: The value must be between 0.1 and 100000 records per second.");
+        if (rate is < 0.1 or > 100_000)
+            throw new BadArgumentsException($"--rate {rate}: The value must be between 0.1 and 100000 records per second.");
     }
 
     private static Command Trace()
@@ -318,7 +331,8 @@ internal static class CommandRoot
         };
         TableOptions.AddTo(command);
         command.SetAction((parse, cancellation) => TraceCommand.RunAsync(
-            parse.GetValue(records)!, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation), parse.GetValue(settle),
+            parse.GetValue(records)!, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation),
+            parse.GetValue(settle),
             parse.GetValue(pipeline) ?? InputFiles.DefaultPipeline, parse.InvocationConfiguration.Output));
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -344,12 +358,15 @@ internal static class CommandRoot
         var pipeline = PipelineOption();
         var config = ConfigOption();
         var json = NodeClient.Json();
-        var check = new Command("check", "Validate a pipeline file and a node configuration without starting a node.") { pipeline, config, json };
-        check.SetAction(parse => ConfigCheck.Run(parse.GetValue(pipeline), parse.GetValue(config), parse.GetValue(json), Console.Out, Console.Error));
+        var check = new Command(
+            "check", "Validate a pipeline file and a node configuration without starting a node.") { pipeline, config, json };
+        check.SetAction(
+            parse => ConfigCheck.Run(parse.GetValue(pipeline), parse.GetValue(config), parse.GetValue(json), Console.Out, Console.Error));
         var running = new ConfigCommands(context);
         return new Command("config", "Manage the pipeline and the node configuration.")
         {
-            InitCommand.Command(), check, new SuggestCommand().Command(), ConfigImportCommand(), running.Plan(), running.Apply(), running.Show(),
+            InitCommand.Command(), check, new SuggestCommand().Command(), ConfigImportCommand(), running.Plan(), running.Apply(),
+            running.Show(),
         };
     }
 
@@ -363,7 +380,8 @@ internal static class CommandRoot
             DefaultValueFactory = _ => "node.json",
         };
         var pipeline =
-            new Option<string>("--pipeline") { Description = "Output file for the pipeline.", HelpName = "FILE", DefaultValueFactory = _ => "pipeline.json" };
+            new Option<string>(
+                "--pipeline") { Description = "Output file for the pipeline.", HelpName = "FILE", DefaultValueFactory = _ => "pipeline.json" };
         var encoding = EncodingOption();
         var force = new Option<bool>("--force") { Description = "Overwrite existing output files." };
         var json = new Option<bool>("--json") { Description = "Print the report as JSON." };
@@ -372,7 +390,8 @@ internal static class CommandRoot
             file, encoding, node, pipeline, force, json,
         };
         command.SetAction(parse =>
-            ConfigImport.Run(parse.GetValue(file)!, parse.GetValue(node)!, parse.GetValue(pipeline)!, parse.GetValue(force), parse.GetValue(json),
+            ConfigImport.Run(
+                parse.GetValue(file)!, parse.GetValue(node)!, parse.GetValue(pipeline)!, parse.GetValue(force), parse.GetValue(json),
                 parse.InvocationConfiguration.Output, parse.GetValue(encoding)));
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -387,15 +406,18 @@ internal static class CommandRoot
         var config = ConfigOption();
         var set = SetOption();
         var json = NodeClient.Json();
-        var force = new Option<bool>("--force") { Description = "Renew even while nodes are connected. Those nodes are fenced and must be restarted." };
+        var force = new Option<bool>(
+            "--force") { Description = "Renew even while nodes are connected. Those nodes are fenced and must be restarted." };
         var show = new Command("show", "Show the store id, group and schema version, and each shard's epoch, checkpoint and last owner.")
         {
             config, set, json,
         };
         show.SetAction((parse, cancellation) =>
             StoreCommands.ShowAsync(parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(json), Console.Out, cancellation));
-        var backup = new Command("backup", "Write a consistent snapshot of the store to standard output. Nodes can keep running.") { config, set };
-        backup.SetAction((parse, cancellation) => StoreCommands.BackUpAsync(parse.GetValue(config), parse.GetValue(set) ?? [], cancellation));
+        var backup = new Command(
+            "backup", "Write a consistent snapshot of the store to standard output. Nodes can keep running.") { config, set };
+        backup.SetAction(
+            (parse, cancellation) => StoreCommands.BackUpAsync(parse.GetValue(config), parse.GetValue(set) ?? [], cancellation));
         var keepId = new Option<bool>("--keep-id")
         {
             Description = "Do not renew the store. Use this to roll back to an earlier release, then run \"store renew\" with that release.",
@@ -405,7 +427,8 @@ internal static class CommandRoot
             config, set, keepId,
         };
         restore.SetAction((parse, cancellation) =>
-            StoreCommands.RestoreAsync(parse.GetValue(config), parse.GetValue(set) ?? [], !parse.GetValue(keepId), Console.Out, cancellation));
+            StoreCommands.RestoreAsync(
+                parse.GetValue(config), parse.GetValue(set) ?? [], !parse.GetValue(keepId), Console.Out, cancellation));
         var renew = new Command("renew",
             "Assign a new store id and new epochs, which fence all earlier nodes. Run this after you restore the database with another tool.")
         {
@@ -426,9 +449,11 @@ internal static class CommandRoot
             Description = "Skip a topic that can no longer be read. If shards stopped at different offsets in it, all resume at the highest offset.",
             HelpName = "TOPIC",
         };
-        var reshard = new Command("reshard", "Change the number of shards. All nodes must be stopped.") { shards, config, set, timeout, skippedTopics };
+        var reshard = new Command(
+            "reshard", "Change the number of shards. All nodes must be stopped.") { shards, config, set, timeout, skippedTopics };
         reshard.SetAction((parse, cancellation) => StoreCommands.ReshardAsync(
-            parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(shards), parse.GetValue(timeout), parse.GetValue(skippedTopics) ?? [],
+            parse.GetValue(config), parse.GetValue(set) ?? [], parse.GetValue(shards), parse.GetValue(timeout),
+            parse.GetValue(skippedTopics) ?? [],
             parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error, cancellation));
         HelpWithExamples.AddTo(reshard, """
             Shards that lag behind first catch up with the others. The command needs a node configuration and access to the Kafka brokers.
@@ -448,10 +473,12 @@ internal static class CommandRoot
         var partition = new Argument<int>("PARTITION") { Description = "The record's partition." };
         var offset = new Argument<long>("OFFSET") { Description = "The record's offset." };
         var by = NodeClient.By("The name to record in the dead letter.");
-        var skip = new Command("skip", "Skip a record that stops the nodes. All nodes must be stopped.") { topic, partition, offset, by, config, set };
+        var skip = new Command(
+            "skip", "Skip a record that stops the nodes. All nodes must be stopped.") { topic, partition, offset, by, config, set };
         skip.SetAction((parse, cancellation) => StoreCommands.SkipAsync(
             parse.GetValue(config), parse.GetValue(set) ?? [],
-            new RecordAddress(new Core.TopicPartition(parse.GetValue(topic)!, parse.GetValue(partition)), parse.GetValue(offset)), parse.GetValue(by)!,
+            new RecordAddress(new Core.TopicPartition(parse.GetValue(topic)!, parse.GetValue(partition)), parse.GetValue(offset)),
+            parse.GetValue(by)!,
             parse.InvocationConfiguration.Output, cancellation));
         HelpWithExamples.AddTo(skip, """
             The last log line of the node names the record. After the next start, the record becomes a dead letter.
@@ -483,7 +510,8 @@ internal static class CommandRoot
     {
         var text = argument.Tokens.Count > 0 ? argument.Tokens[0].Value : "";
         if (Core.Configuration.DurationText.TryParse(text, out var ms) && ms > 0) return TimeSpan.FromMilliseconds(ms);
-        argument.AddError($"{(argument.Parent as OptionResult)?.Option.Name} {text}: The value must be a duration with a unit, such as 30s, 5min or 1h.");
+        argument.AddError(
+            $"{(argument.Parent as OptionResult)?.Option.Name} {text}: The value must be a duration with a unit, such as 30s, 5min or 1h.");
         return default;
     }
 
@@ -494,9 +522,11 @@ internal static class CommandRoot
         foreach (var part in (text ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
             var (name, number) = part.Split('=') is [var left, var right] ? (left, right) : (part, "");
-            if (name is not ("drop" or "dup") || !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count > 1_000)
+            if (name is not ("drop" or "dup") || !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+                || count > 1_000)
             {
-                throw new BadArgumentsException($"--fault {text}: The value must be drop=N, dup=N or both separated by a comma, with N at most 1000.");
+                throw new BadArgumentsException(
+                    $"--fault {text}: The value must be drop=N, dup=N or both separated by a comma, with N at most 1000.");
             }
 
             if (name == "drop") drop = count;

@@ -3,7 +3,9 @@ using Analytics.Actors.Tool.Templates;
 
 namespace Analytics.Actors.Tool.Cli;
 
-/// <summary>The <c>completion bash, zsh, fish</c> commands. They print shell scripts that call this executable to get completion candidates.</summary>
+/// <summary>
+/// The <c>completion bash, zsh, fish</c> commands. They print shell scripts that call this executable to get completion candidates.
+/// </summary>
 internal static class CompletionCommand
 {
     public static Command Command() => new("completion", "Print a script that lets the shell complete commands, options and ids.")
@@ -25,8 +27,8 @@ internal static class CompletionCommand
             """),
     };
 
-    // The scripts use System.CommandLine's directive [suggest:POSITION], which prints one candidate per line. The position counts from after the program
-    // name.
+    // The scripts use System.CommandLine's directive [suggest:POSITION], which prints one candidate per line. The position counts from
+    // after the program name.
     private static Command Of(string shell, string examples)
     {
         var command = new Command(shell, $"Print the completion script for {shell}.");

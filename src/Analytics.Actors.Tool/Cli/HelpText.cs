@@ -9,8 +9,8 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Tool.Cli;
 
 /// <summary>
-/// Renders the help of the program and of each command for an 80 x 24 terminal. Options and examples come last, because the top of a longer text
-/// scrolls out of view. Rendering never queries a completion source.
+/// Renders the help of the program and of each command for an 80 x 24 terminal. Options and examples come last, because the top of a longer
+/// text scrolls out of view. Rendering never queries a completion source.
 /// </summary>
 internal static class HelpText
 {
@@ -20,14 +20,16 @@ internal static class HelpText
     private static readonly Lazy<Regex> Commands = new(() =>
     {
         var names = CommandRoot.Root(CliContext.Default).Subcommands.Select(command => command.Name);
-        return new Regex($@"(?<![\w./-]){ProgramName.Default}(?= (?:--help|COMMAND|{string.Join('|', names)})\b)", RegexOptions.CultureInvariant);
+        return new Regex(
+            $@"(?<![\w./-]){ProgramName.Default}(?= (?:--help|COMMAND|{string.Join('|', names)})\b)", RegexOptions.CultureInvariant);
     });
 
     /// <summary>Replaces the program name in commands with the name that the user typed, such as ./analytics in a clone.</summary>
     public static string AsTyped(string text) => AsTyped(text, ProgramName.Typed);
 
     internal static string AsTyped(string text, string name) =>
-        name == ProgramName.Default || !text.Contains(ProgramName.Default, StringComparison.Ordinal) ? text : Commands.Value.Replace(text, _ => name);
+        name == ProgramName.Default || !text.Contains(ProgramName.Default, StringComparison.Ordinal)
+            ? text : Commands.Value.Replace(text, _ => name);
 
     /// <summary>The top-level help, which lists every visible command.</summary>
     public static string OfRoot(CommandTree root, int width)
@@ -47,7 +49,8 @@ internal static class HelpText
         foreach (var paragraph in isExample[false]) lines.AddRange(["", .. Screen.Wrap(paragraph.Replace('\n', ' '), width)]);
 
         var entries = Entries(command);
-        var indent = entries.Select(entry => entry.Name.Length + 2 + Gap).Where(length => length <= NameWidthMax).DefaultIfEmpty(NameWidthMax).Max();
+        var indent = entries.Select(entry => entry.Name.Length + 2 + Gap).Where(length => length <= NameWidthMax)
+            .DefaultIfEmpty(NameWidthMax).Max();
         if (entries.Count > 0) lines.Add("");
         foreach (var (name, description) in entries) lines.AddRange(Entry($"  {name}", description, indent, width));
         foreach (var example in isExample[true]) lines.AddRange(["", .. example.TrimEnd().Split('\n')]);
@@ -80,21 +83,24 @@ internal static class HelpText
     {
         var arguments = command.Arguments.Where(argument => !argument.Hidden)
             .Select(argument => argument.Arity.MinimumNumberOfValues == 0 ? $"[{argument.Name}]" : argument.Name);
-        return string.Join(' ', Names(command).Prepend("analytics").Concat(command.Subcommands.Count > 0 ? ["COMMAND"] : arguments).Append("[options]"));
+        return string.Join(
+            ' ', Names(command).Prepend("analytics").Concat(command.Subcommands.Count > 0 ? ["COMMAND"] : arguments).Append("[options]"));
     }
 
     private static string Name(Option option)
     {
         var value = option.HelpName ?? ValueName(option);
         var names = string.Join(", ", option.Aliases.Prepend(option.Name));
-        return value.Length == 0 ? names : option.Arity.MinimumNumberOfValues == 0 && option.ValueType != typeof(string[]) ? $"{names} [{value}]"
+        return value.Length == 0 ? names : option.Arity.MinimumNumberOfValues == 0 && option.ValueType != typeof(string[])
+            ? $"{names} [{value}]"
             : $"{names} {value}";
     }
 
     private static string ValueName(Option option)
     {
         var type = Nullable.GetUnderlyingType(option.ValueType) ?? option.ValueType;
-        return type == typeof(bool) ? "" : type == typeof(TimeSpan) ? "TIME" : type.IsPrimitive ? "N" : option.Name.Split('-')[^1].ToUpperInvariant();
+        return type == typeof(bool) ? "" : type == typeof(TimeSpan) ? "TIME" : type.IsPrimitive
+            ? "N" : option.Name.Split('-')[^1].ToUpperInvariant();
     }
 
     private static string Describe(Argument argument) =>

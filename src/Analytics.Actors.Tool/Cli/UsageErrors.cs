@@ -5,7 +5,9 @@ using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli;
 
-/// <summary>Turns command-line parse errors into messages that say how to fix them. The messages of System.CommandLine only name .NET types.</summary>
+/// <summary>
+/// Turns command-line parse errors into messages that say how to fix them. The messages of System.CommandLine only name .NET types.
+/// </summary>
 internal static partial class UsageErrors
 {
     public static IReadOnlyList<string> Of(ParseResult parsed)
@@ -32,22 +34,28 @@ internal static partial class UsageErrors
         if (message.StartsWith("Required argument missing for command", StringComparison.Ordinal))
             return $"\"{string.Join(' ', HelpText.Names(command))}\" requires "
                 + $"{string.Join(' ', command.Arguments.Where(argument => argument.Arity.MinimumNumberOfValues > 0).Select(argument => argument.Name))}.";
-        if (Needed().Match(message) is { Success: true } needed) return $"\"{string.Join(' ', HelpText.Names(command))}\" requires {needed.Groups[1].Value}.";
+        if (Needed().Match(message) is { Success: true } needed)
+            return $"\"{string.Join(' ', HelpText.Names(command))}\" requires {needed.Groups[1].Value}.";
         return Unknown().Match(message) is { Success: true } unknown && unknown.Groups[1].Value is var word
             ? word.StartsWith('-') ? NoOption(word, command) : $"Unexpected argument \"{word}\"."
             : message;
     }
 
     // The library parses an unknown option as an argument if the command accepts one, such as a node named --yse.
-    private static IEnumerable<string> MisspeltOptions(ParseResult parsed) => parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash) ? []
+    private static IEnumerable<string> MisspeltOptions(ParseResult parsed) =>
+        parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash) ? []
         : parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)
-            .Where(token => token.Value.StartsWith("--", StringComparison.Ordinal)).Select(token => NoOption(token.Value, parsed.CommandResult.Command));
+            .Where(token => token.Value.StartsWith("--", StringComparison.Ordinal))
+            .Select(token => NoOption(token.Value, parsed.CommandResult.Command));
 
-    private static string NoOption(string word, Command command) => $"Unknown option \"{word}\".{NameHint.DidYouMean(word, OptionsOf(command))}";
+    private static string NoOption(string word, Command command) =>
+        $"Unknown option \"{word}\".{NameHint.DidYouMean(word, OptionsOf(command))}";
 
-    private static IEnumerable<string> OptionsOf(Command command) => command.Options.Where(option => !option.Hidden).Select(option => option.Name);
+    private static IEnumerable<string> OptionsOf(Command command) =>
+        command.Options.Where(option => !option.Hidden).Select(option => option.Name);
 
-    [GeneratedRegex(@"^Cannot parse argument '(.*)' for (?:command|option) '(.*)' as expected type '.*System\.(\w+)\]?'\.$", RegexOptions.Singleline)]
+    [GeneratedRegex(@"^Cannot parse argument '(.*)' for (?:command|option) '(.*)' as expected type '.*System\.(\w+)\]?'\.$",
+        RegexOptions.Singleline)]
     private static partial Regex WrongNumber();
 
     [GeneratedRegex("^Option '(.*)' is required")]

@@ -7,11 +7,13 @@ using Analytics.Actors.Tool.Demo.Fleet;
 namespace Analytics.Actors.Tool.Cli;
 
 /// <summary>
-/// The benchmark and evaluation commands, which a second program, Analytics.Actors.Workshop, implements. The main program has placeholders that
-/// explain how to install it.
+/// The benchmark and evaluation commands, which a second program, Analytics.Actors.Workshop, implements. The main program has placeholders
+/// that explain how to install it.
 /// </summary>
-/// <param name="Measurements">Reads a directory of published measurements for a demo of the given duration, in the pipeline's time zone.</param>
-internal sealed record WorkshopCommands(IReadOnlyList<Command> Commands, Func<string, TimeSpan, LocalClock, IEnumerable<DueRecord>> Measurements)
+/// <param name="Measurements">Reads a directory of published measurements for a demo of the given duration, in the pipeline's time
+/// zone.</param>
+internal sealed record WorkshopCommands(
+    IReadOnlyList<Command> Commands, Func<string, TimeSpan, LocalClock, IEnumerable<DueRecord>> Measurements)
 {
     public static WorkshopCommands Absent => new(
         [

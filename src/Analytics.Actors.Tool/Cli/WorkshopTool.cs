@@ -5,7 +5,9 @@ using Analytics.Actors.Core;
 
 namespace Analytics.Actors.Tool.Cli;
 
-/// <summary>Finds the installed workshop tool and forwards <c>bench</c>, <c>replay</c>, <c>evaluate --data</c> and <c>demo --data</c> to it.</summary>
+/// <summary>
+/// Finds the installed workshop tool and forwards <c>bench</c>, <c>replay</c>, <c>evaluate --data</c> and <c>demo --data</c> to it.
+/// </summary>
 internal static partial class WorkshopTool
 {
     private const string Package = "Analytics.Actors.Workshop", Program = "analytics-workshop";
@@ -22,7 +24,8 @@ internal static partial class WorkshopTool
 
     // dotnet tool install puts the commands into a folder, and their packages into its subfolder .store.
     private static string? ToolFolder =>
-        AppContext.BaseDirectory.IndexOf($"{Path.DirectorySeparatorChar}.store{Path.DirectorySeparatorChar}", StringComparison.Ordinal) is >= 0 and var end
+        AppContext.BaseDirectory.IndexOf(
+            $"{Path.DirectorySeparatorChar}.store{Path.DirectorySeparatorChar}", StringComparison.Ordinal) is >= 0 and var end
             ? AppContext.BaseDirectory[..end]
             : null;
 
@@ -46,7 +49,8 @@ internal static partial class WorkshopTool
     private static string? Find()
     {
         string[] names = OperatingSystem.IsWindows() ? [Program + ".exe", Program + ".cmd"] : [Program];
-        return (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Prepend(ToolFolder ?? "").Where(Path.IsPathRooted)
+        return (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Prepend(ToolFolder ?? "")
+            .Where(Path.IsPathRooted)
             .SelectMany(folder => names.Select(name => Path.Combine(folder, name))).FirstOrDefault(File.Exists);
     }
 

@@ -6,19 +6,21 @@ using Analytics.Actors.Kafka.Embedded;
 namespace Analytics.Actors.Tool.Demo;
 
 /// <summary>
-/// The Kafka cluster of a demo: an embedded broker that stops with the demo, or the user's brokers. On the user's brokers, the demo reads existing
-/// topics from their latest offsets, and deletes everything that it created when it ends.
+/// The Kafka cluster of a demo: an embedded broker that stops with the demo, or the user's brokers. On the user's brokers, the demo reads
+/// existing topics from their latest offsets, and deletes everything that it created when it ends.
 /// </summary>
 internal sealed class DemoBroker : IAsyncDisposable
 {
-    // Each shard has its own partitions, and each partition causes its own broker requests. A demo with few stations needs only a few shards.
+    // Each shard has its own partitions, and each partition causes its own broker requests. A demo with few stations needs only a few
+    // shards.
     private const int ShardsPerNode = 4;
 
     private readonly IAsyncDisposable? temporary;
     private readonly EmbeddedBroker? embedded;
 
     private DemoBroker(
-        string group, KafkaClientOptions kafka, PipelineConfiguration pipeline, int shards, IAsyncDisposable? temporary, EmbeddedBroker? embedded)
+        string group, KafkaClientOptions kafka, PipelineConfiguration pipeline, int shards, IAsyncDisposable? temporary,
+        EmbeddedBroker? embedded)
     {
         Group = group;
         Kafka = kafka;
@@ -41,7 +43,9 @@ internal sealed class DemoBroker : IAsyncDisposable
 
     public DemoTopics Topics { get; }
 
-    /// <summary>True for the embedded broker, which keeps only 5 MB per partition and discards older records even if they are unread.</summary>
+    /// <summary>
+    /// True for the embedded broker, which keeps only 5 MB per partition and discards older records even if they are unread.
+    /// </summary>
     public bool IsEmbedded => embedded is not null;
 
     /// <summary>The partition count of each source topic.</summary>
@@ -56,7 +60,8 @@ internal sealed class DemoBroker : IAsyncDisposable
         var shards = ShardsPerNode * nodes;
         var topics = new DemoTopics(pipeline, Group, shards);
         var broker = EmbeddedBroker.Start(1,
-            topics.Internal.Concat(topics.Sources).Concat(topics.Outputs).DistinctBy(topic => topic.Key).ToDictionary(StringComparer.Ordinal));
+            topics.Internal.Concat(topics.Sources).Concat(topics.Outputs).DistinctBy(topic => topic.Key)
+                .ToDictionary(StringComparer.Ordinal));
         return new DemoBroker(Group, KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers), pipeline, shards, null, broker)
         {
             SourcePartitions = topics.Sources,
@@ -65,7 +70,9 @@ internal sealed class DemoBroker : IAsyncDisposable
         };
     }
 
-    /// <summary>Creates the missing topics on these brokers. Fails within seconds, with the reason, if the brokers cannot be used.</summary>
+    /// <summary>
+    /// Creates the missing topics on these brokers. Fails within seconds, with the reason, if the brokers cannot be used.
+    /// </summary>
     /// <param name="left">Receives a message about anything that could not be deleted at the end.</param>
     public static async Task<DemoBroker> ConnectAsync(
         string bootstrapServers, PipelineConfiguration pipeline, int nodes, Action<string> left, CancellationToken cancellation)
@@ -78,7 +85,8 @@ internal sealed class DemoBroker : IAsyncDisposable
         {
             var shards = await ShardsAsync(pipeline, nodes, temporary.Admin).ConfigureAwait(false);
             var topics = new DemoTopics(pipeline, group, shards);
-            foreach (var (topic, partitions) in topics.Internal) await temporary.EnsureAsync(topic, partitions, cancellation).ConfigureAwait(false);
+            foreach (var (topic, partitions) in topics.Internal)
+                await temporary.EnsureAsync(topic, partitions, cancellation).ConfigureAwait(false);
             var sources = new Dictionary<string, int>(StringComparer.Ordinal);
             foreach (var (topic, partitions) in topics.Sources)
             {

@@ -26,7 +26,8 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
         while (!await WatchAsync(node.IsReadyAsync()).ConfigureAwait(false))
         {
             if (waited.Elapsed > DemoRunner.StartLimit)
-                throw new TimeoutException($"The node did not become ready within {DemoRunner.StartLimit.TotalSeconds:0} s. Check its log for the cause.");
+                throw new TimeoutException(
+                    $"The node did not become ready within {DemoRunner.StartLimit.TotalSeconds:0} s. Check its log for the cause.");
             await Task.Delay(50, cancellation).ConfigureAwait(false);
         }
     }
@@ -51,7 +52,8 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
     }
 
     private async Task<T> WatchAsync<T>(Task<T> query) => await node.WatchAsync(query).ConfigureAwait(false) is { } reason
-        ? throw new InvalidOperationException($"The demo's node has stopped. {reason.TrimEnd('.')}. Run the demo with --keep DIR to keep the node's log.")
+        ? throw new InvalidOperationException(
+            $"The demo's node has stopped. {reason.TrimEnd('.')}. Run the demo with --keep DIR to keep the node's log.")
         : await query.ConfigureAwait(false);
 
     private async Task<string> DescribePendingWorkAsync()
@@ -60,7 +62,8 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
             Calls: shard.Stations.Values.Sum(station => station.Calls.Count),
             Batches: shard.Batches.Batches.Count + shard.Batches.WaitingRevisions,
             Outputs: shard.Outputs.Outbox.Count,
-            Timers: shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000))).ConfigureAwait(false);
+            Timers: shard.Stations.Values.Count(station => station.NextDueMs is { } due && due - DemoFeed.NowMs < 2_000)))
+            .ConfigureAwait(false);
         if (shards.Count < node.Options.Shards) return $"only {shards.Count} of {node.Options.Shards} shards are running";
         var calls = shards.Sum(shard => shard.Calls);
         var batches = shards.Sum(shard => shard.Batches);
@@ -94,5 +97,6 @@ internal sealed class DemoNode(NodeHost node, NodeServer server) : IDemoCluster
 
     private async Task<Dictionary<string, long>> LagsAsync() => (await node.Running!.Progress.SourcesAsync().ConfigureAwait(false))
         .GroupBy(position => position.Partition.Topic)
-        .ToDictionary(group => group.Key, group => group.Sum(position => Math.Max(0, (position.End ?? position.Next) - position.Next)), StringComparer.Ordinal);
+        .ToDictionary(group => group.Key, group => group.Sum(position => Math.Max(0, (position.End ?? position.Next) - position.Next)),
+            StringComparer.Ordinal);
 }

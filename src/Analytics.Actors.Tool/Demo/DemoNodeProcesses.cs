@@ -9,9 +9,9 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Tool.Demo;
 
 /// <summary>
-/// A demo cluster of several nodes, each a child process with its own configuration file. The nodes share the demo's broker and one SQLite file, and
-/// the demo monitors them through their API. Their standard input is a pipe from the demo, so they stop however the demo ends. If a node exits early,
-/// the demo reports it and the other nodes continue.
+/// A demo cluster of several nodes, each a child process with its own configuration file. The nodes share the demo's broker and one SQLite
+/// file, and the demo monitors them through their API. Their standard input is a pipe from the demo, so they stop however the demo ends. If
+/// a node exits early, the demo reports it and the other nodes continue.
 /// </summary>
 internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards, IClusterStore store, TimeSpan stopLimit) : IDemoCluster
 {
@@ -69,7 +69,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
     // Uses the shards' own counts, which move with them to another node. A shard that is being handed over keeps its last known count.
     public async Task<long> AppliedEventsAsync(IReadOnlySet<string> sources)
     {
-        foreach (var checksum in await ChecksumsAsync().ConfigureAwait(false)) applied[(checksum.Shard, checksum.Topic, checksum.Partition)] = checksum.Count;
+        foreach (var checksum in await ChecksumsAsync().ConfigureAwait(false))
+            applied[(checksum.Shard, checksum.Topic, checksum.Partition)] = checksum.Count;
         return applied.Where(checksum => sources.Contains(checksum.Key.Topic)).Sum(checksum => checksum.Value);
     }
 
@@ -113,7 +114,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
 
     private NodeProcess Start(string file)
     {
-        var process = new NodeProcess(Path.GetFileNameWithoutExtension(file), SelfLauncher.With("node", "--config", file, SelfLauncher.UntilInputEnds));
+        var process = new NodeProcess(
+            Path.GetFileNameWithoutExtension(file), SelfLauncher.With("node", "--config", file, SelfLauncher.UntilInputEnds));
         process.Ended.ContinueWith(_ =>
         {
             if (!isStopping) ended.Enqueue(process);
@@ -167,7 +169,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
                 Missing = Number(counters[0]["missing_records"]),
                 Calls = CallsOf(modules),
                 OpenBatchesByModule = modules.ToDictionary(module => (string)module["module"]!, module => Number(module["batches_open"])),
-                LagByTopic = sources.GroupBy(source => (string)source["topic"]!).ToDictionary(topic => topic.Key, topic => Total(topic, "lag")),
+                LagByTopic = sources.GroupBy(source => (string)source["topic"]!)
+                    .ToDictionary(topic => topic.Key, topic => Total(topic, "lag")),
             };
         }
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
@@ -206,7 +209,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
             if (await process.EndedWithinAsync(TimeSpan.FromSeconds(1)).ConfigureAwait(false)) return [];
             if (failure.StatusCode == System.Net.HttpStatusCode.ServiceUnavailable && attemptsLeft > 1)
                 return await ReadAsync(process, what, query, attemptsLeft - 1).ConfigureAwait(false);
-            throw new HttpRequestException($"Cannot read /api/v1/{what} from the demo's node at {process.Address}: {failure.Message}", failure);
+            throw new HttpRequestException(
+                $"Cannot read /api/v1/{what} from the demo's node at {process.Address}: {failure.Message}", failure);
         }
     }
 
@@ -214,7 +218,9 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
 
     private static long Number(JsonNode? value) => value is null ? 0 : value.GetValue<long>();
 
-    /// <summary>Counts the calls in a node's module list. As in the node's own counters, a batch handler has the name MODULE.handler.</summary>
+    /// <summary>
+    /// Counts the calls in a node's module list. As in the node's own counters, a batch handler has the name MODULE.handler.
+    /// </summary>
     internal static Dictionary<(string Module, string Outcome), long> CallsOf(IEnumerable<JsonNode> modules)
     {
         var calls = new Dictionary<(string, string), long>();
@@ -293,7 +299,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
             }
         }
 
-        public async Task<bool> EndedWithinAsync(TimeSpan limit) => await Task.WhenAny(Ended, Task.Delay(limit)).ConfigureAwait(false) == Ended;
+        public async Task<bool> EndedWithinAsync(TimeSpan limit) =>
+            await Task.WhenAny(Ended, Task.Delay(limit)).ConfigureAwait(false) == Ended;
 
         public async ValueTask DisposeAsync()
         {
@@ -307,7 +314,8 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
             lock (gate)
             {
                 if (isError) lastError = line;
-                else if (line.StartsWith(SelfLauncher.NotFinished, StringComparison.Ordinal)) unfinished.Add(line[SelfLauncher.NotFinished.Length..]);
+                else if (line.StartsWith(SelfLauncher.NotFinished, StringComparison.Ordinal))
+                    unfinished.Add(line[SelfLauncher.NotFinished.Length..]);
             }
         }
     }

@@ -32,7 +32,8 @@ internal sealed record DeadLetterReport(long Expected, int Missing, int Unexpect
 }
 
 /// <summary>The report entry for a source partition where a shard applied different station events than were sent.</summary>
-internal sealed record DifferenceReport(int Shard, string Topic, int Partition, long Expected, long Applied, long Lost, long Duplicated, string Explanation)
+internal sealed record DifferenceReport(
+    int Shard, string Topic, int Partition, long Expected, long Applied, long Lost, long Duplicated, string Explanation)
 {
     public static DifferenceReport Of(ChecksumMismatch difference) => new(
         difference.Key.Shard, difference.Key.Topic, difference.Key.Partition, difference.Expected.Count, difference.Applied.Count,
@@ -40,8 +41,8 @@ internal sealed record DifferenceReport(int Shard, string Topic, int Partition, 
 }
 
 /// <summary>
-/// The demo's report. The ledger creates it, and the demo adds the nodes' counters and further checks. The leading properties are the stable
-/// contract; the others explain the verdict. JSON field names are in snake case.
+/// The demo's report. The ledger creates it, and the demo adds the nodes' counters and further checks. The leading properties are the
+/// stable contract; the others explain the verdict. JSON field names are in snake case.
 /// </summary>
 internal sealed record DemoReport
 {
@@ -75,14 +76,19 @@ internal sealed record DemoReport
     public double RecordsPerSecond => Seconds > 0 ? Math.Round(RecordsIn / Seconds, 1) : 0;
 
     /// <summary>
-    /// The latency from the acknowledgement of the record that completed a trigger. For charging orders, it starts when their one-second window closes.
+    /// The latency from the acknowledgement of the record that completed a trigger. For charging orders, it starts when their one-second
+    /// window closes.
     /// </summary>
     public required LatencyReport LatencyMs { get; init; }
 
-    /// <summary>The latencies that start after the warm-up, including those during later bursts. All figures are 0 in a shorter run.</summary>
+    /// <summary>
+    /// The latencies that start after the warm-up, including those during later bursts. All figures are 0 in a shorter run.
+    /// </summary>
     public required LatencyReport LatencySteadyMs { get; init; }
 
-    /// <summary>The latency of steady traffic: the part of <see cref="LatencyMs"/> that starts outside all bursts. See <see cref="BurstLatency"/>.</summary>
+    /// <summary>
+    /// The latency of steady traffic: the part of <see cref="LatencyMs"/> that starts outside all bursts. See <see cref="BurstLatency"/>.
+    /// </summary>
     public required LatencyHistogram LatencyBetweenBurstsMs { get; init; }
 
     /// <summary>The rest of <see cref="LatencyMs"/>, which starts while the cluster works on a burst.</summary>
@@ -135,7 +141,8 @@ internal sealed record DemoReport
         Line($"modules       {Calls:N0} calls, {Results:N0} results");
         foreach (var module in Modules)
         {
-            if (module.HandlerOutcomes is { } outcomes) Line($"              {module.Module}: {module.ReadyStations:N0} ready stations; handler: {outcomes}");
+            if (module.HandlerOutcomes is { } outcomes)
+                Line($"              {module.Module}: {module.ReadyStations:N0} ready stations; handler: {outcomes}");
             else Line($"              {module.Module}: {module.CalledStations:N0} of {module.ReadyStations:N0} ready stations");
         }
 
@@ -167,12 +174,14 @@ internal sealed record DemoReport
             var left = Checks.Count - shown.Count;
             return string.Join(Environment.NewLine,
                 ["", .. shown.Select(check => $"{(check.Passed ? "ok    " : "FAILED")} {check.Name}{(check.Detail.Length > 0 ? ": " : "")}{check.Detail}"),
-                .. left > 0 ? [$"ok     {left} more checks (for the full report, use --report FILE or a pipe)"] : Array.Empty<string>(), "", Verdict, ""]);
+                .. left > 0 ? [$"ok     {left} more checks (for the full report, use --report FILE or a pipe)"] : Array.Empty<string>(), "",
+                Verdict, ""]);
         }
 
         void Kind(string name, LatencyHistogram latency, bool isAlwaysShown = false)
         {
-            if (latency.Count > 0) Line($"              {name}: {latency.Count:N0}, p50 {latency.P50} ms, p99 {latency.P99} ms, max {latency.Max} ms");
+            if (latency.Count > 0)
+                Line($"              {name}: {latency.Count:N0}, p50 {latency.P50} ms, p99 {latency.P99} ms, max {latency.Max} ms");
             else if (isAlwaysShown) Line($"              {name}: no uploads");
         }
     }

@@ -18,8 +18,8 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Tool.Demo;
 
 /// <summary>
-/// Runs the <c>demo</c> command: a broker (embedded or the user's), one or more nodes on SQLite, simulated or replayed station data, a live view, and
-/// a final end-to-end check.
+/// Runs the <c>demo</c> command: a broker (embedded or the user's), one or more nodes on SQLite, simulated or replayed station data, a live
+/// view, and a final end-to-end check.
 /// </summary>
 internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipeline, TextWriter output)
 {
@@ -29,7 +29,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
     // Charging orders wait one second for their window to close, and then for their module call.
     private const int IntervalIdlePolls = 30;
 
-    // If an idle cluster differs from the ledger, the demo waits this many more polls for its own consumer before it reports the differences.
+    // If an idle cluster differs from the ledger, the demo waits this many more polls for its own consumer before it reports the
+    // differences.
     private const int ReconcilePolls = 100;
     internal static readonly TimeSpan PrepareLimit = TimeSpan.FromSeconds(10);
 
@@ -53,16 +54,19 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
     private async Task<int> RunAsync(string directory, CancellationToken cancellation)
     {
-        using var logging = LoggingSetup.Create(new LogOptions { Level = LogLevel.Information, File = Path.Combine(directory, "node.log") }, TextWriter.Null,
+        using var logging = LoggingSetup.Create(
+            new LogOptions { Level = LogLevel.Information, File = Path.Combine(directory, "node.log") }, TextWriter.Null,
             isTerminal: false);
         await using var broker = options.BootstrapServers is { } servers
             ? await DemoBroker.ConnectAsync(servers, pipeline, options.Nodes, output.WriteLine, cancellation).ConfigureAwait(false)
             : DemoBroker.StartEmbedded(pipeline, options.Nodes);
-        if (!broker.IsEmbedded) await output.WriteLineAsync($"brokers {options.BootstrapServers}  group {broker.Group}").ConfigureAwait(false);
+        if (!broker.IsEmbedded)
+            await output.WriteLineAsync($"brokers {options.BootstrapServers}  group {broker.Group}").ConfigureAwait(false);
         await using var store = new SqliteCheckpointStore(Path.Combine(directory, "demo.db"));
         await using var cluster = await ClusterAsync(directory, broker, store, logging, cancellation).ConfigureAwait(false);
         if (options.Nodes == 1) await output.WriteLineAsync(cluster.Addresses).ConfigureAwait(false);
-        var exitCode = await (ocpp?.RunAsync(broker, cluster, cancellation) ?? RunStationsAsync(broker, cluster, cancellation)).ConfigureAwait(false);
+        var exitCode = await (ocpp?.RunAsync(broker, cluster, cancellation)
+            ?? RunStationsAsync(broker, cluster, cancellation)).ConfigureAwait(false);
         if (options.Keep is not null) await output.WriteLineAsync($"kept: {directory}").ConfigureAwait(false);
         return exitCode;
     }
@@ -96,11 +100,15 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         var counters = await cluster.ReadAsync().ConfigureAwait(false);
         var report = CustomModuleCheck.Apply(ledger.Report(checksums), pipeline, counters.Calls);
         var unfinished = await cluster.StopAsync().ConfigureAwait(false);
-        further.Add(new LedgerCheck(options.Nodes == 1 ? "the node shut down gracefully" : "the nodes shut down gracefully", unfinished.Count == 0,
+        further.Add(new LedgerCheck(
+            options.Nodes == 1 ? "the node shut down gracefully" : "the nodes shut down gracefully", unfinished.Count == 0,
             string.Join("; ", unfinished.Union(cluster.Ended))));
-        further.Add(new LedgerCheck("all uploads and dead letters were readable", readBack.Failures.Count == 0, string.Join("; ", readBack.Failures)));
-        further.Add(new LedgerCheck("no record was lost before reaching its shard", counters.Missing == 0 || options.Drop > 0, $"{counters.Missing} missing"));
-        further.Add(new LedgerCheck("late results occurred only with timed-out batches", ledger.LateOutcomes == 0 || counters.BatchesTimedOut > 0,
+        further.Add(new LedgerCheck(
+            "all uploads and dead letters were readable", readBack.Failures.Count == 0, string.Join("; ", readBack.Failures)));
+        further.Add(new LedgerCheck(
+            "no record was lost before reaching its shard", counters.Missing == 0 || options.Drop > 0, $"{counters.Missing} missing"));
+        further.Add(new LedgerCheck(
+            "late results occurred only with timed-out batches", ledger.LateOutcomes == 0 || counters.BatchesTimedOut > 0,
             $"{ledger.LateOutcomes} late, {counters.BatchesTimedOut} timed out"));
         await view.DisposeAsync().ConfigureAwait(false);
 
@@ -128,7 +136,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         for (var number = 1; number <= options.Nodes; number++)
         {
             files.Add(Path.Combine(directory, $"demo-{number}.json"));
-            await File.WriteAllTextAsync(files[^1], Configuration(number, directory, pipelineFile, broker).ToJsonString(), cancellation).ConfigureAwait(false);
+            await File.WriteAllTextAsync(files[^1], Configuration(number, directory, pipelineFile, broker).ToJsonString(), cancellation)
+                .ConfigureAwait(false);
         }
 
         if (options.Nodes > 1)
@@ -139,7 +148,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
 
         var plan = NodePlan.Of(NodeConfiguration.Read(files[0], new Dictionary<string, string>(), []));
         var faults = new FaultInjector(options.Drop, options.Duplicate,
-            topic => ocpp is not null ? topic == ocpp.Topic : pipeline.FindKafkaTopic(topic) is { OutputOf: null, Scope: not TopicScope.Global });
+            topic => ocpp is not null
+                ? topic == ocpp.Topic : pipeline.FindKafkaTopic(topic) is { OutputOf: null, Scope: not TopicScope.Global });
         var dependencies = plan.Dependencies(store, logging);
         var node = new NodeHost(plan.Options, (ocpp?.RecordInputs(dependencies) ?? dependencies) with
         {
@@ -162,7 +172,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
             ["kafka"] = new JsonObject
             {
                 ["bootstrapServers"] = broker.Kafka.BootstrapServers,
-                ["consumer"] = new JsonObject(broker.Kafka.Consumer.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
+                ["consumer"] = new JsonObject(
+                    broker.Kafka.Consumer.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
             },
             ["shards"] = broker.Shards,
             ["store"] = new JsonObject { ["path"] = Path.Combine(directory, "demo.db") },
@@ -181,11 +192,13 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
     }
 
     /// <summary>Sends the records. Returns null, or describes the work that has stalled.</summary>
-    private async Task<string?> ProduceAsync(DemoFeed feed, int shards, Stopwatch begun, IDemoCluster cluster, CancellationToken cancellation)
+    private async Task<string?> ProduceAsync(
+        DemoFeed feed, int shards, Stopwatch begun, IDemoCluster cluster, CancellationToken cancellation)
     {
         try
         {
-            if (options.Records is { } records) await ReplayAsync(records, feed, shards, begun, cluster, cancellation).ConfigureAwait(false);
+            if (options.Records is { } records)
+                await ReplayAsync(records, feed, shards, begun, cluster, cancellation).ConfigureAwait(false);
             else await SimulateAsync(feed, shards, begun, cluster, cancellation).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
@@ -232,7 +245,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
             if (due > begun.Elapsed) await Task.Delay(due - begun.Elapsed, cancellation).ConfigureAwait(false);
             if (begun.Elapsed >= options.Duration || cluster.HasFailed) return;
             // Replayed stations send their week of history on this topic, all at the same time.
-            await feed.SendAsync(record.Topic == ScheduleTopics.RealtimeData ? record.InBurst() : record, shards, cancellation).ConfigureAwait(false);
+            await feed.SendAsync(record.Topic == ScheduleTopics.RealtimeData ? record.InBurst() : record, shards, cancellation)
+                .ConfigureAwait(false);
             await feed.ThrottleAsync(cancellation).ConfigureAwait(false);
         }
     }
@@ -240,7 +254,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
     /// <summary>Waits until the cluster is idle. Returns null then, or describes the work that has stalled.</summary>
     private async Task<string?> DrainAsync(IDemoCluster cluster, StationProducer producer, DemoLedger ledger, IReadOnlySet<string> sources)
     {
-        // A module with an interval trigger always has more calls and uploads, so only batches and lag show the work that records have caused.
+        // A module with an interval trigger always has more calls and uploads, so only batches and lag show the work that records have
+        // caused.
         var isEndless = pipeline.Modules.Values.Any(module => module is { Enabled: true, IntervalMs: not null });
         var idlePolls = isEndless ? IntervalIdlePolls : cluster.IdlePolls;
         try
@@ -252,7 +267,8 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
                 var applied = await cluster.AppliedEventsAsync(sources).ConfigureAwait(false);
                 var read = ledger.Progress();
                 if (isEndless) monitor.Observe(applied, DescribeBacklog(await cluster.ReadAsync().ConfigureAwait(false)));
-                else monitor.Observe(applied + read.UploadsRead + read.DeadLettersRead, await cluster.PendingWorkAsync().ConfigureAwait(false));
+                else monitor.Observe(
+                    applied + read.UploadsRead + read.DeadLettersRead, await cluster.PendingWorkAsync().ConfigureAwait(false));
                 if (monitor.IdlePolls >= idlePolls && ledger.IsReconciled(await cluster.ChecksumsAsync().ConfigureAwait(false))) break;
                 await Task.Delay(100, CancellationToken.None).ConfigureAwait(false);
             }

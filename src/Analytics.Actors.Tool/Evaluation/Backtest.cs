@@ -34,13 +34,15 @@ internal sealed class Backtest : IOfflineObserver
     private readonly BacktestOptions options;
     private readonly CancellationToken cancellation;
     private readonly List<SeriesScorer> scorers = [];
-    private readonly Dictionary<string, (ModuleEvaluation Evaluation, SeriesScorer Scorer, int Index)> targets = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (ModuleEvaluation Evaluation, SeriesScorer Scorer, int Index)> targets = new(
+        StringComparer.Ordinal);
     private readonly Dictionary<(string Module, string Station), long> chosenOrigins = [];
 
     // The modules whose calls cannot affect a later call. All other calls must run, even if they are not scored.
     private readonly HashSet<string> independent;
 
-    public Backtest(PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> code, BacktestOptions options, CancellationToken cancellation)
+    public Backtest(
+        PipelineConfiguration pipeline, IReadOnlyDictionary<string, IModule> code, BacktestOptions options, CancellationToken cancellation)
     {
         this.code = code;
         this.options = options;
@@ -141,7 +143,8 @@ internal sealed class Backtest : IOfflineObserver
     {
         if (options.EveryMs is not { } everyMs || ForecastValues.Basis(call.Input, module.Forecast) is not { } basis) return true;
         var key = (module.Name, call.Input.Station);
-        if (chosenOrigins.TryGetValue(key, out var chosenMs) && chosenMs / everyMs == basis.NewestMs / everyMs) return chosenMs == basis.NewestMs;
+        if (chosenOrigins.TryGetValue(key, out var chosenMs) && chosenMs / everyMs == basis.NewestMs / everyMs)
+            return chosenMs == basis.NewestMs;
         chosenOrigins[key] = basis.NewestMs;
         return true;
     }

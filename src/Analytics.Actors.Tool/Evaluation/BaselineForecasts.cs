@@ -32,7 +32,8 @@ internal sealed class BaselineForecasts
     }
 
     /// <summary>Returns 0 if the period does not divide a day.</summary>
-    public static int PeriodsPerDay(long periodMs) => TimeSpan.MillisecondsPerDay % periodMs == 0 ? (int)(TimeSpan.MillisecondsPerDay / periodMs) : 0;
+    public static int PeriodsPerDay(long periodMs) =>
+        TimeSpan.MillisecondsPerDay % periodMs == 0 ? (int)(TimeSpan.MillisecondsPerDay / periodMs) : 0;
 
     public double Yesterday(int leadIndex) => yesterday[leadIndex];
 
@@ -60,7 +61,9 @@ internal sealed class BaselineForecasts
         all.CopyTo(values);
     }
 
-    /// <summary>Returns the empirical quantile of the same time on seven days, interpolated as by NumPy, or NaN if a day is missing.</summary>
+    /// <summary>
+    /// Returns the empirical quantile of the same time on seven days, interpolated as by NumPy, or NaN if a day is missing.
+    /// </summary>
     public double Quantile(int leadIndex, double level)
     {
         Span<double> sorted = stackalloc double[Days];

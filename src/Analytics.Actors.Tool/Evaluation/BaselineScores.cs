@@ -2,7 +2,9 @@ using Analytics.Actors.Core.Forecasts;
 
 namespace Analytics.Actors.Tool.Evaluation;
 
-/// <summary>The errors of a module for a set of periods or days, and its comparison with each baseline where that baseline has a value.</summary>
+/// <summary>
+/// The errors of a module for a set of periods or days, and its comparison with each baseline where that baseline has a value.
+/// </summary>
 internal sealed class BaselineScores
 {
     private readonly ComparedErrors[] compared = new ComparedErrors[Baseline.All.Count];
@@ -48,7 +50,8 @@ internal sealed class BaselineScores
         All += Total(parts.All);
         foreach (var (index, pair) in parts.compared.Index()) Add(index, Total(pair.Module), Total(pair.Baseline));
 
-        static ErrorSums Total(ErrorSums sums) => sums.Count == 0 ? default : ErrorSums.Of(sums.Error, 0) with { AbsoluteActual = sums.AbsoluteActual };
+        static ErrorSums Total(ErrorSums sums) =>
+            sums.Count == 0 ? default : ErrorSums.Of(sums.Error, 0) with { AbsoluteActual = sums.AbsoluteActual };
     }
 
     private void Add(int index, ErrorSums module, ErrorSums baseline) =>

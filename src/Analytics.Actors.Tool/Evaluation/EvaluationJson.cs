@@ -7,7 +7,8 @@ namespace Analytics.Actors.Tool.Evaluation;
 /// <summary>Formats the results of a backtest for <c>evaluate --json</c>.</summary>
 internal static class EvaluationJson
 {
-    public static JsonObject Of(IReadOnlyList<ModuleEvaluation> modules) => new() { ["modules"] = new JsonArray([.. modules.Select(Module)]) };
+    public static JsonObject Of(IReadOnlyList<ModuleEvaluation> modules) =>
+        new() { ["modules"] = new JsonArray([.. modules.Select(Module)]) };
 
     private static JsonObject Module(ModuleEvaluation module)
     {
@@ -39,7 +40,8 @@ internal static class EvaluationJson
     {
         json["overall"] = AddDetails(AddScore([], scores.Details.Periods), scores.Details);
         json["fleet_daily_energy"] = DailyEnergy(scores.FleetDays());
-        json["by_lead"] = new JsonArray([.. scores.ByLead.Select((score, index) => AddScore(new JsonObject { ["lead"] = index + 1 }, score))]);
+        json["by_lead"] = new JsonArray(
+            [.. scores.ByLead.Select((score, index) => AddScore(new JsonObject { ["lead"] = index + 1 }, score))]);
         json["by_station"] = new JsonArray([.. scores.ByStation.Select(one =>
             AddDetails(AddScore(new JsonObject { ["station"] = one.Key }, one.Value), scores.DetailsOf(one.Key)))]);
         return json;

@@ -55,11 +55,14 @@ internal static class EvaluationReport
         {
             page.Append(Element("h2", EvaluationTables.ComparisonTitle(group)));
             if (group[0].Common!.StationCount == 0) continue;
-            List<ChartedModule> compared = [.. group.Select(module => new ChartedModule(module.Name, styles[module], module.Common!, module.Unit))];
-            page.AppendJoin("", SummaryTables.Comparison(group).Select(Table)).Append(Charts([ByLead(compared, group[0].PeriodMs), OverTime(compared)]));
+            List<ChartedModule> compared =
+                [.. group.Select(module => new ChartedModule(module.Name, styles[module], module.Common!, module.Unit))];
+            page.AppendJoin("", SummaryTables.Comparison(group).Select(Table))
+                .Append(Charts([ByLead(compared, group[0].PeriodMs), OverTime(compared)]));
         }
 
-        foreach (var module in modules) AppendModule(page, module, new ChartedModule(module.Name, styles[module], module.Scores, module.Unit));
+        foreach (var module in modules)
+            AppendModule(page, module, new ChartedModule(module.Name, styles[module], module.Scores, module.Unit));
         return page.Append("</body></html>\n").ToString();
     }
 
@@ -73,19 +76,22 @@ internal static class EvaluationReport
 
     private static void AppendModule(StringBuilder page, ModuleEvaluation module, ChartedModule charted)
     {
-        page.Append(Element("h2", EvaluationTables.Title(module))).AppendJoin("", EvaluationTables.Coverage(module).Select(line => Element("p", line)));
+        page.Append(Element("h2", EvaluationTables.Title(module)))
+            .AppendJoin("", EvaluationTables.Coverage(module).Select(line => Element("p", line)));
         if (module.Scores.StationCount == 0) return;
         page.AppendJoin("", SummaryTables.Of(module).Select(Table))
             .Append(Charts([ByLead([charted], module.PeriodMs), OverTime([charted]), ByStation(charted), .. Samples(module, charted)]))
             .Append("<details><summary>Scores by lead time</summary>").Append(Table(EvaluationTables.ByLead(module))).Append("</details>\n")
-            .Append("<details><summary>Scores by station</summary>").Append(Table(EvaluationTables.ByStation(module, int.MaxValue))).Append("</details>\n");
+            .Append("<details><summary>Scores by station</summary>").Append(Table(EvaluationTables.ByStation(module, int.MaxValue)))
+            .Append("</details>\n");
     }
 
     private static string ByLead(IReadOnlyList<ChartedModule> modules, long periodMs)
     {
         var horizon = modules.Min(module => module.Scores.ByLead.Count);
         return SvgChart.Lines(
-            modules[0].Titled("MAE by lead time"), [.. Enumerable.Range(1, horizon).Select(lead => lead * periodMs)], periodMs, DurationText.Of,
+            modules[0].Titled("MAE by lead time"), [.. Enumerable.Range(1, horizon).Select(lead => lead * periodMs)], periodMs,
+            DurationText.Of,
             Errors(modules, scores => scores.ByLead.Take(horizon)));
     }
 
@@ -102,22 +108,27 @@ internal static class EvaluationReport
     {
         var stations = module.Scores.WorstStations.Take(StationBarsMax).ToList();
         var count = module.Scores.StationCount;
-        var title = stations.Count < count ? $"MAE by station: the highest {stations.Count} of {EvaluationTables.Count(count)}" : "MAE by station";
+        var title = stations.Count < count
+            ? $"MAE by station: the highest {stations.Count} of {EvaluationTables.Count(count)}" : "MAE by station";
         return SvgChart.Bars(
-            module.Titled(title), [.. stations.Select(station => station.Key)], Errors([module], _ => stations.Select(station => station.Value)));
+            module.Titled(title), [.. stations.Select(station => station.Key)],
+            Errors([module], _ => stations.Select(station => station.Value)));
     }
 
     private static IEnumerable<string> Samples(ModuleEvaluation module, ChartedModule charted)
     {
         // The station with the lowest error is usually idle, so its chart would show nothing.
         var ranked = module.Scores.WorstStations.Select(station => station.Key).ToList();
-        (string Station, string Rank)[] chosen = [(ranked[0], "highest"), (ranked[ranked.Count / 2], "median"), (ranked[ranked.Count * 3 / 4], "low")];
+        (string Station, string Rank)[] chosen =
+            [(ranked[0], "highest"), (ranked[ranked.Count / 2], "median"), (ranked[ranked.Count * 3 / 4], "low")];
         foreach (var (station, rank) in chosen.DistinctBy(one => one.Station))
         {
             if (module.Samples?.Of(station) is not { Count: > 0 } points) continue;
-            ChartSeries[] mean = module.Forecast.Mean is { } name ? [new ChartSeries(name, "mean", [.. points.Select(point => point.Mean)])] : [];
+            ChartSeries[] mean = module.Forecast.Mean is { } name
+                ? [new ChartSeries(name, "mean", [.. points.Select(point => point.Mean)])] : [];
             yield return SvgChart.Lines(
-                charted.Titled($"Latest forecasts for station {station} ({rank} MAE)"), [.. points.Select(point => point.LocalMs)], module.PeriodMs,
+                charted.Titled($"Latest forecasts for station {station} ({rank} MAE)"), [.. points.Select(point => point.LocalMs)],
+                module.PeriodMs,
                 localMs => EvaluationTables.Time(localMs, "MM-dd HH:mm"),
                 [
                     new ChartSeries(module.Name, charted.Style, [.. points.Select(point => point.Forecast)]),
@@ -149,7 +160,8 @@ internal static class EvaluationReport
         var rows = table.Rows.Select(row => Row("td", row)).Prepend(Row("th", table.Columns.Select(column => column.TrimStart('?', '>'))));
         return $"<div class=\"table\"><table>\n{string.Concat(rows)}</table></div>\n";
 
-        static string Row(string cell, IEnumerable<string> texts) => $"<tr>{string.Concat(texts.Select(text => Element(cell, text)))}</tr>\n";
+        static string Row(string cell, IEnumerable<string> texts) =>
+            $"<tr>{string.Concat(texts.Select(text => Element(cell, text)))}</tr>\n";
     }
 
     private static string Element(string name, string text) => $"<{name}>{WebUtility.HtmlEncode(text)}</{name}>";

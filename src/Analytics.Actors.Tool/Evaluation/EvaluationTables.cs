@@ -13,7 +13,8 @@ internal static class EvaluationTables
 {
     private const int LeadRowsMax = 24;
 
-    private static readonly string[] BreakdownColumns = [">PERIODS", ">MAE", "?>RMSE", ">WAPE", ">BIAS", "?>BASELINE MAE", ">SKILL", "BEST BASELINE"];
+    private static readonly string[] BreakdownColumns =
+        [">PERIODS", ">MAE", "?>RMSE", ">WAPE", ">BIAS", "?>BASELINE MAE", ">SKILL", "BEST BASELINE"];
 
     /// <summary>Returns the sentences that explain the tables of these modules.</summary>
     public static IEnumerable<string> Legend(IReadOnlyList<ModuleEvaluation> modules)
@@ -36,8 +37,10 @@ internal static class EvaluationTables
     {
         var scores = module.Scores;
         var periods = module.Scores.Overall.All.Count;
-        if (periods > 0) yield return $"Stations: {Count(scores.StationCount)}, from {Time(scores.Range.FirstMs)} to {Time(scores.Range.LastMs)} local time";
-        if (periods > 0) yield return Units(module) + (module.Versions.Count > 0 ? $"; module version: {string.Join(", ", module.Versions)}" : "");
+        if (periods > 0)
+            yield return $"Stations: {Count(scores.StationCount)}, from {Time(scores.Range.FirstMs)} to {Time(scores.Range.LastMs)} local time";
+        if (periods > 0)
+            yield return Units(module) + (module.Versions.Count > 0 ? $"; module version: {string.Join(", ", module.Versions)}" : "");
         yield return $"Calls: {Count(module[CallFate.Scored])} scored{Unscored(module.UnscoredCalls)}";
         yield return $"Periods: {Count(periods)} scored{Unscored(module.UnscoredPeriods)}";
         if (module.FirstFailure is { } failure) yield return $"First failed call: {failure}";
@@ -89,7 +92,8 @@ internal static class EvaluationTables
         DateTime.UnixEpoch.AddMilliseconds(localMs).ToString(format, CultureInfo.InvariantCulture);
 
     public static string Number(double? value) => value is not { } number ? "-"
-        : number.ToString(Math.Abs(number) switch { 0 => "0.00", < 0.001 or >= 1e9 => "0.00e0", < 1 => "0.000", _ => "0.00" }, CultureInfo.InvariantCulture);
+        : number.ToString(Math.Abs(number) switch { 0 => "0.00", < 0.001 or >= 1e9 => "0.00e0", < 1 => "0.000", _ => "0.00" },
+            CultureInfo.InvariantCulture);
 
     public static string Percent(double? value) =>
         value is not { } number ? "-" : Math.Abs(number) >= 1e4 ? Number(number) : number.ToString("0.0%", CultureInfo.InvariantCulture);
@@ -101,12 +105,14 @@ internal static class EvaluationTables
     public static string[] SkillCells(BestBaseline? best) => best is null ? ["-", "-"] : [Skill(best.Skill), best.Baseline.Name];
 
     private static string Unscored(IEnumerable<(string Code, string Text, long Count)> reasons) =>
-        string.Join(", ", reasons.Where(reason => reason.Count > 0).Select(reason => $"{Count(reason.Count)} {reason.Text}")) is { Length: > 0 } list
+        string.Join(", ",
+            reasons.Where(reason => reason.Count > 0).Select(reason => $"{Count(reason.Count)} {reason.Text}")) is { Length: > 0 } list
             ? $"; not scored: {list}"
             : "";
 
     private static string Units(ModuleEvaluation module) =>
-        $"Errors are in {module.Unit.Text}" + (module.Scores.Details.Days.All.Count > 0 ? $", and those of daily energy in {module.Unit.DailyText}" : "");
+        $"Errors are in {module.Unit.Text}"
+            + (module.Scores.Details.Days.All.Count > 0 ? $", and those of daily energy in {module.Unit.DailyText}" : "");
 
     /// <summary>Returns a warning for each declared field that the results lack.</summary>
     public static IEnumerable<string> Warnings(ModuleEvaluation module)

@@ -7,7 +7,8 @@ internal static class EvaluationText
 {
     private const int StationRowsMax = 10;
 
-    public static string Of(IReadOnlyList<ModuleEvaluation> modules, bool listsAllStations) => string.Join("\n\n", Blocks(modules, listsAllStations));
+    public static string Of(IReadOnlyList<ModuleEvaluation> modules, bool listsAllStations) =>
+        string.Join("\n\n", Blocks(modules, listsAllStations));
 
     private static IEnumerable<string> Blocks(IReadOnlyList<ModuleEvaluation> modules, bool listsAllStations)
     {

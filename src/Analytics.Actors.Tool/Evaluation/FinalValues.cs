@@ -2,7 +2,9 @@ using Analytics.Actors.Core.Windows.Grids;
 
 namespace Analytics.Actors.Tool.Evaluation;
 
-/// <summary>Keeps the final values of one station's sessions for the baselines, because the input of a call lacks the running sessions.</summary>
+/// <summary>
+/// Keeps the final values of one station's sessions for the baselines, because the input of a call lacks the running sessions.
+/// </summary>
 internal sealed class FinalValues(int horizon)
 {
     private readonly Dictionary<long, double> values = [];

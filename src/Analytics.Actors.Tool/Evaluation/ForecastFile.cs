@@ -15,7 +15,9 @@ internal sealed class ForecastFile(IRowWriter writer) : IDisposable
 
     public long Rows { get; private set; }
 
-    /// <summary>Returns a function that creates a writer for a path, in the format that the extension of <paramref name="name"/> selects.</summary>
+    /// <summary>
+    /// Returns a function that creates a writer for a path, in the format that the extension of <paramref name="name"/> selects.
+    /// </summary>
     public static Func<string, IRowWriter> FormatOf(string name) => Path.GetExtension(name).ToUpperInvariant() switch
     {
         ".CSV" => path => new CsvRows(path),

@@ -4,8 +4,8 @@ namespace Analytics.Actors.Tool.Evaluation;
 internal readonly record struct ForecastPoint(long LocalMs, double Actual, double Forecast, double Mean, double Yesterday);
 
 /// <summary>
-/// Keeps the latest forecasts of each station for the charts of a report. It keeps whole forecasts that do not overlap, so that a chart shows all
-/// lead times and not only the easiest one.
+/// Keeps the latest forecasts of each station for the charts of a report. It keeps whole forecasts that do not overlap, so that a chart
+/// shows all lead times and not only the easiest one.
 /// </summary>
 internal sealed class ForecastSamples(int horizon)
 {

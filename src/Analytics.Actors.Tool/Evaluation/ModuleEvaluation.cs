@@ -16,7 +16,9 @@ internal sealed class ModuleEvaluation(ModuleConfiguration module, long periodMs
 
     public required SeriesUnit Unit { get; set; }
 
-    /// <summary>The versions of the code that made the scored forecasts. There are several if a data file was replaced during the run.</summary>
+    /// <summary>
+    /// The versions of the code that made the scored forecasts. There are several if a data file was replaced during the run.
+    /// </summary>
     public SortedSet<string> Versions { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The scores of all periods that this module forecast.</summary>

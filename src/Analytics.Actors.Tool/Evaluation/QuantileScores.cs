@@ -11,7 +11,9 @@ internal readonly record struct QuantileSums(long Count, double Loss, long Below
     /// <summary>The share of the actual values that are less than the quantile.</summary>
     public double? Below => Share(BelowCount);
 
-    /// <summary>The share of the actual values that do not exceed the quantile. Idle periods make it larger than <see cref="Below"/>.</summary>
+    /// <summary>
+    /// The share of the actual values that do not exceed the quantile. Idle periods make it larger than <see cref="Below"/>.
+    /// </summary>
     public double? Coverage => Share(CoveredCount);
 
     public static QuantileSums Of(double level, double quantile, double actual)
@@ -36,7 +38,8 @@ internal readonly record struct QuantileScores(QuantileSums All, QuantileSums Co
     public static QuantileScores Of(double level, double quantile, double empirical, double actual)
     {
         var own = QuantileSums.Of(level, quantile, actual);
-        return double.IsNaN(empirical) ? new QuantileScores(own, default, default) : new QuantileScores(own, own, QuantileSums.Of(level, empirical, actual));
+        return double.IsNaN(empirical)
+            ? new QuantileScores(own, default, default) : new QuantileScores(own, own, QuantileSums.Of(level, empirical, actual));
     }
 
     public static QuantileScores operator +(QuantileScores left, QuantileScores right) =>

@@ -46,7 +46,8 @@ internal sealed class CsvRows(string path) : IRowWriter
         if (!hasGrown) return;
         var narrow = path + ".narrow";
         File.Move(path, narrow);
-        using var reader = new StreamReader(new FileStream(narrow, FileMode.Open, FileAccess.Read, FileShare.None, 4096, FileOptions.DeleteOnClose));
+        using var reader = new StreamReader(
+            new FileStream(narrow, FileMode.Open, FileAccess.Read, FileShare.None, 4096, FileOptions.DeleteOnClose));
         using var parser = new CsvParser(reader, SpreadsheetText.Format);
         using var wide = new CsvWriter(new StreamWriter(path), SpreadsheetText.Format);
         for (var isHeader = true; parser.Read(); isHeader = false)

@@ -26,7 +26,8 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
 
     /// <summary>The scores by station id.</summary>
     public IEnumerable<KeyValuePair<string, BaselineScores>> ByStation =>
-        details.Select(station => KeyValuePair.Create(station.Key, station.Value.Periods)).OrderBy(station => station.Key, StringComparer.Ordinal);
+        details.Select(station => KeyValuePair.Create(station.Key, station.Value.Periods))
+            .OrderBy(station => station.Key, StringComparer.Ordinal);
 
     /// <summary>The stations with the highest MAE first.</summary>
     public IEnumerable<KeyValuePair<string, BaselineScores>> WorstStations => ByStation.OrderByDescending(station => station.Value.All.Mae);
@@ -43,7 +44,8 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
     public (long FirstMs, long LastMs) Range { get; private set; } = (long.MaxValue, long.MinValue);
 
     /// <param name="localMs">The local time of the forecast period.</param>
-    public void Add(string station, int leadIndex, long localMs, double forecast, double mean, double actual, ReadOnlySpan<double> baselines)
+    public void Add(
+        string station, int leadIndex, long localMs, double forecast, double mean, double actual, ReadOnlySpan<double> baselines)
     {
         var bucket = CollectionsMarshal.GetValueRefOrAddDefault(byTime, localMs - localMs % BucketMs, out _) ??= new BaselineScores();
         foreach (var scores in (ReadOnlySpan<BaselineScores>)[Details.Periods, DetailsOf(station).Periods, ByLead[leadIndex], bucket])
@@ -52,11 +54,12 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
         while (byTime.Count > TimeBucketsMax) WidenBuckets();
     }
 
-    public DetailedScores DetailsOf(string station) => CollectionsMarshal.GetValueRefOrAddDefault(details, station, out _) ??= new DetailedScores();
+    public DetailedScores DetailsOf(string station) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(details, station, out _) ??= new DetailedScores();
 
     /// <summary>
-    /// Returns the local day of a forecast if it is the station's first forecast that begins on that day, and otherwise null. The station's first day
-    /// counts only from midnight, because a later forecast would overlap with that of the next day.
+    /// Returns the local day of a forecast if it is the station's first forecast that begins on that day, and otherwise null. The station's
+    /// first day counts only from midnight, because a later forecast would overlap with that of the next day.
     /// </summary>
     /// <param name="firstLocalMs">The local time of the forecast's first period.</param>
     public long? ClaimDay(string station, long firstLocalMs)
@@ -72,7 +75,8 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
     public void AddDay(string station, long day, double expected, double actual, ReadOnlySpan<double> baselines)
     {
         if (!byDay.TryGetValue(day, out var fleet)) byDay.Add(day, fleet = new BaselineScores());
-        foreach (var scores in (ReadOnlySpan<BaselineScores>)[Details.Days, DetailsOf(station).Days, fleet]) scores.Add(expected, expected, actual, baselines);
+        foreach (var scores in (ReadOnlySpan<BaselineScores>)[Details.Days, DetailsOf(station).Days, fleet])
+            scores.Add(expected, expected, actual, baselines);
     }
 
     /// <summary>Returns the errors of the daily energy of all stations together, with one value per day.</summary>
@@ -86,7 +90,9 @@ internal sealed class ScoreBreakdown(int horizon, long periodMs)
     // Whole days keep the daily cycle of the load out of the time series.
     private void WidenBuckets()
     {
-        BucketMs = BucketMs < TimeSpan.MillisecondsPerDay && TimeSpan.MillisecondsPerDay % BucketMs == 0 ? TimeSpan.MillisecondsPerDay : BucketMs * 2;
-        byTime = byTime.GroupBy(bucket => bucket.Key - bucket.Key % BucketMs, bucket => bucket.Value).ToDictionary(group => group.Key, BaselineScores.Sum);
+        BucketMs = BucketMs < TimeSpan.MillisecondsPerDay && TimeSpan.MillisecondsPerDay % BucketMs == 0
+            ? TimeSpan.MillisecondsPerDay : BucketMs * 2;
+        byTime = byTime.GroupBy(bucket => bucket.Key - bucket.Key % BucketMs, bucket => bucket.Value)
+            .ToDictionary(group => group.Key, BaselineScores.Sum);
     }
 }

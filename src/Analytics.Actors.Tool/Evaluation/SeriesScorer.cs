@@ -10,8 +10,8 @@ namespace Analytics.Actors.Tool.Evaluation;
 internal sealed record Prediction(double[] Values, double[] Means, SortedList<double, double[]> Quantiles, BaselineForecasts Baselines);
 
 /// <summary>
-/// Scores the forecasts that one or more modules make of the same series. Forecasts with the same station and origin wait together for their actual
-/// values, so the modules can be compared on the periods that all of them forecast.
+/// Scores the forecasts that one or more modules make of the same series. Forecasts with the same station and origin wait together for
+/// their actual values, so the modules can be compared on the periods that all of them forecast.
 /// </summary>
 internal sealed class SeriesScorer
 {
@@ -91,7 +91,8 @@ internal sealed class SeriesScorer
             var module = modules[index];
             CountUnscored(module, prediction, actual);
             Score(module.Scores, module.Unit, station, origin, prediction, actual);
-            if (module.Common is not null && origin.Common(prediction) is { } common) Score(module.Common, module.Unit, station, origin, common, actual);
+            if (module.Common is not null && origin.Common(prediction) is { } common)
+                Score(module.Common, module.Unit, station, origin, common, actual);
             OfferSample(module, station, origin, prediction, actual);
             file?.Write(module.Name, station, origin.Axis, origin.NewestMs, prediction, actual);
         }
@@ -152,10 +153,12 @@ internal sealed class SeriesScorer
 
     private static void OfferSample(ModuleEvaluation module, string station, Origin origin, Prediction prediction, double[] actual)
     {
-        if (module.Samples is not null && Array.FindLastIndex(actual, prediction.Values.Length - 1, value => !double.IsNaN(value)) is >= 0 and var last)
+        if (module.Samples is not null
+            && Array.FindLastIndex(actual, prediction.Values.Length - 1, value => !double.IsNaN(value)) is >= 0 and var last)
         {
             module.Samples.Offer(station, origin.LocalMs(0), Enumerable.Range(0, last + 1).Select(lead => new ForecastPoint(
-                origin.LocalMs(lead), actual[lead], prediction.Values[lead], prediction.Means[lead], prediction.Baselines.Yesterday(lead))));
+                origin.LocalMs(lead), actual[lead], prediction.Values[lead], prediction.Means[lead],
+                prediction.Baselines.Yesterday(lead))));
         }
     }
 
@@ -163,12 +166,14 @@ internal sealed class SeriesScorer
     {
         public long LocalMs(int leadIndex) => Axis.LocalMs(NewestMs + (leadIndex + 1) * Axis.PeriodMs);
 
-        // Returns the part of a prediction that all modules forecast, with the same baselines for all of them. Null if a module has no forecast.
+        // Returns the part of a prediction that all modules forecast, with the same baselines for all of them. Null if a module has no
+        // forecast.
         public Prediction? Common(Prediction own)
         {
             if (Array.IndexOf(Predictions, null) >= 0) return null;
             var horizon = Predictions.Min(prediction => prediction!.Values.Length);
-            return new Prediction(Shared(prediction => prediction.Values), Shared(prediction => prediction.Means), own.Quantiles, Predictions[0]!.Baselines);
+            return new Prediction(
+                Shared(prediction => prediction.Values), Shared(prediction => prediction.Means), own.Quantiles, Predictions[0]!.Baselines);
 
             double[] Shared(Func<Prediction, double[]> select)
             {

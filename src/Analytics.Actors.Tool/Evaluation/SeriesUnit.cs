@@ -23,7 +23,8 @@ internal sealed partial record SeriesUnit(string Series, string? Name, bool IsAm
     {
         var grid = pipeline.Topics[forecast.Topic].Grid!;
         var aggregate = grid.RowSeries.Concat(grid.KeyedSeries).First(series => series.Name == forecast.Of).Sampling?.Aggregate;
-        var name = EnergyName().IsMatch(forecast.Of) ? aggregate == SeriesAggregate.Rate ? "kW" : "kWh" : PowerName().IsMatch(forecast.Of) ? "kW" : null;
+        var name = EnergyName().IsMatch(forecast.Of) ? aggregate == SeriesAggregate.Rate ? "kW" : "kWh" : PowerName().IsMatch(forecast.Of)
+            ? "kW" : null;
         return new SeriesUnit(forecast.Of, name, aggregate == SeriesAggregate.Sum || name == "kWh");
     }
 

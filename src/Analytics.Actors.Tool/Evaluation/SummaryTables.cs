@@ -10,7 +10,8 @@ internal readonly record struct ScoredModule(ModuleEvaluation Module, ScoreBreak
 /// <summary>Builds the tables that compare modules with the baselines. All modules of one table cover the same periods.</summary>
 internal static class SummaryTables
 {
-    public static IEnumerable<ScoreTable> Of(ModuleEvaluation module) => Of([new ScoredModule(module, module.Scores)]).Concat(Quantiles(module));
+    public static IEnumerable<ScoreTable> Of(ModuleEvaluation module) =>
+        Of([new ScoredModule(module, module.Scores)]).Concat(Quantiles(module));
 
     /// <summary>Compares modules of one series on the periods that all of them forecast.</summary>
     public static IEnumerable<ScoreTable> Comparison(IReadOnlyList<ModuleEvaluation> modules) =>
@@ -29,8 +30,10 @@ internal static class SummaryTables
         foreach (var (measure, scores, errors) in measures)
         {
             // A module that computes a baseline itself differs from it by rounding.
-            var better = Baseline.All.Where((_, index) => errors(scores.Compared[index]) is var (own, other) && other < own * 0.999 - 1e-9).ToList();
-            if (better.Count > 0) yield return $"Baselines with a lower {measure} than {module.Name}: {string.Join(", ", better.Select(one => one.Name))}";
+            var better = Baseline.All.Where(
+                (_, index) => errors(scores.Compared[index]) is var (own, other) && other < own * 0.999 - 1e-9).ToList();
+            if (better.Count > 0)
+                yield return $"Baselines with a lower {measure} than {module.Name}: {string.Join(", ", better.Select(one => one.Name))}";
         }
     }
 
@@ -65,7 +68,8 @@ internal static class SummaryTables
     {
         var first = modules[0].Scores;
         var compared = (isDaily ? first.Details.Days : first.Details.Periods).Compared;
-        var groups = Enumerable.Range(0, compared.Count).Where(index => compared[index].Module.Count > 0).GroupBy(index => compared[index].Module);
+        var groups = Enumerable.Range(0, compared.Count).Where(index => compared[index].Module.Count > 0)
+            .GroupBy(index => compared[index].Module);
         foreach (var (position, group) in groups.OrderByDescending(group => group.Key.Count).Index())
         {
             var suffix = position == 0 ? "" : $", {Baseline.All[group.First()].Condition}";
@@ -76,7 +80,8 @@ internal static class SummaryTables
                 yield return new Row(module.Name + suffix, scores, all => all.Compared[group.First()].Module, isBestHere ? best : null);
             }
 
-            foreach (var index in group) yield return new Row(Baseline.All[index].Name, first, all => all.Compared[index].Baseline, Best: null);
+            foreach (var index in group)
+                yield return new Row(Baseline.All[index].Name, first, all => all.Compared[index].Baseline, Best: null);
         }
     }
 
@@ -84,7 +89,8 @@ internal static class SummaryTables
     {
         if (module.Scores.Details.Quantiles is not { Count: > 0 } levels) yield break;
         string[] columns = ["QUANTILE", ">PERIODS", ">PINBALL", ">BELOW", ">COVERAGE", ">7-DAY PINBALL", ">SKILL"];
-        yield return new ScoreTable(columns, [.. levels.SelectMany(level => QuantileRows(level.Key.ToString(CultureInfo.InvariantCulture), level.Value))]);
+        yield return new ScoreTable(
+            columns, [.. levels.SelectMany(level => QuantileRows(level.Key.ToString(CultureInfo.InvariantCulture), level.Value))]);
     }
 
     // The two losses of a row must cover the same periods.
@@ -93,7 +99,8 @@ internal static class SummaryTables
         var isPartial = scores.Compared.Count < scores.All.Count;
         if (isPartial) yield return QuantileRow(level, scores.All, null, null);
         if (scores.Compared.Count > 0)
-            yield return QuantileRow(isPartial ? $"{level}, where 7 days are known" : level, scores.Compared, scores.Empirical.Pinball, scores.Skill);
+            yield return QuantileRow(
+                isPartial ? $"{level}, where 7 days are known" : level, scores.Compared, scores.Empirical.Pinball, scores.Skill);
     }
 
     private static string[] QuantileRow(string name, QuantileSums own, double? baseline, double? skill) =>

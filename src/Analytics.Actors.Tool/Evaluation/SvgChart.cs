@@ -17,7 +17,8 @@ internal static class SvgChart
 
     /// <param name="positions">The ascending positions on the horizontal axis.</param>
     /// <param name="step">The usual distance between positions. A line is interrupted where the distance is clearly larger.</param>
-    public static string Lines(string title, IReadOnlyList<long> positions, long step, Func<long, string> label, IReadOnlyList<ChartSeries> series)
+    public static string Lines(
+        string title, IReadOnlyList<long> positions, long step, Func<long, string> label, IReadOnlyList<ChartSeries> series)
     {
         var scale = Scale.Of(series);
         var svg = Axes(scale, positions, X, label);
@@ -26,11 +27,14 @@ internal static class SvgChart
             svg.Append(CultureInfo.InvariantCulture, $"<g class=\"{line.Style}\"><path class=\"line\" d=\"");
             var known = Enumerable.Range(0, positions.Count).Where(index => !double.IsNaN(line.Values[index])).ToList();
             foreach (var index in known)
-                svg.Append(CultureInfo.InvariantCulture, $"{(Continues(line, index) ? 'L' : 'M')}{X(positions[index]):0.#} {Y(line.Values[index]):0.#}");
+                svg.Append(CultureInfo.InvariantCulture,
+                    $"{(Continues(line, index) ? 'L' : 'M')}{X(positions[index]):0.#} {Y(line.Values[index]):0.#}");
             svg.Append("\"/>");
-            foreach (var index in known.Where(index => positions.Count <= MarkersMax || !(Continues(line, index) || Continues(line, index + 1))))
+            foreach (var index in known.Where(
+                index => positions.Count <= MarkersMax || !(Continues(line, index) || Continues(line, index + 1))))
             {
-                svg.Append(CultureInfo.InvariantCulture, $"<circle cx=\"{X(positions[index]):0.#}\" cy=\"{Y(line.Values[index]):0.#}\" r=\"2.5\">")
+                svg.Append(CultureInfo.InvariantCulture,
+                    $"<circle cx=\"{X(positions[index]):0.#}\" cy=\"{Y(line.Values[index]):0.#}\" r=\"2.5\">")
                     .Append(Tooltip(line, label(positions[index]), index)).Append("</circle>");
             }
 
@@ -40,11 +44,13 @@ internal static class SvgChart
         return Figure(title, series, Height, svg);
 
         double X(long position) =>
-            Left + (Width - Left - Right) * (positions[^1] == positions[0] ? 0.5 : (double)(position - positions[0]) / (positions[^1] - positions[0]));
+            Left + (Width - Left - Right) * (positions[^1] == positions[0]
+                ? 0.5 : (double)(position - positions[0]) / (positions[^1] - positions[0]));
 
         double Y(double value) => YOf(scale, value);
 
-        bool Continues(ChartSeries line, int index) => index > 0 && index < positions.Count && positions[index] - positions[index - 1] <= step * 1.5
+        bool Continues(ChartSeries line, int index) =>
+            index > 0 && index < positions.Count && positions[index] - positions[index - 1] <= step * 1.5
             && !double.IsNaN(line.Values[index]) && !double.IsNaN(line.Values[index - 1]);
     }
 
@@ -60,7 +66,8 @@ internal static class SvgChart
         {
             var (x, y) = (X(positions[index]) - width / 2, YOf(scale, value));
             svg.Append(CultureInfo.InvariantCulture, $"<rect class=\"{series.Style}\" x=\"{x:0.#}\" y=\"{y:0.#}\" width=\"{width:0.#}\" ")
-                .Append(CultureInfo.InvariantCulture, $"height=\"{Height - Bottom - y:0.#}\">{Tooltip(series, label(positions[index]), index)}</rect>");
+                .Append(CultureInfo.InvariantCulture,
+                    $"height=\"{Height - Bottom - y:0.#}\">{Tooltip(series, label(positions[index]), index)}</rect>");
         }
 
         return Figure(title, [series], Height, svg);
@@ -86,7 +93,8 @@ internal static class SvgChart
             Text(svg, BarLeft - 6, Top + row * BarRow + 13, "end", Terminal.Screen.Truncate(label, BarLabelMax));
             foreach (var (index, bars) in series.Index().Where(bars => !double.IsNaN(bars.Item.Values[row])))
             {
-                svg.Append(CultureInfo.InvariantCulture, $"<rect class=\"{bars.Style}\" x=\"{BarLeft}\" y=\"{Top + row * BarRow + index * thickness:0.#}\" ")
+                svg.Append(CultureInfo.InvariantCulture,
+                    $"<rect class=\"{bars.Style}\" x=\"{BarLeft}\" y=\"{Top + row * BarRow + index * thickness:0.#}\" ")
                     .Append(CultureInfo.InvariantCulture, $"width=\"{Length(bars.Values[row]):0.#}\" height=\"{thickness:0.#}\">")
                     .Append(Tooltip(bars, label, row)).Append("</rect>");
             }
@@ -129,7 +137,8 @@ internal static class SvgChart
         $"<title>{WebUtility.HtmlEncode($"{series.Name}, {label}: {EvaluationTables.Number(series.Values[index])}")}</title>";
 
     private static void Text(StringBuilder svg, double x, double y, string anchor, string text) =>
-        svg.Append(CultureInfo.InvariantCulture, $"<text x=\"{x:0.#}\" y=\"{y:0.#}\" text-anchor=\"{anchor}\">{WebUtility.HtmlEncode(text)}</text>");
+        svg.Append(CultureInfo.InvariantCulture,
+            $"<text x=\"{x:0.#}\" y=\"{y:0.#}\" text-anchor=\"{anchor}\">{WebUtility.HtmlEncode(text)}</text>");
 
     private static string Tick(double value) => value.ToString("G6", CultureInfo.InvariantCulture);
 

@@ -13,14 +13,17 @@ namespace Analytics.Actors.Tool.Export;
 
 /// <summary>One value of a row, with the narrowest type that holds it.</summary>
 /// <param name="Value">
-/// Null, a string, a time in milliseconds, an array of such times, a <see cref="NumericSeries"/>, or any value as <see cref="ReadOnlyMemory{T}"/> of JSON.
+/// Null, a string, a time in milliseconds, an array of such times, a <see cref="NumericSeries"/>, or any value as
+/// <see cref="ReadOnlyMemory{T}"/> of JSON.
 /// </param>
 internal readonly record struct Cell(ColumnType Type, object? Value)
 {
     public static Cell OfJson(ReadOnlyMemory<byte> json) => new(ColumnType.Of(json.Span), json);
 }
 
-/// <summary>The values of one column in one row group, with Parquet's definition and repetition levels. The buffers are reused for every column.</summary>
+/// <summary>
+/// The values of one column in one row group, with Parquet's definition and repetition levels. The buffers are reused for every column.
+/// </summary>
 /// <remarks>Inside k lists, the definition level is 2k for a null, and 2k + 1 for an empty list or for a leaf value.</remarks>
 internal sealed class ColumnChunk
 {
@@ -127,7 +130,8 @@ internal sealed class ColumnChunk
                     for (var index = 0; index < values.Length; index++)
                     {
                         values[index] = pinned.Allocate(Encoding.UTF8.GetByteCount(texts.WrittenSpan[index]));
-                        Encoding.UTF8.GetBytes(texts.WrittenSpan[index], new Span<byte>((void*)values[index].Pointer, values[index].Length));
+                        Encoding.UTF8.GetBytes(
+                            texts.WrittenSpan[index], new Span<byte>((void*)values[index].Pointer, values[index].Length));
                     }
 
                     Write((ColumnWriter<ByteArray>)column, values);
@@ -152,14 +156,16 @@ internal sealed class ColumnChunk
             else if (column is ColumnReader<long>) Read(integers);
             else Read(encoded);
             // The values point into the current page, which the next read replaces.
-            foreach (var text in encoded.WrittenSpan) texts.Write([text.Length == 0 ? "" : Marshal.PtrToStringUTF8(text.Pointer, text.Length)]);
+            foreach (var text in encoded.WrittenSpan)
+                texts.Write([text.Length == 0 ? "" : Marshal.PtrToStringUTF8(text.Pointer, text.Length)]);
             encoded.ResetWrittenCount();
         }
 
         void Read<T>(ArrayBufferWriter<T> values) where T : unmanaged
         {
             var levelCount = (int)((ColumnReader<T>)column).ReadBatch(
-                BatchLevels, definitions.GetSpan(BatchLevels), repetitions.GetSpan(BatchLevels), values.GetSpan(BatchLevels), out var valueCount);
+                BatchLevels, definitions.GetSpan(BatchLevels), repetitions.GetSpan(BatchLevels), values.GetSpan(BatchLevels),
+                out var valueCount);
             definitions.Advance(levelCount);
             repetitions.Advance(levelCount);
             values.Advance((int)valueCount);
@@ -255,7 +261,8 @@ internal sealed class ColumnChunk
         LeafType.Number => json.AddNumber(numbers.WrittenSpan[index]),
         LeafType.Text => json.AddString(texts.WrittenSpan[index]),
         LeafType.LocalTime =>
-            json.AddString(DateTime.UnixEpoch.AddMilliseconds(integers.WrittenSpan[index]).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)),
+            json.AddString(DateTime.UnixEpoch.AddMilliseconds(integers.WrittenSpan[index])
+                .ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)),
         _ => json.AddNumber(integers.WrittenSpan[index]),
     };
 }

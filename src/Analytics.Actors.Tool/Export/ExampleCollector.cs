@@ -10,7 +10,8 @@ namespace Analytics.Actors.Tool.Export;
 /// <param name="modules">The code of the enabled modules. The exported module is called only if its results affect its own inputs.</param>
 /// <param name="write">Receives the examples of each station in the order of their calls.</param>
 internal sealed class ExampleCollector(
-    PipelineConfiguration pipeline, string module, IReadOnlyDictionary<string, IModule> modules, Action<Example> write, CancellationToken cancellation)
+    PipelineConfiguration pipeline, string module, IReadOnlyDictionary<string, IModule> modules, Action<Example> write,
+    CancellationToken cancellation)
     : IOfflineObserver
 {
     private static readonly CallOutcome NotCalled = new(CallOutcomeKind.Nothing, default, "");
@@ -22,7 +23,9 @@ internal sealed class ExampleCollector(
     /// <summary>Calls before this time, in Unix milliseconds, are skipped.</summary>
     public long FromMs { get; init; } = long.MinValue;
 
-    /// <summary>If set, only a station's first call in each interval of this length is kept. The intervals follow the pipeline's time zone.</summary>
+    /// <summary>
+    /// If set, only a station's first call in each interval of this length is kept. The intervals follow the pipeline's time zone.
+    /// </summary>
     public long? EveryMs { get; init; }
 
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
@@ -64,7 +67,8 @@ internal sealed class ExampleCollector(
         Observe(runner, call.Id.Shard, input.Station);
         var basis = ForecastValues.Basis(input, forecast!);
         // Timers and other topics keep triggering a station whose grid has stopped. Its examples must not accumulate.
-        if (basis is null || runner.NowMs - station.AdvancedAtMs > (basis.Count + forecast!.Horizon + forecast.ProvisionalPeriods - 1) * basis.PeriodMs)
+        if (basis is null
+            || runner.NowMs - station.AdvancedAtMs > (basis.Count + forecast!.Horizon + forecast.ProvisionalPeriods - 1) * basis.PeriodMs)
             actuals.Finish();
         if (basis is null)
         {
@@ -92,7 +96,8 @@ internal sealed class ExampleCollector(
     private StationExamples Of(string id)
     {
         if (stations.TryGetValue(id, out var station)) return station;
-        var actuals = forecast is null ? null : new ActualValues<Example>(forecast.Horizon, (_, example, label) => write(example with { Label = label }));
+        var actuals = forecast is null
+            ? null : new ActualValues<Example>(forecast.Horizon, (_, example, label) => write(example with { Label = label }));
         return stations[id] = new StationExamples(actuals);
     }
 

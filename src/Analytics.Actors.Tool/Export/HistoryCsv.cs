@@ -5,7 +5,9 @@ using CsvHelper;
 
 namespace Analytics.Actors.Tool.Export;
 
-/// <summary>Writes past results as CSV: one row per result, and one column per value, such as <c>result.peak</c> or <c>result.next[0]</c>.</summary>
+/// <summary>
+/// Writes past results as CSV: one row per result, and one column per value, such as <c>result.peak</c> or <c>result.next[0]</c>.
+/// </summary>
 internal static class HistoryCsv
 {
     // Results whose field names vary would otherwise make the output grow with the square of their number.
@@ -16,17 +18,21 @@ internal static class HistoryCsv
 
     /// <param name="entries">The items of the history route's <c>results</c>.</param>
     /// <param name="isForSpreadsheet">True to write text in a form that spreadsheets do not convert to numbers or dates.</param>
-    public static async Task WriteAsync(string station, IReadOnlyList<JsonElement> entries, bool isForSpreadsheet, TextWriter output, TextWriter error)
+    public static async Task WriteAsync(
+        string station, IReadOnlyList<JsonElement> entries, bool isForSpreadsheet, TextWriter output, TextWriter error)
     {
         Func<string, string> text = isForSpreadsheet ? SpreadsheetText.AsFormula : SpreadsheetText.AsText;
         // Without a byte order mark, Excel does not read a file as UTF-8.
         if (isForSpreadsheet) await output.WriteAsync('\uFEFF').ConfigureAwait(false);
         else if (SpreadsheetText.IsChangedAsNumber(station))
-            await error.WriteLineAsync($"A spreadsheet would change the id {station} into a number. For a spreadsheet, pass --spreadsheet instead of --csv.")
+            await error.WriteLineAsync(
+                $"A spreadsheet would change the id {station} into a number. For a spreadsheet, pass --spreadsheet instead of --csv.")
                 .ConfigureAwait(false);
-        var (root, depth) = ((int[])[int.MaxValue, 1, 0]).Select(levels => (Root: Layout(entries, levels), levels)).First(layout => layout.Root is not null);
+        var (root, depth) = ((int[])[int.MaxValue, 1, 0]).Select(levels => (Root: Layout(entries, levels), levels))
+            .First(layout => layout.Root is not null);
         if (depth < int.MaxValue)
-            await error.WriteLineAsync($"The results have more than {ColumnsMax} different values, so lists and objects are written as JSON.")
+            await error.WriteLineAsync(
+                $"The results have more than {ColumnsMax} different values, so lists and objects are written as JSON.")
                 .ConfigureAwait(false);
         List<string> names = [.. Leading];
         root!.Number("result", names);
@@ -88,7 +94,9 @@ internal static class HistoryCsv
         _ => SpreadsheetText.AsText(value.GetRawText()),
     };
 
-    /// <summary>One path in the results. The tree keeps the columns of a list or an object together, whichever result has them first.</summary>
+    /// <summary>
+    /// One path in the results. The tree keeps the columns of a list or an object together, whichever result has them first.
+    /// </summary>
     private sealed class Column
     {
         private readonly OrderedDictionary<string, Column> children = [];

@@ -6,7 +6,9 @@ using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Tool.Export;
 
-/// <summary>Writes each example as one Parquet row, with one column per field of the input. A grid's numbers and times never pass through JSON.</summary>
+/// <summary>
+/// Writes each example as one Parquet row, with one column per field of the input. A grid's numbers and times never pass through JSON.
+/// </summary>
 internal sealed class ParquetExamples : IExampleWriter
 {
     private static readonly ColumnType Text = new(0, LeafType.Text), UtcTime = new(0, LeafType.UtcTime), Numbers = new(1, LeafType.Number);
@@ -96,9 +98,11 @@ internal sealed class ParquetExamples : IExampleWriter
     {
         var (topic, fragment) = input.Fragments[input.FragmentIndexOf(name)];
         if (pipeline.Topics.GetValueOrDefault(topic)?.Grid is not { } grid) return Cell.OfJson(input.GetJson(name));
-        if (name == grid.TimesName && TimesOf(topic, fragment!, name) is { } times) return new Cell(new ColumnType(1, LeafType.LocalTime), times);
+        if (name == grid.TimesName && TimesOf(topic, fragment!, name) is { } times)
+            return new Cell(new ColumnType(1, LeafType.LocalTime), times);
         var depth = Contains(grid.RowSeries, name) ? 1 : Contains(grid.KeyedSeries, name) ? 2 : 0;
-        return depth > 0 && input.TryGetSeries(name, out var series) ? new Cell(Numbers with { Depth = depth }, series) : Cell.OfJson(input.GetJson(name));
+        return depth > 0 && input.TryGetSeries(name, out var series)
+            ? new Cell(Numbers with { Depth = depth }, series) : Cell.OfJson(input.GetJson(name));
     }
 
     private static bool Contains(IReadOnlyList<FieldSelection> series, string name)

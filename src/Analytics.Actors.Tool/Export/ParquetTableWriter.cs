@@ -5,8 +5,8 @@ using ParquetSharp.Schema;
 namespace Analytics.Actors.Tool.Export;
 
 /// <summary>Writes rows to a Parquet file whose columns are not known in advance. It holds one row group in memory.</summary>
-/// <remarks>A Parquet file has one schema. When a row group needs a new or wider column, the table starts a new segment in a temporary file. If there
-/// are several segments at the end, they are rewritten once with the final schema.</remarks>
+/// <remarks>A Parquet file has one schema. When a row group needs a new or wider column, the table starts a new segment in a temporary
+/// file. If there are several segments at the end, they are rewritten once with the final schema.</remarks>
 internal sealed class ParquetTableWriter(string path) : IDisposable
 {
     public const int ColumnsMax = 2_000;
@@ -27,7 +27,8 @@ internal sealed class ParquetTableWriter(string path) : IDisposable
     public int AddColumn(string name, ColumnType type = default)
     {
         if (names.Count == ColumnsMax)
-            throw new InvalidDataException($"The field {name} exceeds the limit of {ColumnsMax} Parquet columns. Export to a .jsonl file instead.");
+            throw new InvalidDataException(
+                $"The field {name} exceeds the limit of {ColumnsMax} Parquet columns. Export to a .jsonl file instead.");
         names.Add(name);
         types.Add(type);
         cells.Add([.. new Cell[rows]]);
@@ -123,7 +124,8 @@ internal sealed class ParquetTableWriter(string path) : IDisposable
         using var schema = new GroupNode("root", Repetition.Required, [.. types.Select((type, column) => type.ToNode(names[column]))]);
         // Consecutive windows repeat runs of values. Zstandard finds them only within a page, and not in bit-packed dictionary indexes.
         using var builder = new WriterPropertiesBuilder();
-        using var properties = builder.Compression(Compression.Zstd).DisableDictionary().DataPagesize(GroupBytesMax).EnablePageChecksum().Build();
+        using var properties = builder.Compression(Compression.Zstd).DisableDictionary().DataPagesize(GroupBytesMax)
+            .EnablePageChecksum().Build();
         segment.Writer = new ParquetFileWriter(segment.Path, schema, properties);
         return segment;
     }

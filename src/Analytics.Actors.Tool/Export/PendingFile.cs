@@ -19,7 +19,8 @@ internal sealed class PendingFile : IDisposable
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {
-            throw new BadArgumentsException($"{option} {path}: Cannot create a file in {directory}. Check that the directory exists and is writable.");
+            throw new BadArgumentsException(
+                $"{option} {path}: Cannot create a file in {directory}. Check that the directory exists and is writable.");
         }
     }
 

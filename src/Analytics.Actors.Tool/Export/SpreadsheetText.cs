@@ -17,8 +17,8 @@ internal static partial class SpreadsheetText
     };
 
     /// <summary>
-    /// Puts an apostrophe wherever a spreadsheet could begin a formula. A spreadsheet that splits at another separator than the comma ignores the quotes
-    /// around a field, so a cell can also begin inside the text. A negative number is not a formula.
+    /// Puts an apostrophe wherever a spreadsheet could begin a formula. A spreadsheet that splits at another separator than the comma
+    /// ignores the quotes around a field, so a cell can also begin inside the text. A negative number is not a formula.
     /// </summary>
     public static string AsText(string text)
     {
@@ -27,8 +27,11 @@ internal static partial class SpreadsheetText
         return text is ['\t' or '\r', ..] || guarded.AsSpan().TrimStart() is ['=' or '+' or '-' or '@', ..] ? $"'{guarded}" : guarded;
     }
 
-    /// <summary>Spreadsheets convert 007 and 1-2 even in quotes, and show a leading apostrophe. Only a formula that is a string keeps such text.</summary>
-    public static string AsFormula(string text) => text.Length is 0 or > FormulaCharsMax || text.Any(char.IsControl) || InnerFormula().IsMatch(text)
+    /// <summary>
+    /// Spreadsheets convert 007 and 1-2 even in quotes, and show a leading apostrophe. Only a formula that is a string keeps such text.
+    /// </summary>
+    public static string AsFormula(string text) =>
+        text.Length is 0 or > FormulaCharsMax || text.Any(char.IsControl) || InnerFormula().IsMatch(text)
         ? AsText(text)
         : $"=\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 

@@ -11,8 +11,8 @@ namespace Analytics.Actors.Tool.Import;
 internal sealed record ImportResult(JsonObject Node, JsonObject Pipeline, IReadOnlyList<ImportedKey> Keys);
 
 /// <summary>
-/// Converts a configuration of the Python library into a node configuration and a pipeline, and records the outcome for each key. Secrets are neither
-/// copied nor printed.
+/// Converts a configuration of the Python library into a node configuration and a pipeline, and records the outcome for each key. Secrets
+/// are neither copied nor printed.
 /// </summary>
 internal sealed class PythonImport
 {
@@ -21,7 +21,8 @@ internal sealed class PythonImport
     // The section names that the library's users write, in Python and in YAML.
     private static readonly string[] Names =
     [
-        "kafka_config", "kafka", "offset_commit_config", "offset_commit", "topic_detail", "topic_details", "module_dependencies", "module_output_topics",
+        "kafka_config", "kafka", "offset_commit_config", "offset_commit", "topic_detail", "topic_details", "module_dependencies",
+        "module_output_topics",
         "module_output",
         "module_output_topic_prefix", "data_expire_seconds", "multi_consumer_mode", "module_name", "logging", "log", "logging_config",
     ];
@@ -31,7 +32,8 @@ internal sealed class PythonImport
     private readonly JsonObject node = [];
     private readonly JsonObject kafka = [];
     private readonly List<ImportedKey> keys = [];
-    private readonly Dictionary<string, JsonObject> options = new(StringComparer.Ordinal) { ["common"] = [], ["consumer"] = [], ["producer"] = [] };
+    private readonly Dictionary<string, JsonObject> options = new(
+        StringComparer.Ordinal) { ["common"] = [], ["consumer"] = [], ["producer"] = [] };
     private readonly Dictionary<string, List<string>> readers = new(StringComparer.Ordinal);
     private string? group;
     private string? reset;
@@ -107,7 +109,8 @@ internal sealed class PythonImport
                 Refuse(path,
                     "secrets are not imported. Set the environment variable "
                         + $"ANALYTICS__Kafka__Common__{(key == "ssl_password" ? "ssl_key_password" : "sasl_password")}"); break;
-            case not ("enable_auto_commit" or "acks") when value is null && !isUnknown: NotNeeded(path, "the value is None, so the default applies"); break;
+            case not ("enable_auto_commit" or "acks") when value is null
+                && !isUnknown: NotNeeded(path, "the value is None, so the default applies"); break;
             case "bootstrap_servers":
                 var servers = value is JsonArray list ? string.Join(',', list.Select(Text)) : text;
                 if (!isUnknown && kafka["bootstrapServers"] is { } known && known.GetValue<string>() != servers)
@@ -125,29 +128,38 @@ internal sealed class PythonImport
             case "auto_offset_reset":
                 reset = text;
                 if (text is "latest" or "earliest")
-                    Take(path, "pipeline: \"start\" on every source topic, unless group_id is set; in that case the group's offsets apply", () => { });
+                    Take(path, "pipeline: \"start\" on every source topic, unless group_id is set; in that case the group's offsets apply",
+                        () => { });
                 else Refuse(path, $"must be \"earliest\" or \"latest\", not \"{text}\"");
                 break;
-            case "enable_auto_commit" when text == "true": Refuse(path, "auto-commit is not supported; offsets are committed only after processing"); break;
+            case "enable_auto_commit" when text == "true": Refuse(
+                path, "auto-commit is not supported; offsets are committed only after processing"); break;
             case "enable_auto_commit" or "auto_commit_interval_ms": NotNeeded(path, "offsets are always committed after processing"); break;
             case "acks" when text is "all" or "-1": NotNeeded(path, "the producer always uses acks=all"); break;
-            case "acks": Refuse(path, "the producer always uses acks=all, because a record that fewer replicas acknowledge can be lost"); break;
+            case "acks": Refuse(
+                path, "the producer always uses acks=all, because a record that fewer replicas acknowledge can be lost"); break;
             case "retries" or "max_in_flight_requests_per_connection" or "enable_idempotence" or "delivery_timeout_ms":
                 NotNeeded(path, "the producer retries every record until it is acknowledged, and preserves the order"); break;
             case "max_partition_fetch_bytes": NotNeeded(path,
                 "a node limits the fetch size per partition, so that the backlog of one topic does not delay the others"); break;
-            case "max_poll_records" or "fetch_max_bytes": NotNeeded(path, "the settings \"limits\" and \"maxRecordBytes\" bound memory use"); break;
+            case "max_poll_records" or "fetch_max_bytes": NotNeeded(
+                path, "the settings \"limits\" and \"maxRecordBytes\" bound memory use"); break;
             case "multi_consumer_mode": NotNeeded(path, "a node always consumes all topics"); break;
-            case "consumer_timeout_ms" or "api_version" or "api_version_auto_timeout_ms": NotNeeded(path, "the Kafka client handles this automatically"); break;
-            case "key_deserializer" or "value_deserializer" or "key_serializer" or "value_serializer": NotNeeded(path, "records are JSON"); break;
-            case "partition_assignment_strategy": NotNeeded(path, "the cluster assigns shards to nodes, and consumers do not join a consumer group"); break;
+            case "consumer_timeout_ms" or "api_version" or "api_version_auto_timeout_ms": NotNeeded(
+                path, "the Kafka client handles this automatically"); break;
+            case "key_deserializer" or "value_deserializer" or "key_serializer" or "value_serializer": NotNeeded(
+                path, "records are JSON"); break;
+            case "partition_assignment_strategy": NotNeeded(
+                path, "the cluster assigns shards to nodes, and consumers do not join a consumer group"); break;
             case "client_id": Take(path, "node: kafka.common \"client.id\"", () => options["common"]["client.id"] = text,
                 OptionVariable("common", "client.id")); break;
             default:
                 if (section == "listener")
-                    NotNeeded(path, "Spring listener settings do not apply; a node consumes records in batches and stores offsets together with the state");
+                    NotNeeded(path,
+                        "Spring listener settings do not apply; a node consumes records in batches and stores offsets together with the state");
                 else if (KafkaNames.Of(key, section) is not var (name, where))
-                    Refuse(path, "not a known kafka-python option. Put librdkafka options under kafka.common, kafka.consumer or kafka.producer");
+                    Refuse(path,
+                        "not a known kafka-python option. Put librdkafka options under kafka.common, kafka.consumer or kafka.producer");
                 else if (!isUnknown && KafkaOptionRules.Check(name, text) is { } rule) Refuse(path, $"{name} {rule}");
                 else Take(path, $"node: kafka.{where} \"{name}\"", () => options[where][name] = text, OptionVariable(where, name));
                 break;
@@ -163,10 +175,12 @@ internal sealed class PythonImport
     {
         switch (key)
         {
-            case "commit_interval_seconds": Take(path, "node: commitIntervalSeconds", () => node["commitIntervalSeconds"] = value?.DeepClone(),
+            case "commit_interval_seconds": Take(
+                path, "node: commitIntervalSeconds", () => node["commitIntervalSeconds"] = value?.DeepClone(),
                 "ANALYTICS__CommitIntervalSeconds"); break;
             case "commit_batch_size" or "max_commit_retries"
-            or "commit_retry_delay": NotNeeded(path, "offsets are stored with the checkpoints; commits to the group are only informational"); break;
+            or "commit_retry_delay": NotNeeded(
+                path, "offsets are stored with the checkpoints; commits to the group are only informational"); break;
             default: Refuse(path, "not a known key of the Python library"); break;
         }
     }
@@ -181,19 +195,23 @@ internal sealed class PythonImport
             Take(path, "pipeline: a new topic with the default envelope, mode and shape. Check that they match its records", () => { });
         }
 
-        var shape = topic["shape"] is JsonObject shaped ? shaped["kind"]?.GetValue<string>() : topic["shape"]?.GetValue<string>() ?? "fields";
+        var shape = topic["shape"] is JsonObject shaped
+            ? shaped["kind"]?.GetValue<string>() : topic["shape"]?.GetValue<string>() ?? "fields";
         Each(path, value, (key, inner, content) =>
         {
             switch (key)
             {
-                case "fields" when shape != "fields": NotNeeded(inner, $"the topic's shape \"{shape}\" defines the fields of the module input"); break;
+                case "fields" when shape != "fields": NotNeeded(
+                    inner, $"the topic's shape \"{shape}\" defines the fields of the module input"); break;
                 case "fields" when content is JsonArray
                 || source.IsUnknown(inner): Take(inner, $"pipeline: topics.{name}.fields",
                     () => topic["fields"] = Fields(topic["fields"] as JsonArray, (JsonArray)content!)); break;
-                case "window_size" when topic["mode"]?.GetValue<string>() == "device": NotNeeded(inner, "the latest item of each device is kept"); break;
+                case "window_size" when topic["mode"]?.GetValue<string>() == "device": NotNeeded(
+                    inner, "the latest item of each device is kept"); break;
                 case "window_size": Take(inner, $"pipeline: topics.{name}.window", () => topic["window"] = content?.DeepClone()); break;
                 case "frequency": NotNeeded(inner, "the value is only informational; records are processed when they arrive"); break;
-                case "modules" when source.IsUnknown(inner): NotKnown(inner, $"pipeline: \"topics\" of the modules that read {name}"); break;
+                case "modules" when source.IsUnknown(inner): NotKnown(
+                    inner, $"pipeline: \"topics\" of the modules that read {name}"); break;
                 case "modules" when content is JsonArray modules:
                     foreach (var module in modules.Select(Text))
                     {
@@ -201,7 +219,8 @@ internal sealed class PythonImport
                         read.Add(name);
                     }
 
-                    Take(inner, $"pipeline: \"topics\" of {string.Join(", ", modules.Select(module => $"modules.{Text(module)}"))}", () => { });
+                    Take(inner, $"pipeline: \"topics\" of {string.Join(", ", modules.Select(module => $"modules.{Text(module)}"))}",
+                        () => { });
                     break;
                 default: Refuse(inner, "not a known key of the Python library"); break;
             }
@@ -210,7 +229,8 @@ internal sealed class PythonImport
 
     // Keeps the bundled pipeline's declaration of a field with the same name, such as its type and source.
     private static JsonArray Fields(JsonArray? known, JsonArray names) => new([.. names.Select(name =>
-        (known?.FirstOrDefault(field => field is JsonObject from && (from["as"] ?? from["from"])?.GetValue<string>() == Text(name)) ?? name)?.DeepClone())]);
+        (known?.FirstOrDefault(field => field is JsonObject from && (from["as"] ?? from["from"])?.GetValue<string>() == Text(name))
+            ?? name)?.DeepClone())]);
 
     // Restricts the bundled pipeline's "requires" and trigger topics to the topics that the module still reads.
     private void Fit(JsonObject module)
@@ -241,16 +261,20 @@ internal sealed class PythonImport
         if (key == "topics") Each(path, value, Output);
         else if (key == "topic_prefix") Prefix(path, value);
         else if (key == "window_size" && Text(value) == "1") NotNeeded(path, "1 is the default window size of output topics");
-        else if (key == "window_size") Refuse(path, "the window size is set per topic. Declare the output topic under \"topics\" and set its \"window\"");
+        else if (key == "window_size")
+            Refuse(path, "the window size is set per topic. Declare the output topic under \"topics\" and set its \"window\"");
         else Refuse(path, "not a known key of the Python library");
     }
 
     private void Prefix(string path, JsonNode? value)
     {
         if (source.IsUnknown(path))
-            NotKnown(path, "pipeline: \"output\" of each module whose output topic is not named MODULE-OUTPUT- plus the module name in upper case");
-        else if (Text(value) == "MODULE-OUTPUT-") NotNeeded(path, "the default output topic is already MODULE-OUTPUT- plus the module name in upper case");
-        else Refuse(path, "the prefix is not configurable. Set \"output\" to the full topic name for each module that does not use MODULE-OUTPUT-NAME");
+            NotKnown(path,
+                "pipeline: \"output\" of each module whose output topic is not named MODULE-OUTPUT- plus the module name in upper case");
+        else if (Text(value) == "MODULE-OUTPUT-")
+            NotNeeded(path, "the default output topic is already MODULE-OUTPUT- plus the module name in upper case");
+        else Refuse(path,
+            "the prefix is not configurable. Set \"output\" to the full topic name for each module that does not use MODULE-OUTPUT-NAME");
     }
 
     private void Expire(string path, JsonNode? value)
@@ -262,10 +286,13 @@ internal sealed class PythonImport
         }
 
         var ttl = $"{Text(value)}s";
-        var fresh = Topics.Where(topic => topic.Value is JsonObject own && own["ttl"] is null && readers.Values.Any(read => read.Contains(topic.Key))
+        var fresh = Topics.Where(
+            topic => topic.Value is JsonObject own && own["ttl"] is null && readers.Values.Any(read => read.Contains(topic.Key))
             && IsAdded(own)).ToList();
-        if (fresh.Count == 0) NotNeeded(path, "each topic of the pipeline sets its own \"ttl\", or has none because its data arrives monthly");
-        else Take(path, $"pipeline: \"ttl\" of {string.Join(", ", fresh.Select(topic => topic.Key))}; the other topics keep their own setting",
+        if (fresh.Count == 0)
+            NotNeeded(path, "each topic of the pipeline sets its own \"ttl\", or has none because its data arrives monthly");
+        else Take(path,
+            $"pipeline: \"ttl\" of {string.Join(", ", fresh.Select(topic => topic.Key))}; the other topics keep their own setting",
             () => fresh.ForEach(topic => topic.Value!["ttl"] = ttl));
     }
 
@@ -279,7 +306,8 @@ internal sealed class PythonImport
         switch (key)
         {
             case "log_file": Take(path, "node: log.file", () => log["file"] = Text(value), "DATA_ANALYSIS_LOG"); break;
-            case "max_bytes": Take(path, "node: log.fileBytesMax", () => log["fileBytesMax"] = value?.DeepClone(), "ANALYTICS__Log__FileBytesMax"); break;
+            case "max_bytes": Take(
+                path, "node: log.fileBytesMax", () => log["fileBytesMax"] = value?.DeepClone(), "ANALYTICS__Log__FileBytesMax"); break;
             case "backup_count" when value is JsonValue count && count.TryGetValue<long>(out var kept):
                 Take(path, "node: log.filesKept, which includes the current file", () => log["filesKept"] = kept + 1); break;
             case "backup_count" when source.IsUnknown(path): NotKnown(path, "node: log.filesKept", "ANALYTICS__Log__FilesKept"); break;
@@ -334,7 +362,8 @@ internal sealed class PythonImport
         keys.Add(new ImportedKey(key, KeyOutcome.Taken, to, variable));
     }
 
-    private void NotKnown(string key, string to, string? variable = null) => keys.Add(new ImportedKey(key, KeyOutcome.NotKnown, to, variable));
+    private void NotKnown(string key, string to, string? variable = null) =>
+        keys.Add(new ImportedKey(key, KeyOutcome.NotKnown, to, variable));
 
     private void NotNeeded(string key, string why) => keys.Add(new ImportedKey(key, KeyOutcome.NotNeeded, why));
 

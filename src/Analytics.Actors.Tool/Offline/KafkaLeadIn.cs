@@ -4,8 +4,10 @@ using Analytics.Actors.Core.Pipeline;
 namespace Analytics.Actors.Tool.Offline;
 
 /// <summary>How far before the requested range one Kafka topic must supply records. Null means from its oldest record.</summary>
-/// <param name="WindowMs">The time span that the windows of an active station hold. The user is warned if retention has removed part of it.</param>
-/// <param name="ReadMs">The time span that is read. It also covers delayed rows, and stations that have been silent for a long time.</param>
+/// <param name="WindowMs">The time span that the windows of an active station hold. The user is warned if retention has removed part of
+/// it.</param>
+/// <param name="ReadMs">The time span that is read. It also covers delayed rows, and stations that have been silent for a long
+/// time.</param>
 internal readonly record struct LeadIn(long? WindowMs, long? ReadMs)
 {
     public LeadIn Union(LeadIn other) => new(Longer(WindowMs, other.WindowMs), Longer(ReadMs, other.ReadMs));
@@ -13,7 +15,9 @@ internal readonly record struct LeadIn(long? WindowMs, long? ReadMs)
     private static long? Longer(long? one, long? other) => one is { } left && other is { } right ? Math.Max(left, right) : null;
 }
 
-/// <summary>Derives from a pipeline which Kafka topics an offline run reads, and how long before the requested range it starts in each.</summary>
+/// <summary>
+/// Derives from a pipeline which Kafka topics an offline run reads, and how long before the requested range it starts in each.
+/// </summary>
 internal static class KafkaLeadIn
 {
     // Covers the delays between a record and its calls, and event times that are ahead of their record.
@@ -65,7 +69,8 @@ internal static class KafkaLeadIn
         {
             if (consumed.Contains(topic.SourceName))
                 topics[topic.SourceName] = topics.TryGetValue(topic.SourceName, out var other) ? other.Union(lead) : lead;
-            if (topic is { IsDeviceWindow: false, Lookup: { } lookup } && pipeline.DeviceWindows[lookup.WindowName] is { Source: not null } table)
+            if (topic is { IsDeviceWindow: false, Lookup: { } lookup }
+                && pipeline.DeviceWindows[lookup.WindowName] is { Source: not null } table)
                 Add(table, Everything);
         }
     }
@@ -82,8 +87,10 @@ internal static class KafkaLeadIn
                 foreach (var topic in module.Topics.Select(name => pipeline.Topics[name]))
                 {
                     if (topic.OutputOf is not { } source || !pipeline.Modules[source].Enabled) continue;
-                    // A call sees only the result that has just triggered it if nothing else triggers the module and the window keeps nothing else.
-                    var isAlwaysNew = topic is { Window: 1, Mode: UpdateMode.Append or UpdateMode.Replace } && module is { IntervalMs: null, Span: null }
+                    // A call sees only the result that has just triggered it if nothing else triggers the module and the window keeps
+                    // nothing else.
+                    var isAlwaysNew = topic is { Window: 1, Mode: UpdateMode.Append or UpdateMode.Replace }
+                        && module is { IntervalMs: null, Span: null }
                         && Triggers(pipeline, module).SequenceEqual([topic.Name]);
                     if (!isAlwaysNew || called.Contains(module.Name)) called.Add(source);
                 }

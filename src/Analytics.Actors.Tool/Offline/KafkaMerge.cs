@@ -4,8 +4,9 @@ using Analytics.Actors.Kafka;
 namespace Analytics.Actors.Tool.Offline;
 
 /// <summary>
-/// Merges the partitions of a <see cref="RangeReader"/> by time, and keeps each partition in offset order. Kafka does not record when a node received a
-/// record, so the merge estimates that time from the timestamps. An impossible timestamp neither holds up its partition nor moves the clock.
+/// Merges the partitions of a <see cref="RangeReader"/> by time, and keeps each partition in offset order. Kafka does not record when a
+/// node received a record, so the merge estimates that time from the timestamps. An impossible timestamp neither holds up its partition nor
+/// moves the clock.
 /// </summary>
 internal static class KafkaMerge
 {
@@ -15,7 +16,9 @@ internal static class KafkaMerge
     // Earlier times come from clocks that were never set.
     private const long Year2000Ms = 946_684_800_000;
 
-    /// <summary>Returns the records with the estimated time of their arrival, which never decreases and never exceeds <paramref name="nowMs"/>.</summary>
+    /// <summary>
+    /// Returns the records with the estimated time of their arrival, which never decreases and never exceeds <paramref name="nowMs"/>.
+    /// </summary>
     public static IEnumerable<(FetchedRecord Fetched, int Range, long ClockMs)> Read(RangeReader reader, int ranges, long nowMs)
     {
         var heads = new PriorityQueue<int, (long ClockMs, int Range)>();
@@ -58,7 +61,8 @@ internal static class KafkaMerge
 
         // A single older record is as likely to be the wrong one.
         var isContradicted = witnesses > 1 && ownMs > newestMs + AheadMaxMs;
-        var estimateMs = isPossible && ownMs >= Year2000Ms && !isContradicted ? ownMs : previousMs ?? nextMs ?? (isPossible ? ownMs : nowMs);
+        var estimateMs = isPossible && ownMs >= Year2000Ms && !isContradicted
+            ? ownMs : previousMs ?? nextMs ?? (isPossible ? ownMs : nowMs);
         return Math.Min(Math.Max(estimateMs, previousMs ?? 0), nowMs);
     }
 }

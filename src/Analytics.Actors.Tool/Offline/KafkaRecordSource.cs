@@ -27,7 +27,8 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
     public PipelineConfiguration Select(IReadOnlyList<string> modules)
     {
         PastRecords.RequireModules(target.Pipeline, modules);
-        // Nodes read some outputs back from Kafka, and name batches after those records. The recorded outputs reproduce these inputs and ids.
+        // Nodes read some outputs back from Kafka, and name batches after those records. The recorded outputs reproduce these inputs and
+        // ids.
         var all = new OrderedDictionary<string, ModuleConfiguration>(StringComparer.Ordinal);
         foreach (var (name, module) in target.Pipeline.Modules)
         {
@@ -80,7 +81,8 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
     }
 
     /// <summary>Opens one topic from its oldest records, for a run without modules.</summary>
-    /// <returns>The records, and the time before which retention may have removed records. That time is null if the topic is complete.</returns>
+    /// <returns>The records, and the time before which retention may have removed records. That time is null if the topic is
+    /// complete.</returns>
     /// <exception cref="BadArgumentsException">The topic does not exist.</exception>
     public async Task<(PastRecords Records, long? KeptFromMs)> OpenTopicAsync(
         PipelineConfiguration pipeline, string topic, long? untilMs, CancellationToken cancellation)
@@ -94,7 +96,8 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
         var next = new long[ranges.Count];
         var total = ranges.Sum(range => range.End - range.From);
         var lines = Lines(pipeline, ranges, untilMs, next, cancellation);
-        return (new PastRecords(pipeline, target.Code, lines) { Progress = () => total == 0 ? null : (double)next.Sum() / total }, keptFromMs);
+        return (new PastRecords(
+            pipeline, target.Code, lines) { Progress = () => total == 0 ? null : (double)next.Sum() / total }, keptFromMs);
     }
 
     // If a log is empty or its oldest record has no timestamp, retention may have removed records of any age.
@@ -141,19 +144,23 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
             lastMs = clockMs;
             yield return new RecordedLine(0, record.Partition.Topic, record.HasValue ? record.Value.ToArray() : null)
             {
-                Partition = record.Partition.Partition, Offset = record.Offset, Key = record.Key?.ToArray(), TimestampMs = record.TimestampMs,
+                Partition = record.Partition.Partition, Offset = record.Offset, Key = record.Key?.ToArray(),
+                TimestampMs = record.TimestampMs,
                 ClockMs = clockMs, Origin = record.Origin, Headers = fetched.Headers, Encoded = record.Encoded,
             };
         }
 
         // The timers of a node also fire while no records arrive.
-        if (Math.Min(untilMs ?? nowMs, nowMs) - lastMs is { } restMs and > 0) yield return new RecordedLine(0, null, null) { AdvanceMs = restMs };
+        if (Math.Min(untilMs ?? nowMs, nowMs) - lastMs is { } restMs and > 0)
+            yield return new RecordedLine(0, null, null) { AdvanceMs = restMs };
     }
 
-    // The run computes the results of an enabled module itself, so it takes only the records of other producers from that module's output topic.
+    // The run computes the results of an enabled module itself, so it takes only the records of other producers from that module's output
+    // topic.
     private bool IsSkipped(PipelineConfiguration pipeline, FetchedRecord fetched) =>
         RecordHeader.Mark(fetched.Record, fetched.Headers).IsRecomputed
-        || (pipeline.Topics.GetValueOrDefault(fetched.Record.Partition.Topic) is { OutputOf: { } module } && pipeline.Modules[module].Enabled
+        || (pipeline.Topics.GetValueOrDefault(fetched.Record.Partition.Topic) is { OutputOf: { } module }
+            && pipeline.Modules[module].Enabled
             && Origin.TryParse(fetched.Record.Origin, out var origin) && origin.Store == (target.StoreId ?? origin.Store));
 
     private static LogRecord Decode(SchemaDecoder schemas, LogRecord record, ShardSettings settings)

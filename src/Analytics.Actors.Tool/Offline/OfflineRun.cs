@@ -7,10 +7,14 @@ using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Offline;
 
-/// <summary>Feeds past records to an <see cref="OfflineRunner"/> for a command. It shows the progress, and ends with an <see cref="OfflineSummary"/>.</summary>
+/// <summary>
+/// Feeds past records to an <see cref="OfflineRunner"/> for a command. It shows the progress, and ends with an
+/// <see cref="OfflineSummary"/>.
+/// </summary>
 internal static class OfflineRun
 {
-    /// <param name="summaryOutput">Receives the summary instead of <paramref name="error"/>, for a command that prints it after a long report.</param>
+    /// <param name="summaryOutput">Receives the summary instead of <paramref name="error"/>, for a command that prints it after a long
+    /// report.</param>
     /// <exception cref="TimeoutException">Several consecutive calls of a module timed out.</exception>
     public static OfflineSummary Run(
         PastRecords past, IOfflineObserver observer, TextWriter error, CancellationToken cancellation, TextWriter? summaryOutput = null)
@@ -29,7 +33,8 @@ internal static class OfflineRun
             {
                 cancellation.ThrowIfCancellationRequested();
                 var timeMs = line.VirtualTimeMs;
-                runner ??= new OfflineRunner(past.Pipeline, watched, Math.Max(0, timeMs), skipsIdleWork: true, divertsViewItems: past.DivertsViewItems);
+                runner ??= new OfflineRunner(
+                    past.Pipeline, watched, Math.Max(0, timeMs), skipsIdleWork: true, divertsViewItems: past.DivertsViewItems);
                 runner.AdvanceTo(timeMs);
                 summary.Line = line.Line;
                 line.ApplyTo(runner);
@@ -51,7 +56,9 @@ internal static class OfflineRun
         return summary;
     }
 
-    /// <summary>Ends the run when the user interrupts it, and when a module hangs, because every further call would take the whole timeout.</summary>
+    /// <summary>
+    /// Ends the run when the user interrupts it, and when a module hangs, because every further call would take the whole timeout.
+    /// </summary>
     private sealed class GuardedObserver(IOfflineObserver inner, CancellationToken cancellation) : IOfflineObserver
     {
         private const int ConsecutiveTimeoutsMax = 3;
@@ -66,7 +73,8 @@ internal static class OfflineRun
             if (outcome is not { Kind: CallOutcomeKind.Timeout }) timeouts.Remove(name);
             else if ((timeouts[name] = timeouts.GetValueOrDefault(name) + 1) == ConsecutiveTimeoutsMax)
             {
-                throw new TimeoutException($"{ConsecutiveTimeoutsMax} consecutive calls of module {name} {outcome.Value.Reason}, the last for "
+                throw new TimeoutException(
+                    $"{ConsecutiveTimeoutsMax} consecutive calls of module {name} {outcome.Value.Reason}, the last for "
                     + $"{(call.Module.HandlerOf is null ? "station" : "batch")} {call.Input.Station}. "
                     + "Fix the module, or raise its \"callTimeout\" in the pipeline.");
             }

@@ -5,8 +5,8 @@ using Analytics.Actors.Node.Offline;
 namespace Analytics.Actors.Tool.Offline;
 
 /// <summary>
-/// Decides which calls of an offline run must execute module code to reproduce the calls of a time range, and executes them. All other calls get no
-/// result, so the lead-in usually costs no module calls.
+/// Decides which calls of an offline run must execute module code to reproduce the calls of a time range, and executes them. All other
+/// calls get no result, so the lead-in usually costs no module calls.
 /// </summary>
 /// <param name="stateful">The modules that are known to keep private state.</param>
 /// <param name="station">The only station of interest, or null.</param>
@@ -47,7 +47,8 @@ internal sealed class PastCalls(
     /// <summary>Returns true if the call belongs to the range or can affect a call in it.</summary>
     public bool IsNeeded(ModuleCall call)
     {
-        var isShared = call.Module.HandlerOf is not null || pipeline.Topics.GetValueOrDefault(call.Module.OutputTopic) is { Scope: TopicScope.Global };
+        var isShared = call.Module.HandlerOf is not null
+            || pipeline.Topics.GetValueOrDefault(call.Module.OutputTopic) is { Scope: TopicScope.Global };
         return (isShared || call.Input.Station == (station ?? call.Input.Station)) && call.Input.TimeMs < UntilMs
             && (call.Input.TimeMs >= FromMs || calledEarly.Contains(call.Module.HandlerOf ?? call.Module.Name));
     }

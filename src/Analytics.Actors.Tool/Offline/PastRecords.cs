@@ -25,7 +25,9 @@ internal sealed record PastRecords(PipelineConfiguration Pipeline, CodeOptions C
     /// <summary>Returns the fraction of the records that has been read, or null if it is unknown.</summary>
     public Func<double?> Progress { get; init; } = () => null;
 
-    /// <summary>Opens the source again, from the oldest records for these modules. Null if the source always starts at its oldest record.</summary>
+    /// <summary>
+    /// Opens the source again, from the oldest records for these modules. Null if the source always starts at its oldest record.
+    /// </summary>
     public Func<IReadOnlySet<string>, Task<PastRecords>>? ReopenAsync { get; init; }
 
     /// <exception cref="BadArgumentsException">The pipeline lacks one of the modules.</exception>

@@ -8,8 +8,8 @@ using Analytics.Actors.Node.Offline;
 namespace Analytics.Actors.Tool.Offline;
 
 /// <summary>
-/// Runs past records for <c>export</c> and <c>evaluate</c>. Private state depends on every earlier call, so a run on part of a Kafka topic starts again
-/// from the oldest records when a call shows that its module keeps state.
+/// Runs past records for <c>export</c> and <c>evaluate</c>. Private state depends on every earlier call, so a run on part of a Kafka topic
+/// starts again from the oldest records when a call shows that its module keeps state.
 /// </summary>
 /// <param name="stateful">The modules that are known to keep private state. The run adds those that it finds.</param>
 internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, TextWriter error, CancellationToken cancellation)
@@ -33,7 +33,9 @@ internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, Te
         $"Note: {module} {cause}. It started empty at {RecordTimestamp.Format(firstCallMs)}, with the oldest records in Kafka. "
         + "The live state may have started at another time.";
 
-    /// <summary>Returns the note for a user's C# module that may keep state although no call has returned one. Returns null for other modules.</summary>
+    /// <summary>
+    /// Returns the note for a user's C# module that may keep state although no call has returned one. Returns null for other modules.
+    /// </summary>
     public static string? UnknownStateNote(ModuleConfiguration? module, IReadOnlySet<string> stateful) =>
         module is { Code.Language: ModuleLanguage.CSharp } && !stateful.Contains(module.Name)
             ? $"Note: {module.Name} returned no private state, so its results assume an empty state. If the module keeps state, return it with every call."
@@ -50,15 +52,18 @@ internal sealed class StatefulRun(PastRecords past, HashSet<string> stateful, Te
             firstCallMs.Clear();
             var records = stateful.Count == 0 || past.ReopenAsync is null ? past : await past.ReopenAsync(stateful).ConfigureAwait(false);
             observer = start();
-            Summary = OfflineRun.Run(records, past.ReopenAsync is null ? observer : new StateWatcher(this, observer), error, cancellation, SummaryOutput);
+            Summary = OfflineRun.Run(
+                records, past.ReopenAsync is null ? observer : new StateWatcher(this, observer), error, cancellation, SummaryOutput);
         }).ConfigureAwait(false);
 
         foreach (var (module, firstMs) in firstCallMs)
         {
-            if (stateful.Contains(module)) await error.WriteLineAsync(StartNote(module, "keeps private state", firstMs)).ConfigureAwait(false);
+            if (stateful.Contains(module))
+                await error.WriteLineAsync(StartNote(module, "keeps private state", firstMs)).ConfigureAwait(false);
             if (incomplete.Contains(module))
             {
-                await error.WriteLineAsync($"Warning: {module} keeps private state, which lacks the calls before {RecordTimestamp.Format(firstMs)}. "
+                await error.WriteLineAsync(
+                    $"Warning: {module} keeps private state, which lacks the calls before {RecordTimestamp.Format(firstMs)}. "
                     + "Write to a file, so that the command can start again from the oldest records in Kafka.").ConfigureAwait(false);
             }
             else if (withResult.Contains(module) && UnknownStateNote(past.Pipeline.Modules.GetValueOrDefault(module), stateful) is { } note)

@@ -7,7 +7,9 @@ using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Recompute;
 
-/// <summary>Loads the code of a module and its dependencies, and computes the uploads of <c>recompute</c> from the records in Kafka.</summary>
+/// <summary>
+/// Loads the code of a module and its dependencies, and computes the uploads of <c>recompute</c> from the records in Kafka.
+/// </summary>
 internal static class Recomputation
 {
     /// <summary>Fills <paramref name="uploads"/>, and prints where the results can differ from the live ones.</summary>
@@ -29,7 +31,8 @@ internal static class Recomputation
                 // A window batch that ends in the range needs the outcomes of its whole window.
                 FromMs = request.SinceMs - KafkaLeadIn.BatchSpanMs(request.Module), UntilMs = request.UntilMs,
             };
-            var records = await source.OpenAsync(request.Pipeline, request.SinceMs, request.UntilMs, stateful, cancellation).ConfigureAwait(false);
+            var records = await source.OpenAsync(request.Pipeline, request.SinceMs, request.UntilMs, stateful, cancellation)
+                .ConfigureAwait(false);
             OfflineRun.Run(records, run = new RecomputeObserver(request, calls, uploads), error, cancellation);
         }).ConfigureAwait(false);
         foreach (var note in Notes(request, run!, stateful)) await error.WriteLineAsync(note).ConfigureAwait(false);
@@ -52,7 +55,8 @@ internal static class Recomputation
         {
             var declared = request.Pipeline.Modules[name];
             if (stateful.Contains(name) || declared.ReadsOwnOutput)
-                yield return StatefulRun.StartNote(name, stateful.Contains(name) ? "keeps private state" : "reads its own previous result", firstMs);
+                yield return StatefulRun.StartNote(
+                    name, stateful.Contains(name) ? "keeps private state" : "reads its own previous result", firstMs);
             if (StatefulRun.UnknownStateNote(declared, stateful) is { } note) yield return note;
             if (declared.IntervalMs is not null)
                 yield return $"Note: The interval of {name} starts with each station's oldest record in Kafka. The live calls may have had other times.";
@@ -64,7 +68,8 @@ internal static class Recomputation
                 + "The new ids end in recomputed-TIME-N. Match these uploads by station and record_timestamp.";
         }
 
-        if (run.CallsWithoutResult > 0) yield return $"Calls without a result: {Count(run.CallsWithoutResult)}, last: {Tables.Visible(run.Reason!)}";
+        if (run.CallsWithoutResult > 0)
+            yield return $"Calls without a result: {Count(run.CallsWithoutResult)}, last: {Tables.Visible(run.Reason!)}";
     }
 
     /// <summary>Formats a number for a message, with the singular or plural of the noun.</summary>

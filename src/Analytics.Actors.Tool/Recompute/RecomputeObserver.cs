@@ -10,7 +10,8 @@ namespace Analytics.Actors.Tool.Recompute;
 
 /// <summary>What <c>recompute</c> computes. The times are Unix milliseconds, and the end is exclusive.</summary>
 /// <param name="Station">The only station, or null for all stations.</param>
-internal sealed record RecomputeRequest(PipelineConfiguration Pipeline, long PipelineVersion, string Name, long SinceMs, long UntilMs, string? Station)
+internal sealed record RecomputeRequest(
+    PipelineConfiguration Pipeline, long PipelineVersion, string Name, long SinceMs, long UntilMs, string? Station)
 {
     public ModuleConfiguration Module => Pipeline.Modules[Name];
 }
@@ -34,11 +35,12 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
     public string? Reason { get; private set; }
 
     /// <summary>
-    /// Returns the declaration and the station of a batch that a live shard has named after its call counter, or null for any other batch. No record
-    /// determines that number.
+    /// Returns the declaration and the station of a batch that a live shard has named after its call counter, or null for any other batch.
+    /// No record determines that number.
     /// </summary>
     public static string? NumberedPrefix(PipelineConfiguration pipeline, string batchId, string station) =>
-        batchId.Split(':') is [var topic, _, .., { Length: > 0 } number] && number.All(char.IsAsciiDigit) && batchId == $"{topic}:{station}:{number}"
+        batchId.Split(':') is [var topic, _, .., { Length: > 0 } number] && number.All(char.IsAsciiDigit)
+            && batchId == $"{topic}:{station}:{number}"
         && pipeline.Topics.GetValueOrDefault(topic) is { BatchesByRecord: false } ? $"{topic}:{station}" : null;
 
     public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
@@ -51,7 +53,8 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
     {
         if (runner.NowMs < request.SinceMs) return;
         if (happened is Uploaded uploaded && uploaded.Topic == request.Module.OutputTopic) Add(uploaded, runner.NowMs);
-        if (happened is not CallEnded { IsFinal: true } ended || ended.Module != request.Name || ended.Reason == PastCalls.Skipped.Reason) return;
+        if (happened is not CallEnded { IsFinal: true } ended || ended.Module != request.Name || ended.Reason == PastCalls.Skipped.Reason)
+            return;
         if (ended.Outcome == CallOutcomeKind.Nothing)
         {
             CallsWithoutResult++;
@@ -64,7 +67,8 @@ internal sealed class RecomputeObserver(RecomputeRequest request, PastCalls call
         // A window batch that is still open at the end of the range lacks its later outcomes.
         if (request.Module.Batch.Kind == BatchKind.Window && nowMs >= request.UntilMs) return;
         var upload = RecomputedUpload.Read(uploaded.Value.Span)!;
-        if (upload.Module != request.Name || (request.Station is { } station && upload.Outcomes().All(outcome => outcome.Station != station))) return;
+        if (upload.Module != request.Name
+            || (request.Station is { } station && upload.Outcomes().All(outcome => outcome.Station != station))) return;
         string? renamed = null;
         if (upload.BatchId is { } id && NumberedPrefix(request.Pipeline, id, upload.Outcomes().First().Station) is { } prefix)
         {

@@ -5,12 +5,14 @@ using Analytics.Actors.Kafka;
 namespace Analytics.Actors.Tool.Recompute;
 
 /// <summary>
-/// Compares recomputed uploads with the output topic. It selects the uploads that would change a station's latest recomputed outcome, and their
-/// revision. The topic is the only record of earlier runs, so a run can be repeated from any machine.
+/// Compares recomputed uploads with the output topic. It selects the uploads that would change a station's latest recomputed outcome, and
+/// their revision. The topic is the only record of earlier runs, so a run can be repeated from any machine.
 /// </summary>
 internal sealed class RecomputePlan
 {
-    /// <summary>Recomputed revisions are above this number. A node counts revisions up from 1, so a late live revision cannot reach it.</summary>
+    /// <summary>
+    /// Recomputed revisions are above this number. A node counts revisions up from 1, so a late live revision cannot reach it.
+    /// </summary>
     public const int LiveRevisionMax = 1_000_000;
 
     // A higher number comes from another application, and would leave no room for further revisions.
@@ -32,7 +34,8 @@ internal sealed class RecomputePlan
 
     /// <param name="existing">The records of the output topic, each partition in offset order.</param>
     /// <param name="outcomesInMemory">The comparison takes several passes if there are more outcomes than this.</param>
-    public static RecomputePlan Of(string module, RecomputeSpool<SpooledUpload> uploads, IEnumerable<FetchedRecord> existing, int outcomesInMemory = 500_000)
+    public static RecomputePlan Of(
+        string module, RecomputeSpool<SpooledUpload> uploads, IEnumerable<FetchedRecord> existing, int outcomesInMemory = 500_000)
     {
         using var published = NewSpool();
         using var computed = NewSpool();
@@ -41,7 +44,8 @@ internal sealed class RecomputePlan
         {
             if (RecomputedUpload.Read(fetched.Record.Value.Span) is not { } upload || upload.Module != module) continue;
             if (upload.Revision < RevisionMax) highest = Math.Max(highest, upload.Revision);
-            if (fetched.Header(Header.Recomputed) == "true" && (upload.BatchHeader ?? fetched.Header(RecomputedUpload.ResultIdHeader)) is { } id)
+            if (fetched.Header(Header.Recomputed) == "true"
+                && (upload.BatchHeader ?? fetched.Header(RecomputedUpload.ResultIdHeader)) is { } id)
                 Add(published, -1, id, upload);
         }
 
@@ -58,7 +62,8 @@ internal sealed class RecomputePlan
     /// <summary>Returns the revision for an upload that has this revision in the offline run.</summary>
     public int RevisionOf(int offlineRevision) => highest + offlineRevision;
 
-    private static void Select(RecomputeSpool<Outcome> published, RecomputeSpool<Outcome> computed, Func<Outcome, bool> isInPass, BitArray selected)
+    private static void Select(
+        RecomputeSpool<Outcome> published, RecomputeSpool<Outcome> computed, Func<Outcome, bool> isInPass, BitArray selected)
     {
         Dictionary<ulong, ulong> current = [];
         Dictionary<ulong, int> lastUpload = [];
@@ -76,7 +81,8 @@ internal sealed class RecomputePlan
         // An outcome that a later revision of this run replaces is no reason to publish.
         void Decide()
         {
-            if (upload.Exists(outcome => lastUpload[outcome.Id] == outcome.Upload && current.GetValueOrDefault(outcome.Id) != outcome.Digest))
+            if (upload.Exists(
+                outcome => lastUpload[outcome.Id] == outcome.Upload && current.GetValueOrDefault(outcome.Id) != outcome.Digest))
             {
                 selected[upload[0].Upload] = true;
                 foreach (var outcome in upload) current[outcome.Id] = outcome.Digest;
@@ -89,7 +95,8 @@ internal sealed class RecomputePlan
     private static void Add(RecomputeSpool<Outcome> spool, int index, string id, RecomputedUpload upload)
     {
         var batch = RecomputedUpload.Hash($"{upload.Key}\n{id}");
-        foreach (var (station, digest) in upload.Outcomes()) spool.Add(new Outcome(index, batch, RecomputedUpload.Hash($"{id}\n{station}"), digest));
+        foreach (var (station, digest) in upload.Outcomes())
+            spool.Add(new Outcome(index, batch, RecomputedUpload.Hash($"{id}\n{station}"), digest));
     }
 
     private static RecomputeSpool<Outcome> NewSpool() => new(

@@ -24,7 +24,8 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
     private const long ClockMarginMs = 24 * 3_600_000;
     private static readonly TimeSpan AcknowledgeLimit = TimeSpan.FromSeconds(60);
 
-    // Each run is a writer of its own in aa-origin. Consumers that track sequence numbers per writer therefore skip neither its uploads nor a node's.
+    // Each run is a writer of its own in aa-origin. Consumers that track sequence numbers per writer therefore skip neither its uploads nor
+    // a node's.
     private readonly string writer = RandomNumberGenerator.GetHexString(12, lowercase: true);
     private int partitions, topicBytesMax = int.MaxValue, uploadBytesMax;
 
@@ -46,7 +47,8 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
         topicBytesMax = limits.GetValueOrDefault(Topic, int.MaxValue);
         var settings = new ShardSettings
         {
-            Pipeline = request.Pipeline, Group = target.Group, ShardCount = 1, StoreId = writer, RecordBytesMax = target.Kafka.MaxRecordBytes,
+            Pipeline = request.Pipeline, Group = target.Group, ShardCount = 1, StoreId = writer,
+            RecordBytesMax = target.Kafka.MaxRecordBytes,
             TopicBytesMax = limits,
         };
         uploadBytesMax = settings.UploadBytesMax(Topic) - HeaderBytes;
@@ -56,11 +58,13 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
     public async Task<RecomputePlan> PlanAsync(RecomputeSpool<SpooledUpload> uploads, CancellationToken cancellation)
     {
         var module = request.Module;
-        var fromMs = request.SinceMs - ClockMarginMs - KafkaLeadIn.BatchSpanMs(module) - module.Batch.RetentionMs - (module.Span?.CorrectionMs ?? 0);
+        var fromMs = request.SinceMs - ClockMarginMs - KafkaLeadIn.BatchSpanMs(
+            module) - module.Batch.RetentionMs - (module.Span?.CorrectionMs ?? 0);
         using var log = new KafkaLog(target);
         List<OffsetRange> ranges = [];
         foreach (var range in await log.RangesAsync([Topic], cancellation).ConfigureAwait(false))
-            ranges.Add(fromMs <= 0 ? range : range with { From = await log.OffsetAtAsync(range, fromMs, cancellation).ConfigureAwait(false) });
+            ranges.Add(fromMs <= 0
+                ? range : range with { From = await log.OffsetAtAsync(range, fromMs, cancellation).ConfigureAwait(false) });
         using var reader = KafkaLog.Reader(target, ranges, cancellation);
         var progress = ProgressLine.ForStderr(error);
         var read = 0L;
@@ -82,7 +86,8 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
     }
 
     /// <exception cref="BrokerUnavailableException">The brokers do not acknowledge an upload.</exception>
-    public async Task PublishAsync(RecomputeSpool<SpooledUpload> uploads, RecomputePlan plan, TimeProvider time, CancellationToken cancellation)
+    public async Task PublishAsync(
+        RecomputeSpool<SpooledUpload> uploads, RecomputePlan plan, TimeProvider time, CancellationToken cancellation)
     {
         using var producer = PartitionProducer.WithoutGaps(target.Kafka, Math.Min(BatchBytesMax, topicBytesMax));
         await producer.PrepareAsync([Topic], AcknowledgeLimit).WaitAsync(cancellation).ConfigureAwait(false);
@@ -116,7 +121,8 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
                 ];
                 var sent = new TaskCompletionSource<SendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
                 // With the time of the original upload, retention would remove the record early, or the broker would refuse it.
-                producer.Send(new TopicPartition(Topic, partition), key, value, headers, time.GetUtcNow().ToUnixTimeMilliseconds(), sent.SetResult);
+                producer.Send(
+                    new TopicPartition(Topic, partition), key, value, headers, time.GetUtcNow().ToUnixTimeMilliseconds(), sent.SetResult);
                 inFlight.Enqueue((sent.Task, value.Length));
                 inFlightBytes += value.Length;
                 while (inFlight.Count > InFlightMax || inFlightBytes > InFlightBytesMax) await AwaitOldestAsync().ConfigureAwait(false);
@@ -139,7 +145,8 @@ internal sealed class RecomputePublisher(KafkaTarget target, RecomputeRequest re
             }
             catch (TimeoutException)
             {
-                throw new BrokerUnavailableException($"Cannot write to {Topic}: no acknowledgement within {AcknowledgeLimit.TotalSeconds:0} s.");
+                throw new BrokerUnavailableException(
+                    $"Cannot write to {Topic}: no acknowledgement within {AcknowledgeLimit.TotalSeconds:0} s.");
             }
 
             if (outcome.Result != SendResult.Sent) throw new BrokerUnavailableException($"Cannot write to {Topic}: {outcome.Error}");

@@ -9,12 +9,15 @@ namespace Analytics.Actors.Tool.Recompute;
 
 /// <summary>The changes that turn an upload of the offline runner into a recomputed upload. Null leaves a part unchanged.</summary>
 /// <param name="Station">Removes all other stations.</param>
-internal readonly record struct UploadChanges(string? Station = null, string? BatchId = null, long? PipelineVersion = null, int? Revision = null);
+internal readonly record struct UploadChanges(
+    string? Station = null, string? BatchId = null, long? PipelineVersion = null, int? Revision = null);
 
 /// <summary>Reads and rewrites the JSON of an upload or a single result, in the current or the legacy format.</summary>
 internal sealed class RecomputedUpload
 {
-    /// <summary>The Kafka header that identifies a single result without an event-time window, so that a repeated run recognizes it.</summary>
+    /// <summary>
+    /// The Kafka header that identifies a single result without an event-time window, so that a repeated run recognizes it.
+    /// </summary>
     public const string ResultIdHeader = "aa-result-id";
 
     private const int DepthMax = 256;
@@ -50,7 +53,8 @@ internal sealed class RecomputedUpload
     {
         try
         {
-            return JsonElement.Parse(json, new JsonDocumentOptions { MaxDepth = DepthMax }) is { ValueKind: JsonValueKind.Object } root ? new(root) : null;
+            return JsonElement.Parse(json, new JsonDocumentOptions { MaxDepth = DepthMax }) is { ValueKind: JsonValueKind.Object } root
+                ? new(root) : null;
         }
         catch (JsonException)
         {
@@ -60,12 +64,16 @@ internal sealed class RecomputedUpload
 
     public static ulong Hash(string text) => BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
 
-    /// <summary>Returns each station with a digest of its outcome and of the module version. Times and revisions are not part of the digest.</summary>
+    /// <summary>
+    /// Returns each station with a digest of its outcome and of the module version. Times and revisions are not part of the digest.
+    /// </summary>
     public IEnumerable<(string Station, ulong Digest)> Outcomes()
     {
-        if (BatchId is null) return [(Key, Digest(Field(root, "output") is { ValueKind: not JsonValueKind.Undefined } output ? output.GetRawText() : ""))];
+        if (BatchId is null)
+            return [(Key, Digest(Field(root, "output") is { ValueKind: not JsonValueKind.Undefined } output ? output.GetRawText() : ""))];
         return Items(Results).Select(result => (Text(result, "station_id") ?? "", Digest(result.GetRawText())))
-            .Concat(((string[])["failed", "missing"]).SelectMany(kind => Items(Field(root, kind)).Select(id => (id.ToString(), Digest(kind)))));
+            .Concat(((string[])["failed", "missing"]).SelectMany(
+                kind => Items(Field(root, kind)).Select(id => (id.ToString(), Digest(kind)))));
 
         ulong Digest(string outcome) => Hash($"{Version}\n{outcome}");
     }

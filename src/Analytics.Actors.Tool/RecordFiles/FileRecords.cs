@@ -30,7 +30,8 @@ internal static class FileRecords
         var textTopics = TopicsWith(reader => reader.ReadsText);
         // A log that is not for OCPP views is ordinary text. A topic that is not in the pipeline gets the frames.
         var isForText = textTopics.Count > 0 && (format == FileFormat.OcppLog ? ocppTopics.Count == 0 : file.IsPlainText());
-        if (isForText && textTopics is [var textTopic] && (named is not null || format != FileFormat.Csv || pipeline.KafkaTopics.Count(IsInput) == 1))
+        if (isForText && textTopics is [var textTopic]
+            && (named is not null || format != FileFormat.Csv || pipeline.KafkaTopics.Count(IsInput) == 1))
             return new TextRecords(file, textTopic);
         if (format == FileFormat.Json) return null;
         if (format == FileFormat.OcppLog) return Frames(new TextLog(file.Name, file.Lines));
@@ -44,7 +45,8 @@ internal static class FileRecords
         List<string> TopicsWith(Func<TopicConfiguration, bool> isWanted) =>
             [.. pipeline.Sources.Where(source => (named ?? source.Key) == source.Key && source.Value.Readers.Any(isWanted)).Select(source => source.Key)];
 
-        FrameRecords Frames(IFrameSource source) => FrameRecords.Read(pipeline, source, file.Name, named ?? OnlyTopic(file, ocppTopics), settings);
+        FrameRecords Frames(IFrameSource source) =>
+            FrameRecords.Read(pipeline, source, file.Name, named ?? OnlyTopic(file, ocppTopics), settings);
     }
 
     /// <summary>Returns the frames of a log or a table, or null if the file has none.</summary>
@@ -74,7 +76,8 @@ internal static class FileRecords
 
     private static bool IsInput(TopicConfiguration topic) => topic.OutputOf is null;
 
-    private static string OnlyTopic(InputFile file, List<string> topics) => topics is [var only] ? only : throw new BadArgumentsException(topics.Count == 0
+    private static string OnlyTopic(InputFile file, List<string> topics) =>
+        topics is [var only] ? only : throw new BadArgumentsException(topics.Count == 0
         ? $"{file.Name} is a log of OCPP frames, but the pipeline has no OCPP view. Declare the views with \"analytics config suggest FILE --write "
             + "pipeline.json\", or pass the topic of the frames."
         : $"{file.Name} is a log of OCPP frames, and several topics have OCPP views: {string.Join(", ", topics)}. Pass the topic of the frames.");

@@ -13,7 +13,9 @@ namespace Analytics.Actors.Tool.RecordFiles;
 /// <summary>The format of a file of records.</summary>
 internal enum FileFormat { Json, Csv, Parquet, Workbook, OcppLog }
 
-/// <summary>A file of records, or a folder of Parquet files, that can be read several times. Input from a pipe is copied to a temporary file.</summary>
+/// <summary>
+/// A file of records, or a folder of Parquet files, that can be read several times. Input from a pipe is copied to a temporary file.
+/// </summary>
 internal sealed partial class InputFile : IDisposable
 {
     private const int BeginningBytes = 16 * 1024;
@@ -45,7 +47,8 @@ internal sealed partial class InputFile : IDisposable
         try
         {
             var first = !IsFolder(path) ? path : ParquetFolder.FirstFile(path)
-                ?? throw new BadArgumentsException($"--records {path}: is a directory without Parquet files. Pass each of its files with --records.");
+                ?? throw new BadArgumentsException(
+                    $"--records {path}: is a directory without Parquet files. Pass each of its files with --records.");
             // A spreadsheet keeps its file open for writing.
             var source = path == "-" ? standardInput ?? Console.OpenStandardInput()
                 : new FileStream(first, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
@@ -79,7 +82,8 @@ internal sealed partial class InputFile : IDisposable
     /// <param name="isField">Returns true for a name that the pipeline reads. Such names identify the header.</param>
     public ITable Table(FileFormat format, Func<string, bool> isField, FileSettings settings) => new CleanedTable(format switch
     {
-        FileFormat.Parquet => IsFolder(path) ? Guarded(() => new ParquetFolder(path, settings.Error)) : new ParquetTable(this, settings.Error),
+        FileFormat.Parquet =>
+            IsFolder(path) ? Guarded(() => new ParquetFolder(path, settings.Error)) : new ParquetTable(this, settings.Error),
         FileFormat.Workbook => new SheetTable(this, isField, settings),
         _ => new CsvTable(this, isField, settings),
     }, settings);
@@ -121,7 +125,9 @@ internal sealed partial class InputFile : IDisposable
         while (Guarded(chunks.MoveNext)) yield return chunks.Current;
     }
 
-    /// <summary>Returns the lines that are not blank. They are in UTF-8, but are not validated. Only one enumeration can be in progress.</summary>
+    /// <summary>
+    /// Returns the lines that are not blank. They are in UTF-8, but are not validated. Only one enumeration can be in progress.
+    /// </summary>
     public IEnumerable<FileValue> Lines()
     {
         var isDecoded = encoding is not null || JsonValues.IsWide(Beginning());
@@ -185,7 +191,8 @@ internal sealed partial class InputFile : IDisposable
 
     private static bool IsFolder(string path) => path != "-" && Directory.Exists(path);
 
-    private static bool IsWorkbook(ReadOnlySpan<byte> beginning) => beginning is [(byte)'P', (byte)'K', 3, 4, ..] or [0xD0, 0xCF, 0x11, 0xE0, ..];
+    private static bool IsWorkbook(ReadOnlySpan<byte> beginning) =>
+        beginning is [(byte)'P', (byte)'K', 3, 4, ..] or [0xD0, 0xCF, 0x11, 0xE0, ..];
 
     // An encrypted Parquet file begins with PARE, as the name of a CSV column may.
     private static bool IsParquet(ReadOnlySpan<byte> beginning) =>

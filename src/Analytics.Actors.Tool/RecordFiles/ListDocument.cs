@@ -6,7 +6,9 @@ using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.RecordFiles;
 
-/// <summary>A JSON value that is or contains a list of objects, such as the response of an API. It can be divided into one record per object.</summary>
+/// <summary>
+/// A JSON value that is or contains a list of objects, such as the response of an API. It can be divided into one record per object.
+/// </summary>
 internal sealed class ListDocument
 {
     private const int DepthMax = 4, ListsMax = 8, ProbedMax = 50;
@@ -37,15 +39,16 @@ internal sealed class ListDocument
         All(line).FirstOrDefault(document => path is null || path.SequenceEqual(document.Path, StringComparer.Ordinal));
 
     /// <summary>
-    /// Divides documents of sessions into one record per session, with the session's end as its timestamp. As one record, a document would arrive after
-    /// its last session, and no module would see the time before. Returns null for any other input.
+    /// Divides documents of sessions into one record per session, with the session's end as its timestamp. As one record, a document would
+    /// arrive after its last session, and no module would see the time before. Returns null for any other input.
     /// </summary>
     /// <param name="lines">The lines of a file, which are enumerated several times.</param>
     public static IEnumerable<RecordedLine>? SplitSessions(PipelineConfiguration pipeline, IEnumerable<RecordedLine> lines)
     {
         if (TopicOfSpans(pipeline, lines) is not { } topic) return null;
         var first = lines.First();
-        if (lines.Any(line => line is not { IsRecord: true, TimestampMs: null, AgoMs: null, Offset: null } || line.Topic != first.Topic)) return null;
+        if (lines.Any(line => line is not { IsRecord: true, TimestampMs: null, AgoMs: null, Offset: null } || line.Topic != first.Topic))
+            return null;
 
         var split = new SplitRecord();
         var items = new SourceItems(pipeline);
@@ -56,7 +59,8 @@ internal sealed class ListDocument
         long? TimeOf(RecordedLine part) => RecordDefaults.OwnTime(pipeline, topic, part, split, items);
 
         // Any other list, such as the tariff periods of one session, gives the same time for each of its entries.
-        bool HasSessions(ListDocument candidate) => candidate.Parts().Where((_, index) => index % (candidate.list.GetArrayLength() / ProbedMax + 1) == 0)
+        bool HasSessions(ListDocument candidate) =>
+            candidate.Parts().Where((_, index) => index % (candidate.list.GetArrayLength() / ProbedMax + 1) == 0)
             .Select(TimeOf).OfType<long>().Distinct().Skip(1).Any();
     }
 
@@ -73,7 +77,8 @@ internal sealed class ListDocument
         {
             var ends = RecordDefaults.ItemTimes(pipeline, topic, line, split, items).ToList();
             if (ends.Count <= readers || (ends.Max() - ends.Min() ?? 0) <= TimeSpan.MillisecondsPerDay) continue;
-            error.WriteLine($"{file}:{line.Line}: one record holds the sessions of more than a day. They arrive together, so modules do not see them "
+            error.WriteLine(
+                $"{file}:{line.Line}: one record holds the sessions of more than a day. They arrive together, so modules do not see them "
                 + "one by one. Save each session as its own JSON value, or as a row of a table.");
             return;
         }
@@ -98,7 +103,8 @@ internal sealed class ListDocument
 
     private static string? TopicOfSpans(PipelineConfiguration pipeline, IEnumerable<RecordedLine> lines) =>
         pipeline.Topics.Values.Any(TopicFields.HasSpans) && lines.FirstOrDefault() is { } first
-        && (first.Topic ?? RecordDefaults.InferTopic(pipeline, lines)) is { } name && new TopicFields(pipeline, name) is { IsOfSpans: true } topic
+        && (first.Topic ?? RecordDefaults.InferTopic(pipeline, lines)) is { } name
+        && new TopicFields(pipeline, name) is { IsOfSpans: true } topic
             ? topic.Name
             : null;
 
@@ -110,7 +116,8 @@ internal sealed class ListDocument
         {
             var root = JsonElement.Parse(line.Value);
             return [.. Lists(root, []).OrderByDescending(found => found.List.GetArrayLength())
-                .Where(found => (long)(line.Value.Length - JsonMarshal.GetRawUtf8Value(found.List).Length) * found.List.GetArrayLength() <= CopiedBytesMax)
+                .Where(found =>
+                    (long)(line.Value.Length - JsonMarshal.GetRawUtf8Value(found.List).Length) * found.List.GetArrayLength() <= CopiedBytesMax)
                 .Select(found => new ListDocument(line, root, found.List, found.Path))];
         }
         catch (Exception invalid) when (invalid is JsonException or InvalidOperationException)
@@ -130,7 +137,8 @@ internal sealed class ListDocument
     private static IEnumerable<(JsonElement List, string[] Path)> Lists(JsonElement value, string[] path) => value.ValueKind switch
     {
         JsonValueKind.Array when value.GetArrayLength() > 0 && value[0].ValueKind == JsonValueKind.Object => [(value, path)],
-        JsonValueKind.Object when path.Length < DepthMax => value.EnumerateObject().SelectMany(field => Lists(field.Value, [.. path, field.Name])),
+        JsonValueKind.Object when path.Length < DepthMax =>
+            value.EnumerateObject().SelectMany(field => Lists(field.Value, [.. path, field.Name])),
         _ => [],
     };
 }

@@ -10,8 +10,8 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Tool.RecordFiles;
 
 /// <summary>
-/// The files of <c>--records</c> as one sequence of lines with their metadata and their virtual time. Opening reads and validates all files, and keeps
-/// the lines in temporary files.
+/// The files of <c>--records</c> as one sequence of lines with their metadata and their virtual time. Opening reads and validates all
+/// files, and keeps the lines in temporary files.
 /// </summary>
 internal sealed class RecordInput : IDisposable
 {
@@ -55,7 +55,8 @@ internal sealed class RecordInput : IDisposable
     /// <param name="files">Each entry is <c>FILE</c> or <c>TOPIC=FILE</c>.</param>
     /// <param name="first">The first file, if it is already open. A pipe cannot be opened twice.</param>
     /// <exception cref="BadArgumentsException">A file cannot be read. The message names the place and the cause.</exception>
-    public static RecordInput Open(PipelineConfiguration pipeline, IReadOnlyList<string> files, FileSettings settings, InputFile? first = null)
+    public static RecordInput Open(
+        PipelineConfiguration pipeline, IReadOnlyList<string> files, FileSettings settings, InputFile? first = null)
     {
         var input = new RecordInput();
         try
@@ -78,7 +79,8 @@ internal sealed class RecordInput : IDisposable
 
     /// <summary>Splits <c>TOPIC=FILE</c>. An existing path, such as <c>day=1/rows.csv</c>, is never split.</summary>
     public static (string? Topic, string Path) Split(string entry) =>
-        !Path.Exists(entry) && entry.Split('=', 2) is [{ Length: > 0 } topic, { Length: > 0 } path] && !topic.AsSpan().ContainsAny('/', '\\')
+        !Path.Exists(entry) && entry.Split('=', 2) is [{ Length: > 0 } topic, { Length: > 0 } path]
+            && !topic.AsSpan().ContainsAny('/', '\\')
             ? (topic, path)
             : (null, entry);
 
@@ -92,8 +94,10 @@ internal sealed class RecordInput : IDisposable
         using var file = opened ?? InputFile.Open(path, settings.Encoding);
         Name = sources.Count == 0 ? file.Name : null;
         var format = file.Format(settings.Separator);
-        if (format != FileFormat.Json && settings.Topic is { } topic && !pipeline.Topics.ContainsKey(topic) && !pipeline.Sources.ContainsKey(topic))
-            throw new BadArgumentsException($"{file.Name}: the pipeline has no topic {topic}. Its topics are {string.Join(", ", pipeline.Topics.Keys)}.");
+        if (format != FileFormat.Json && settings.Topic is { } topic && !pipeline.Topics.ContainsKey(topic)
+            && !pipeline.Sources.ContainsKey(topic))
+            throw new BadArgumentsException(
+                $"{file.Name}: the pipeline has no topic {topic}. Its topics are {string.Join(", ", pipeline.Topics.Keys)}.");
         if (FileRecords.Read(pipeline, file, format, settings) is not { } records)
         {
             using var text = RecordedLines.Edited(path, file.Text());
@@ -157,7 +161,8 @@ internal sealed class RecordInput : IDisposable
         }
     }
 
-    // Sorting puts a mistyped year last, where no later record can show that it is wrong. It must not fire the timers of all the years between.
+    // Sorting puts a mistyped year last, where no later record can show that it is wrong. It must not fire the timers of all the years
+    // between.
     public static IEnumerable<RecordedLine> HoldClock(IEnumerable<RecordedLine> rows)
     {
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
@@ -173,7 +178,8 @@ internal sealed class RecordInput : IDisposable
     // Each file keeps its order. Lines without a time come first, so a table of parameters precedes the measurements.
     private IEnumerable<RecordedLine> Merge()
     {
-        var startMs = sources.Select(lines => lines.Select(line => (long?)line.VirtualTimeMs).FirstOrDefault(ms => ms != RecordTimestamp.None)).Min()
+        var startMs = sources.Select(
+            lines => lines.Select(line => (long?)line.VirtualTimeMs).FirstOrDefault(ms => ms != RecordTimestamp.None)).Min()
             ?? RecordDefaults.StartMs;
         Dictionary<TopicPartition, long> nextOffsets = [];
         var heads = new PriorityQueue<IEnumerator<RecordedLine>, (long ClockMs, int File)>();

@@ -6,8 +6,8 @@ using Analytics.Actors.Node.Tracing;
 namespace Analytics.Actors.Tool.RecordFiles;
 
 /// <summary>
-/// A stable external merge sort of recorded lines. It sorts runs in memory, writes them to one temporary file, and merges them on each read. Lines
-/// that are added with the same key keep their order, so the class also serves as a buffer on disk.
+/// A stable external merge sort of recorded lines. It sorts runs in memory, writes them to one temporary file, and merges them on each
+/// read. Lines that are added with the same key keep their order, so the class also serves as a buffer on disk.
 /// </summary>
 internal sealed class RecordSorter : IDisposable
 {
@@ -41,7 +41,9 @@ internal sealed class RecordSorter : IDisposable
         if (run.Length >= runBytes) Spill();
     }
 
-    /// <summary>Returns the lines in the order of their keys. Enumerations are independent of each other. Do not add lines afterwards.</summary>
+    /// <summary>
+    /// Returns the lines in the order of their keys. Enumerations are independent of each other. Do not add lines afterwards.
+    /// </summary>
     public IEnumerable<RecordedLine> Read()
     {
         if (file is not null && entries.Count > 0) Spill();

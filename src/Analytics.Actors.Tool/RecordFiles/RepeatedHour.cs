@@ -5,8 +5,8 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Tool.RecordFiles;
 
 /// <summary>
-/// Decides from the order of a table's rows which of them belong to the second occurrence of the hour that repeats at the end of daylight saving time.
-/// Such a row gets that occurrence as its Kafka timestamp, from which a node resolves the row's local time.
+/// Decides from the order of a table's rows which of them belong to the second occurrence of the hour that repeats at the end of daylight
+/// saving time. Such a row gets that occurrence as its Kafka timestamp, from which a node resolves the row's local time.
 /// </summary>
 /// <param name="hasUniqueTimes">True if a series has at most one row per time, so that an equal time is the other occurrence.</param>
 internal sealed class RepeatedHour(LocalClock zone, bool hasUniqueTimes) : IDisposable

@@ -12,8 +12,8 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Tool.RecordFiles;
 
 /// <summary>
-/// The rows of a table as records of one topic, sorted by event time. A record's timestamp is its event time, and its key is its station id. The
-/// records of a table without times have no timestamp.
+/// The rows of a table as records of one topic, sorted by event time. A record's timestamp is its event time, and its key is its station
+/// id. The records of a table without times have no timestamp.
 /// </summary>
 internal sealed class TableRecords : IFileRecords
 {
@@ -105,9 +105,11 @@ internal sealed class TableRecords : IFileRecords
             var station = layout.Station is { } column && cells[column.Index] is { Length: > 0 } id
                 ? Encoding.UTF8.GetBytes(CsvText.WithoutFormula(id))
                 : null;
-            var record = new RecordedLine(line, Topic, gunColumns.Length == 0 ? writer.Item([cells]) : JsonSerializer.SerializeToUtf8Bytes(cells));
+            var record = new RecordedLine(
+                line, Topic, gunColumns.Length == 0 ? writer.Item([cells]) : JsonSerializer.SerializeToUtf8Bytes(cells));
             // A row with an invalid time stays next to the row before it, and becomes a dead letter.
-            if (isTimedByRecord && RecordDefaults.OwnTime(pipeline, Topic, record with { Value = writer.Item([cells]) }, split, items) is { } ownMs)
+            if (isTimedByRecord
+                && RecordDefaults.OwnTime(pipeline, Topic, record with { Value = writer.Item([cells]) }, split, items) is { } ownMs)
                 timeMs = ownMs;
             else if (layout.Time is { } time && time.Times.TryRead(cells[time.Index], out var parsed)) timeMs = parsed.ToUtcMs(zone);
             else if (layout.Time is { } other && declared?.TimeField is null)
@@ -121,13 +123,15 @@ internal sealed class TableRecords : IFileRecords
 
         foreach (var record in repeated.Resolve()) sorter.Add(record, record.TimestampMs!.Value);
         if (!repeated.IsUncertain) return;
-        settings.Error.WriteLine($"{layout.Table.Name}: some rows are in the hour that repeats at the end of daylight saving time. The table is not "
+        settings.Error.WriteLine(
+            $"{layout.Table.Name}: some rows are in the hour that repeats at the end of daylight saving time. The table is not "
             + "sorted, so these rows may be one hour off. Sort the rows by time, or add the UTC offset to the times.");
     }
 
     private string SeriesOf(RecordedLine record, string[] cells, SourceItems items)
     {
-        var ids = layout.Columns.Where(column => column.Field.Kind == FieldKind.Id && column.Field.Path != layout.Topic.Declaration?.IdField)
+        var ids = layout.Columns.Where(
+            column => column.Field.Kind == FieldKind.Id && column.Field.Path != layout.Topic.Declaration?.IdField)
             .Select(column => cells[column.Index]);
         var derived = items.Of(Topic, record with { Value = writer.Item([cells]) }).SelectMany(item =>
             (item.Reader.Grid?.KeyParts ?? []).Append(item.Reader.Grid?.Keys).Append(item.Reader.DeviceField).OfType<string>()

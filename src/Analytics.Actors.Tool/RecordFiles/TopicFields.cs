@@ -31,7 +31,8 @@ internal sealed partial class TopicFields
         Declaration = direct.FirstOrDefault();
         TimeZone = (Declaration is { TimeField: not null } ? Declaration
             : readers.FirstOrDefault(reader => reader.TimeField is not null) ?? Declaration)?.TimeZone ?? pipeline.TimeZone;
-        ReadsOtherFields = readers.Count == 0 || direct.Count < readers.Count || direct.Exists(reader => reader is { Fields: [], Grid: null, Aligned: null });
+        ReadsOtherFields = readers.Count == 0 || direct.Count < readers.Count
+            || direct.Exists(reader => reader is { Fields: [], Grid: null, Aligned: null });
         foreach (var reader in direct) Add(reader);
         if (direct.Count < readers.Count)
             fields.AddRange(RecordDefaults.Declared(pipeline, source!.Topic).Select(field => new TopicField(field, FieldKind.Inferred)));
@@ -59,7 +60,9 @@ internal sealed partial class TopicFields
 
     public IEnumerable<TopicField> All => fields;
 
-    /// <summary>Finds the field of a column by its path, or else by its last segment or its alias. Letter case and punctuation do not matter.</summary>
+    /// <summary>
+    /// Finds the field of a column by its path, or else by its last segment or its alias. Letter case and punctuation do not matter.
+    /// </summary>
     public TopicField? Find(string column)
     {
         var simple = Simplify(column);
@@ -69,19 +72,23 @@ internal sealed partial class TopicFields
                 .DistinctBy(field => field.Path).ToList() is [var only] ? only : null);
     }
 
-    /// <summary>Returns the topic that reads every column that another topic reads, and more. Returns null if there is no such topic.</summary>
+    /// <summary>
+    /// Returns the topic that reads every column that another topic reads, and more. Returns null if there is no such topic.
+    /// </summary>
     public static TopicFields? Infer(IReadOnlyList<TopicFields> topics, IEnumerable<string> columns)
     {
         if (topics.Count == 1) return topics[0];
         var fitting = topics.Select(topic => (Topic: topic, Read: columns.Where(topic.Distinguishes).ToHashSet(StringComparer.Ordinal)))
             .OrderByDescending(topic => topic.Read.Count).ToList();
-        return fitting is [{ Read.Count: > 0 } first, ..] && fitting.Skip(1).All(other => other.Read.IsProperSubsetOf(first.Read)) ? first.Topic : null;
+        return fitting is [{ Read.Count: > 0 } first, ..] && fitting.Skip(1).All(other => other.Read.IsProperSubsetOf(first.Read))
+            ? first.Topic : null;
     }
 
     public bool IsStation(string path) => Declaration is { Scope: TopicScope.Station } topic && topic.StationPaths.Contains(path);
 
     public static bool HasSpans(TopicConfiguration topic) =>
-        topic is { Ocpp: null, Grid: { } grid } && grid.KeyedSeries.Concat(grid.RowSeries).Any(series => series.Sampling?.Until is not null);
+        topic is { Ocpp: null, Grid: { } grid }
+            && grid.KeyedSeries.Concat(grid.RowSeries).Any(series => series.Sampling?.Until is not null);
 
     public static string Simplify(string name) => string.Concat(name.Where(char.IsLetterOrDigit)).ToUpperInvariant();
 
@@ -107,7 +114,8 @@ internal sealed partial class TopicFields
             foreach (var part in grid.KeyParts) Add(part, FieldKind.Id, null, !grid.IsSampled);
             foreach (var series in grid.KeyedSeries.Concat(grid.RowSeries))
             {
-                Add(series.Source, grid.IsSampled ? FieldKind.Inferred : FieldKind.Number, series.Name, !grid.IsSampled && grid.KeyedSeries.Contains(series));
+                Add(series.Source, grid.IsSampled ? FieldKind.Inferred : FieldKind.Number, series.Name,
+                    !grid.IsSampled && grid.KeyedSeries.Contains(series));
                 Add(series.Sampling?.Until, FieldKind.Time);
             }
         }

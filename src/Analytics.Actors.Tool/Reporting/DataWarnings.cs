@@ -2,7 +2,9 @@ using static System.FormattableString;
 
 namespace Analytics.Actors.Tool.Reporting;
 
-/// <summary>Collects the warnings about the data. It keeps one example per kind, so its size does not depend on the number of records.</summary>
+/// <summary>
+/// Collects the warnings about the data. It keeps one example per kind, so its size does not depend on the number of records.
+/// </summary>
 internal sealed class DataWarnings
 {
     private const int NamedChargersMax = 5;

@@ -47,7 +47,8 @@ internal sealed class ErrorCodes
 
         return
         [
-            .. byCode.Select(entry => new ErrorCount(entry.Key, entry.Value.Count, entry.Value.Chargers.Count, entry.Value.Outages, entry.Value.FailedAttempts))
+            .. byCode.Select(entry =>
+                new ErrorCount(entry.Key, entry.Value.Count, entry.Value.Chargers.Count, entry.Value.Outages, entry.Value.FailedAttempts))
                 .Where(error => error.Count + error.Outages + error.FailedAttempts > 0)
                 .OrderByDescending(error => error.Count).ThenBy(error => error.Code, StringComparer.Ordinal),
         ];

@@ -11,7 +11,8 @@ internal static class FileRecognition
 {
     public const int SampleSize = 2_000;
 
-    private const string Expected = "Pass a log of SteVe or of the Python library ocpp, a table with a column of frames, or OCPP messages as JSON records. "
+    private const string Expected =
+        "Pass a log of SteVe or of the Python library ocpp, a table with a column of frames, or OCPP messages as JSON records. "
         + "For another format, pass --pipeline FILE with an OCPP view. For a table of sessions, pass --start, --end and --energy.";
 
     /// <summary>Returns null if the file has no OCPP messages.</summary>
@@ -29,7 +30,8 @@ internal static class FileRecognition
         {
             Topics = new Dictionary<string, TopicConfiguration>(), Sources = new Dictionary<string, SourceConfiguration>(),
         };
-        using var table = TableWarnings.Collect(quiet with { Topic = topic }, collecting => TableRecords.Read(undeclared, file, format, collecting));
+        using var table = TableWarnings.Collect(
+            quiet with { Topic = topic }, collecting => TableRecords.Read(undeclared, file, format, collecting));
         var rows = table.Records().Take(SampleSize).Select(row => row with { Key = null, TimestampMs = null });
         return ReportViews.Recognize(topic, rows);
     }
@@ -51,10 +53,12 @@ internal static class FileRecognition
         }
         catch (TraceInputException invalid) when (file.IsPlainText())
         {
-            throw new BadArgumentsException($"{file.Name} has no line with an OCPP frame, and is not JSON ({invalid.Message.Split(". ")[0]}). {Expected}");
+            throw new BadArgumentsException(
+                $"{file.Name} has no line with an OCPP frame, and is not JSON ({invalid.Message.Split(". ")[0]}). {Expected}");
         }
 
-        var found = records.GroupBy(record => record.Topic ?? ReportViews.DefaultTopic, ReportViews.Recognize).OfType<ReportViews>().ToList();
+        var found = records.GroupBy(record => record.Topic ?? ReportViews.DefaultTopic, ReportViews.Recognize)
+            .OfType<ReportViews>().ToList();
         return found switch
         {
             [var only] => only,

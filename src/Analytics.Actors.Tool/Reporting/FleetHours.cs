@@ -12,7 +12,8 @@ internal sealed class FleetHours(LocalClock zone)
 
     public Periods Periods { get; } = new(new PeriodAxis(zone, Milliseconds.HourMs));
 
-    public IReadOnlyList<(long StartMs, Totals Totals)> All => [.. hours.OrderBy(hour => hour.Key).Select(hour => (Periods.StartOf(hour.Key), hour.Value))];
+    public IReadOnlyList<(long StartMs, Totals Totals)> All =>
+        [.. hours.OrderBy(hour => hour.Key).Select(hour => (Periods.StartOf(hour.Key), hour.Value))];
 
     public Totals At(long timeMs) => CollectionsMarshal.GetValueRefOrAddDefault(hours, Periods.IndexOf(timeMs), out _) ??= new Totals();
 

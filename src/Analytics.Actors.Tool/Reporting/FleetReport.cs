@@ -20,10 +20,13 @@ internal sealed record FleetReport(
 
     public Totals Fleet { get; } = Totals.Of(Guns.Select(gun => gun.Totals));
 
-    /// <summary>The chargers with the lowest uptime come first, then those with the most failed attempts. Without statuses, the energy decides.</summary>
+    /// <summary>
+    /// The chargers with the lowest uptime come first, then those with the most failed attempts. Without statuses, the energy decides.
+    /// </summary>
     public IReadOnlyList<ChargerReport> Chargers { get; } =
     [
-        .. Guns.GroupBy(gun => gun.Station, (station, guns) => new ChargerReport(station, [.. guns], Totals.Of(guns.Select(gun => gun.Totals))))
+        .. Guns.GroupBy(
+            gun => gun.Station, (station, guns) => new ChargerReport(station, [.. guns], Totals.Of(guns.Select(gun => gun.Totals))))
             .OrderBy(charger => charger.Totals.Uptime ?? 1).ThenByDescending(charger => charger.Totals.FailedAttempts)
             .ThenByDescending(charger => charger.Guns[0].HasStatuses ? 0 : charger.Totals.EnergyKwh),
     ];
@@ -62,7 +65,8 @@ internal sealed class Totals
     public static readonly Availability[] States =
         [Availability.Available, Availability.Occupied, Availability.Faulted, Availability.Unavailable, Availability.Offline, Availability.Unknown];
 
-    public static readonly AttemptFailure[] Failures = [.. Enum.GetValues<AttemptFailure>().Where(failure => failure != AttemptFailure.None)];
+    public static readonly AttemptFailure[] Failures =
+        [.. Enum.GetValues<AttemptFailure>().Where(failure => failure != AttemptFailure.None)];
 
     private readonly long[] stateMs = new long[States.Length];
     private readonly long[] outcomes = new long[Failures.Length + 1];

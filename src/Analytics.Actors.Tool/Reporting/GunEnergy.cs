@@ -3,8 +3,8 @@ using Analytics.Actors.Core.Windows.Samples;
 namespace Analytics.Actors.Tool.Reporting;
 
 /// <summary>
-/// Turns the samples of one gun into energy per hour, with the aggregators of the view <c>power</c>. Unlike the view's window, it passes each hour on
-/// once, when no sample can change the hour.
+/// Turns the samples of one gun into energy per hour, with the aggregators of the view <c>power</c>. Unlike the view's window, it passes
+/// each hour on once, when no sample can change the hour.
 /// </summary>
 /// <param name="deliver">Takes the start of an hour and its energy in kWh.</param>
 internal sealed class GunEnergy(SampleBuffers buffers, Periods hours, long latenessMs, Action<long, double> deliver)
@@ -29,7 +29,8 @@ internal sealed class GunEnergy(SampleBuffers buffers, Periods hours, long laten
     public bool IsCharging => meteredFromMs is not null;
 
     /// <summary>After <see cref="Finish"/>, true if the register was updated much less often than it was reported.</summary>
-    public bool IsStale => settled.All[buffers.Layout.Series[0].Aggregations[0]]!.Anomalies is { Length: > 0 } counts && counts[(int)CounterAnomaly.Stale] > 0;
+    public bool IsStale =>
+        settled.All[buffers.Layout.Series[0].Aggregations[0]]!.Anomalies is { Length: > 0 } counts && counts[(int)CounterAnomaly.Stale] > 0;
 
     /// <summary>Returns false if the sample is too late.</summary>
     public bool Add(in Sample sample, ReadOnlySpan<double> values)

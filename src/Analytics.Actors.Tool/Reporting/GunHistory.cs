@@ -4,10 +4,13 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Tool.Reporting;
 
 /// <summary>
-/// Follows the states of one gun. An interval that can no longer change is added to the totals and dropped, so only the outages and the unknown times
-/// take more memory over time.
+/// Follows the states of one gun. An interval that can no longer change is added to the totals and dropped, so only the outages and the
+/// unknown times take more memory over time.
 /// </summary>
-/// <remarks>Invariant: the durations in the totals add up to the time from <paramref name="observedFromMs"/> to the end of the last counted interval.</remarks>
+/// <remarks>
+/// Invariant: the durations in the totals add up to the time from <paramref name="observedFromMs"/> to the end of the last counted
+/// interval.
+/// </remarks>
 internal sealed class GunHistory(long observedFromMs, Totals totals, FleetHours hours)
 {
     private readonly List<GunInterval> recent = [];
@@ -35,7 +38,8 @@ internal sealed class GunHistory(long observedFromMs, Totals totals, FleetHours 
     public void Settle(long finalUntilMs)
     {
         var count = 0;
-        for (; count + 1 < recent.Count && recent[count + 1].StartMs < finalUntilMs; count++) Count(recent[count], recent[count + 1].StartMs, isOpen: false);
+        for (; count + 1 < recent.Count && recent[count + 1].StartMs < finalUntilMs; count++)
+            Count(recent[count], recent[count + 1].StartMs, isOpen: false);
         recent.RemoveRange(0, count);
     }
 

@@ -1,6 +1,8 @@
 namespace Analytics.Actors.Tool.Reporting;
 
-/// <summary>When a gun was occupied, in a fixed number of buckets. The buckets double their length whenever the time outgrows them.</summary>
+/// <summary>
+/// When a gun was occupied, in a fixed number of buckets. The buckets double their length whenever the time outgrows them.
+/// </summary>
 internal sealed class Occupancy(long fromMs)
 {
     private const int BucketCount = 1024;
@@ -27,7 +29,8 @@ internal sealed class Occupancy(long fromMs)
 
     private void Widen()
     {
-        for (var index = 0; index < BucketCount; index++) occupiedMs[index] = index < BucketCount / 2 ? occupiedMs[2 * index] + occupiedMs[2 * index + 1] : 0;
+        for (var index = 0; index < BucketCount; index++)
+            occupiedMs[index] = index < BucketCount / 2 ? occupiedMs[2 * index] + occupiedMs[2 * index + 1] : 0;
         bucketMs *= 2;
     }
 }

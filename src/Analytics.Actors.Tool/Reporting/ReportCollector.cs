@@ -18,7 +18,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Reporting;
 
-/// <summary>Runs past OCPP records, and builds a <see cref="FleetReport"/> from the items that the chargers produce for their views.</summary>
+/// <summary>
+/// Runs past OCPP records, and builds a <see cref="FleetReport"/> from the items that the chargers produce for their views.
+/// </summary>
 internal sealed class ReportCollector : IOfflineObserver
 {
     private const double MismatchKwh = 0.05, UnknownShare = 0.1;
@@ -89,7 +91,8 @@ internal sealed class ReportCollector : IOfflineObserver
                 Warnings.Add(warning.Name, () => warning.Describe(charger), charger, warning.Kwh);
                 break;
             case WarningsRaised { Station: var station } raised when runner.NowMs >= sinceMs:
-                foreach (var (kind, what, count) in raised.Warnings.Describe(station)) Warnings.Add(kind, () => WindowWarnings.Format(count, what), station);
+                foreach (var (kind, what, count) in raised.Warnings.Describe(station))
+                    Warnings.Add(kind, () => WindowWarnings.Format(count, what), station);
                 break;
             case SourceSilent silent:
                 silentFromMs = silent.UntilMs is null ? silent.FromMs : null;
@@ -126,7 +129,8 @@ internal sealed class ReportCollector : IOfflineObserver
         yield return new RecordedLine(0, null, null) { AdvanceMs = restMs };
         lastMs += restMs;
         if (firstMs <= lastMs && input.ExpectedUntilMs - lastMs > HourMs)
-            Warnings.Add("no-recent-records", () => $"The report ends at the last record, {RecordTimestamp.Format(lastMs)}. Later outages are missing.");
+            Warnings.Add("no-recent-records",
+                () => $"The report ends at the last record, {RecordTimestamp.Format(lastMs)}. Later outages are missing.");
         if (silentFromMs is { } fromMs) WarnOfSilence(fromMs, lastMs);
         isFrozen = true;
         // A message that fits no gun is held for half of the lateness, and its session can then wait another hour.
@@ -155,13 +159,15 @@ internal sealed class ReportCollector : IOfflineObserver
     }
 
     private void WarnOfSilence(long fromMs, long untilMs) =>
-        Warnings.Add("source-silent", () => $"No charger sent a message from {RecordTimestamp.Format(fromMs)} to {RecordTimestamp.Format(untilMs)}. "
+        Warnings.Add(
+            "source-silent", () => $"No charger sent a message from {RecordTimestamp.Format(fromMs)} to {RecordTimestamp.Format(untilMs)}. "
             + "The backend or its log is the probable cause, so this time does not count as offline.");
 
     private void WarnOfOtherTopic(string? topic) =>
         Warnings.Add("other-topic", () => $"A record of the topic {topic} was skipped, because the report reads {power.SourceName}.");
 
-    private Gun GunOf(string charger, string name) => CollectionsMarshal.GetValueRefOrAddDefault(guns, (charger, name), out _) ??= new Gun();
+    private Gun GunOf(string charger, string name) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(guns, (charger, name), out _) ??= new Gun();
 
     private void TakeSample(ViewItemDiverted item, long nowMs)
     {
@@ -185,7 +191,8 @@ internal sealed class ReportCollector : IOfflineObserver
     });
 
     private void WarnOfLateSample(string charger, long timeMs) => Warnings.Add("late-sample",
-        () => $"Charger {charger}: The reading of {RecordTimestamp.Format(timeMs)} arrived too late, and is missing from the energy.", charger);
+        () => $"Charger {charger}: The reading of {RecordTimestamp.Format(timeMs)} arrived too late, and is missing from the energy.",
+        charger);
 
     private void TakeSession(ReportedSession session)
     {
@@ -207,7 +214,8 @@ internal sealed class ReportCollector : IOfflineObserver
         {
             gun.Timeline = new GunHistory(Math.Max(sinceMs, firstMessageMs[item.Charger]), gun.Totals, hours);
             // The first named gun inherits the outages of the gun that has stood for the charger.
-            if (item.Gun != ChargerAttempts.WholeCharger && guns.GetValueOrDefault((item.Charger, ChargerAttempts.WholeCharger))?.Timeline is { } whole)
+            if (item.Gun != ChargerAttempts.WholeCharger
+                && guns.GetValueOrDefault((item.Charger, ChargerAttempts.WholeCharger))?.Timeline is { } whole)
                 gun.Timeline.Inherit(whole);
         }
 
@@ -221,7 +229,8 @@ internal sealed class ReportCollector : IOfflineObserver
         if (item.Attempt is not { } attempt || attempt.StartMs < sinceMs) return;
         if (item.IsWithdrawn && undecided.Remove((item.Charger, attempt))) return;
         // The driver may have plugged in after the last record.
-        if (isFrozen && !item.IsWithdrawn && attempt.Failure == AttemptFailure.NoTransaction && attempt.EndMs + ChargerAttempts.IdTimeoutMs > lastMs)
+        if (isFrozen && !item.IsWithdrawn && attempt.Failure == AttemptFailure.NoTransaction
+            && attempt.EndMs + ChargerAttempts.IdTimeoutMs > lastMs)
         {
             undecided.Add((item.Charger, attempt));
             return;
@@ -237,12 +246,15 @@ internal sealed class ReportCollector : IOfflineObserver
     {
         List<string> rejected = [.. summary.DeadLettersByReason.Select(entry =>
             Invariant($"{entry.Reason}: Rejected messages: {entry.Count:N0}, first {entry.Example}"))];
-        if (firstMs > lastMs) throw new BadArgumentsException($"{input.Name} has no records of the topic {power.SourceName} in the requested time.");
+        if (firstMs > lastMs)
+            throw new BadArgumentsException($"{input.Name} has no records of the topic {power.SourceName} in the requested time.");
         if (lastMs < sinceMs)
-            throw new BadArgumentsException($"{input.Name} ends at {RecordTimestamp.Format(lastMs)}, which is before --since. Pass an earlier time.");
+            throw new BadArgumentsException(
+                $"{input.Name} ends at {RecordTimestamp.Format(lastMs)}, which is before --since. Pass an earlier time.");
 
         List<GunReport> reports = [];
-        foreach (var ((charger, name), gun) in guns.OrderBy(entry => entry.Key.Charger, StringComparer.Ordinal).ThenBy(entry => entry.Key.Gun.Length)
+        foreach (var ((charger, name), gun) in guns.OrderBy(entry => entry.Key.Charger, StringComparer.Ordinal)
+            .ThenBy(entry => entry.Key.Gun.Length)
             .ThenBy(entry => entry.Key.Gun, StringComparer.Ordinal))
         {
             gun.Timeline?.Finish(lastMs);
@@ -252,9 +264,11 @@ internal sealed class ReportCollector : IOfflineObserver
             reports.Add(new GunReport(charger, name, gun.Totals, gun.Timeline));
         }
 
-        if (guns.Values.Any(gun => gun.Totals.CountOf(AttemptFailure.NoTransaction) > 0) && guns.Values.All(gun => gun.Totals.Sessions == 0))
+        if (guns.Values.Any(gun => gun.Totals.CountOf(AttemptFailure.NoTransaction) > 0)
+            && guns.Values.All(gun => gun.Totals.Sessions == 0))
             Warnings.Add("no-sessions", () => "No session has ended. If the input lacks the transactions, its attempts only seem to fail.");
-        if (reports.Count == 0) throw new BadArgumentsException(string.Join('\n', rejected.Prepend($"{input.Name} has no valid OCPP message of a charger.")));
+        if (reports.Count == 0)
+            throw new BadArgumentsException(string.Join('\n', rejected.Prepend($"{input.Name} has no valid OCPP message of a charger.")));
         return new FleetReport(Math.Max(firstMs, sinceMs), lastMs, input.Zone, reports, hours.All, errors.Finish(reports), [.. Warnings.Lines, .. rejected])
         {
             Assumptions = input.Assumptions,
@@ -267,7 +281,8 @@ internal sealed class ReportCollector : IOfflineObserver
         if (unknownMs > UnknownShare * gun.Totals.ObservedMs)
         {
             var percent = 100.0 * unknownMs / gun.Totals.ObservedMs;
-            Warnings.Add("unknown-state", () => Invariant($"Charger {charger}, gun {name}: The state is unknown for {percent:0}% of the time, ")
+            Warnings.Add(
+                "unknown-state", () => Invariant($"Charger {charger}, gun {name}: The state is unknown for {percent:0}% of the time, ")
                 + "and the uptime covers only the rest. Chargers report only changes, so earlier records may have the status.", charger);
         }
 
@@ -281,7 +296,8 @@ internal sealed class ReportCollector : IOfflineObserver
         var excessKwh = kwh - gun.SessionsKwh;
         if (Math.Abs(excessKwh) <= MismatchKwh || (excessKwh > 0 && gun.Energy!.IsCharging)) return;
         Warnings.Add("energy-mismatch",
-            () => Invariant($"Charger {charger}, gun {name}: The readings give {kwh:0.###} kWh, but the sessions add up to {gun.SessionsKwh:0.###} kWh."),
+            () => Invariant(
+                $"Charger {charger}, gun {name}: The readings give {kwh:0.###} kWh, but the sessions add up to {gun.SessionsKwh:0.###} kWh."),
             charger, excessKwh);
     }
 

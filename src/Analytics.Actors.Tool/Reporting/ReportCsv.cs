@@ -8,7 +8,9 @@ using CsvHelper;
 
 namespace Analytics.Actors.Tool.Reporting;
 
-/// <summary>Writes a report as three CSV files. Sessions are written as they end. Existing files are replaced only when all three are complete.</summary>
+/// <summary>
+/// Writes a report as three CSV files. Sessions are written as they end. Existing files are replaced only when all three are complete.
+/// </summary>
 internal sealed class ReportCsv : IDisposable
 {
     private static readonly string[] Names = ["guns.csv", "outages.csv", "sessions.csv"];
@@ -44,14 +46,16 @@ internal sealed class ReportCsv : IDisposable
             throw;
         }
 
-        sessions = Begin(files[2], ["station", "gun", "session_id", "start", "end", "energy_kwh", "peak_kw", "stop_reason", "error_codes", "warnings"]);
+        sessions = Begin(
+            files[2], ["station", "gun", "session_id", "start", "end", "energy_kwh", "peak_kw", "stop_reason", "error_codes", "warnings"]);
     }
 
     public static string[] PathsIn(string folder) => Array.ConvertAll(Names, name => Path.Combine(folder, name));
 
     public void Add(ReportedSession session) => WriteRow(sessions,
     [
-        session.Station, session.Gun, session.Id, Time(session.StartMs), Time(session.EndMs), session.EnergyKwh, session.PeakKw, session.StopReason,
+        session.Station, session.Gun, session.Id, Time(session.StartMs), Time(session.EndMs), session.EnergyKwh, session.PeakKw,
+        session.StopReason,
         session.ErrorCodes, session.Warnings,
     ]);
 
@@ -98,7 +102,8 @@ internal sealed class ReportCsv : IDisposable
             ];
             WriteRow(csv,
             [
-                gun.Station, gun.Gun, Time(gun.Timeline?.ObservedFromMs ?? report.FromMs), Time(report.ToMs), Math.Round(totals.EnergyKwh, 3), totals.Sessions,
+                gun.Station, gun.Gun, Time(gun.Timeline?.ObservedFromMs ?? report.FromMs), Time(report.ToMs),
+                Math.Round(totals.EnergyKwh, 3), totals.Sessions,
                 .. gun.HasStatuses ? ofStatuses : new object?[ofStatuses.Length],
             ]);
         }
@@ -120,7 +125,8 @@ internal sealed class ReportCsv : IDisposable
     private CsvWriter Begin(PendingFile file, string[] columns)
     {
         // Without a byte order mark, Excel does not read a file as UTF-8.
-        var csv = new CsvWriter(new StreamWriter(file.TemporaryPath, append: false, new UTF8Encoding(isForSpreadsheet)), SpreadsheetText.Format);
+        var csv = new CsvWriter(
+            new StreamWriter(file.TemporaryPath, append: false, new UTF8Encoding(isForSpreadsheet)), SpreadsheetText.Format);
         foreach (var column in columns) csv.WriteField(column);
         csv.NextRecord();
         return csv;

@@ -46,5 +46,6 @@ internal static class ReportFormat
     public static string Local(long timeMs, LocalClock zone, string format = "yyyy-MM-dd HH:mm") =>
         zone.ToLocalTime(timeMs).ToString(format, CultureInfo.InvariantCulture);
 
-    public static string Period(FleetReport report) => $"{Local(report.FromMs, report.Zone)} to {Local(report.ToMs, report.Zone)} ({report.Zone.Text})";
+    public static string Period(FleetReport report) =>
+        $"{Local(report.FromMs, report.Zone)} to {Local(report.ToMs, report.Zone)} ({report.Zone.Text})";
 }

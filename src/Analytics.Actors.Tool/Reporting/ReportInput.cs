@@ -9,7 +9,8 @@ namespace Analytics.Actors.Tool.Reporting;
 /// <param name="SinceMs">Earlier records only give the states at this time. Null if all records count.</param>
 /// <param name="Assumptions">How the input is read, in sentences.</param>
 /// <param name="Warnings">The warnings from opening the input. The run adds its own.</param>
-internal sealed record ReportInput(string Name, PastRecords Records, LocalClock Zone, long? SinceMs, IReadOnlyList<string> Assumptions, DataWarnings Warnings)
+internal sealed record ReportInput(
+    string Name, PastRecords Records, LocalClock Zone, long? SinceMs, IReadOnlyList<string> Assumptions, DataWarnings Warnings)
 {
     /// <summary>For a file, the end of the requested time.</summary>
     public long? UntilMs { get; init; }

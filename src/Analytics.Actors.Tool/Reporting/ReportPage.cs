@@ -86,24 +86,28 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
             ("Energy", $"{Kwh(fleet.EnergyKwh)} kWh", Count(fleet.Sessions, "session")),
         ] :
         [
-            ("Uptime", UptimeText(fleet), $"{Count(report.Chargers.Count, "charger")}, {Count(report.Guns.Count(gun => gun.Timeline is not null), "gun")}"),
+            ("Uptime", UptimeText(
+                fleet), $"{Count(report.Chargers.Count, "charger")}, {Count(report.Guns.Count(gun => gun.Timeline is not null), "gun")}"),
             ("Outages", Count(report.Guns.Sum(gun => gun.Outages.Count())), $"{Count(downCount, "gun")} down at the end"),
             ("Failed attempts", Percent(failedShare), $"{Count(fleet.FailedAttempts)} of {Count(fleet.Attempts)}"),
             ("Energy", $"{Kwh(fleet.EnergyKwh)} kWh", Count(fleet.Sessions, "session")),
             ("Utilization", Percent(fleet.Utilization), "of the time occupied"),
         ];
         page.WriteLine("<div class=\"figures\">");
-        foreach (var (name, value, detail) in figures) page.WriteLine($"<div>{name}<b>{value}</b><span class=\"note\">{detail}</span></div>");
+        foreach (var (name, value, detail) in figures)
+            page.WriteLine($"<div>{name}<b>{value}</b><span class=\"note\">{detail}</span></div>");
         page.WriteLine("</div>");
         if (report.Warnings.Count > 0)
-            page.WriteLine($"<p class=\"alert\">Some figures may be affected by <a href=\"#warnings\">{Count(report.Warnings.Count, "warning")}</a>.</p>");
+            page.WriteLine(
+                $"<p class=\"alert\">Some figures may be affected by <a href=\"#warnings\">{Count(report.Warnings.Count, "warning")}</a>.</p>");
     }
 
     private void WriteStations()
     {
         page.WriteLine("<h2>Stations, most energy first</h2>");
         WriteTable(["Station", "Gun", ">Sessions", ">kWh"], report.Chargers.SelectMany(station => station.Guns)
-            .Select(gun => (string[])[gun.Station, gun.Gun ?? "-", Count(gun.Totals.Sessions), Kwh(gun.Totals.EnergyKwh)]), "There is no session.");
+            .Select(gun => (string[])[gun.Station, gun.Gun ?? "-", Count(gun.Totals.Sessions), Kwh(gun.Totals.EnergyKwh)]),
+            "There is no session.");
     }
 
     private void WriteChargers()
@@ -114,7 +118,8 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         foreach (var (index, group) in report.Chargers.Chunk(ChargersPerGroup).Index())
         {
             var ranks = $"{Count(index * ChargersPerGroup + 1)} to {Count(index * ChargersPerGroup + group.Length)}";
-            if (index > 0) page.WriteLine($"<details><summary>Chargers {ranks}, with an uptime from {UptimeText(group[0].Totals)}</summary>");
+            if (index > 0)
+                page.WriteLine($"<details><summary>Chargers {ranks}, with an uptime from {UptimeText(group[0].Totals)}</summary>");
             page.WriteLine("<div class=\"table\"><table class=\"chargers\"><thead><tr><th>Charger</th><th>Gun</th><th>Uptime</th>"
                 + $"<th class=\"states\">{timelines.Axis()}</th><th>Downtime</th><th>Attempts</th><th>Failed</th><th>Sessions</th><th>kWh</th></tr></thead>");
             foreach (var charger in group) WriteCharger(charger);
@@ -131,10 +136,12 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         foreach (var (index, gun) in charger.Guns.Index())
         {
             var totals = gun.Totals;
-            var name = index == 0 ? $"<th rowspan=\"{charger.Guns.Count.ToString(CultureInfo.InvariantCulture)}\">{Encode(charger.Station)}</th>" : "";
+            var name = index == 0
+                ? $"<th rowspan=\"{charger.Guns.Count.ToString(CultureInfo.InvariantCulture)}\">{Encode(charger.Station)}</th>" : "";
             var durations = Totals.States.Where(state => totals.MsOf(state) > 0)
                 .Select(state => $"{ReliabilityJson.NameOf(state)} {Duration(totals.MsOf(state))}");
-            var states = gun.Timeline is null ? "<td></td>" : $"<td title=\"{Encode(string.Join(", ", durations))}\">{timelines.Of(gun.Timeline)}</td>";
+            var states = gun.Timeline is null
+                ? "<td></td>" : $"<td title=\"{Encode(string.Join(", ", durations))}\">{timelines.Of(gun.Timeline)}</td>";
             var attempts = Cells(Count(totals.Attempts), Count(totals.FailedAttempts));
             page.WriteLine($"<tr>{name}{Cells(gun.Gun ?? "-", UptimeText(totals))}{states}{Cells(Duration(totals.DownMs))}{attempts}"
                 + $"{Cells(Count(totals.Sessions), Kwh(totals.EnergyKwh))}</tr>");
@@ -146,7 +153,8 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
     private void WriteOutages()
     {
         var longest = report.Outages.OrderByDescending(entry => report.DurationOf(entry.Outage)).ToList();
-        page.WriteLine($"<h2>{(longest.Count > OutagesMax ? $"The {OutagesMax} longest of {Count(longest.Count)} outages" : "Outages")}</h2>");
+        page.WriteLine(
+            $"<h2>{(longest.Count > OutagesMax ? $"The {OutagesMax} longest of {Count(longest.Count)} outages" : "Outages")}</h2>");
         WriteTable(["Charger", "Gun", "Start", "End", ">Duration", "Cause", "Error codes"], longest.Take(OutagesMax).Select(entry => (string[])
         [
             entry.Gun.Station, entry.Gun.Gun ?? "-", Local(entry.Outage.StartMs, report.Zone),
@@ -161,10 +169,12 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         page.WriteLine("<div class=\"columns\"><section><h2>Failed attempts by reason</h2>");
         var failures = Totals.Failures.Where(failure => fleet.CountOf(failure) > 0).OrderByDescending(fleet.CountOf);
         WriteTable(["Reason", ">Attempts", "Meaning"],
-            failures.Select(failure => (string[])[ReliabilityJson.NameOf(failure), Count(fleet.CountOf(failure)), Meanings[failure]]), "No attempt failed.");
+            failures.Select(failure => (string[])[ReliabilityJson.NameOf(failure), Count(fleet.CountOf(failure)), Meanings[failure]]),
+            "No attempt failed.");
         page.WriteLine("</section><section><h2>Most frequent error codes</h2>");
         WriteTable(["Code", ">Times", ">Chargers", ">Outages", ">Failed attempts"], report.Errors.Take(ErrorsMax).Select(error => (string[])
-            [error.Code, Count(error.Count), Count(error.Chargers), Count(error.Outages), Count(error.FailedAttempts)]), "No charger reported an error.");
+            [error.Code, Count(error.Count), Count(error.Chargers), Count(error.Outages), Count(error.FailedAttempts)]),
+            "No charger reported an error.");
         page.WriteLine("</section></div>");
     }
 
@@ -179,7 +189,8 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         WritePeriods("Day", days, "yyyy-MM-dd");
         WritePeriods("Hour", hoursOfDay, "HH:mm");
 
-        SortedList<long, Totals> By(Func<long, long> periodOf) => new(report.Hours.GroupBy(hour => periodOf(report.Zone.ToLocalMs(hour.StartMs)))
+        SortedList<long, Totals> By(Func<long, long> periodOf) =>
+            new(report.Hours.GroupBy(hour => periodOf(report.Zone.ToLocalMs(hour.StartMs)))
             .ToDictionary(period => period.Key, period => Totals.Of(period.Select(hour => hour.Totals))));
     }
 
@@ -216,10 +227,12 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
             : $"<div class=\"table\"><table><thead>{Row("th", columns.Select(column => column.TrimStart('>')))}</thead><tbody>\n{body}</tbody></table></div>");
 
         string Row(string cell, IEnumerable<string> texts) => "<tr>"
-            + string.Concat(texts.Zip(columns, (text, column) => $"<{cell}{(column[0] == '>' ? " class=\"number\"" : "")}>{Encode(text)}</{cell}>"))
+            + string.Concat(
+                texts.Zip(columns, (text, column) => $"<{cell}{(column[0] == '>' ? " class=\"number\"" : "")}>{Encode(text)}</{cell}>"))
             + "</tr>\n";
     }
 
     private void WriteList(IReadOnlyList<string> lines, string ifEmpty) =>
-        page.WriteLine(lines.Count == 0 ? $"<p>{ifEmpty}</p>" : $"<ul>\n{string.Concat(lines.Select(line => $"<li>{Encode(line)}</li>\n"))}</ul>");
+        page.WriteLine(
+            lines.Count == 0 ? $"<p>{ifEmpty}</p>" : $"<ul>\n{string.Concat(lines.Select(line => $"<li>{Encode(line)}</li>\n"))}</ul>");
 }

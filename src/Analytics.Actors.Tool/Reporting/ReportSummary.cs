@@ -30,14 +30,17 @@ internal static class ReportSummary
                 charger.Station, UptimeText(charger.Totals), Duration(charger.Totals.DownMs), Count(charger.Totals.Attempts),
                 Count(charger.Totals.FailedAttempts), Count(charger.Totals.Sessions), Kwh(charger.Totals.EnergyKwh),
             ])));
-        if (report.Chargers.Count > ChargersMax) output.WriteLine($"These are the {ChargersMax} worst chargers. Pass --out report.html for all of them.");
+        if (report.Chargers.Count > ChargersMax)
+            output.WriteLine($"These are the {ChargersMax} worst chargers. Pass --out report.html for all of them.");
 
         var longest = report.Outages.OrderByDescending(entry => report.DurationOf(entry.Outage)).Take(OutagesMax).Select(entry => (string[])
         [
             entry.Gun.Station, entry.Gun.Gun ?? "-", Local(entry.Outage.StartMs, report.Zone), Duration(report.DurationOf(entry.Outage)),
-            entry.Outage.EndMs is null ? "no" : "yes", string.Join(' ', entry.Outage.ErrorCodes.Prepend(ReliabilityJson.NameOf(entry.Outage.Cause))),
+            entry.Outage.EndMs is null ? "no" : "yes",
+            string.Join(' ', entry.Outage.ErrorCodes.Prepend(ReliabilityJson.NameOf(entry.Outage.Cause))),
         ]).ToList();
-        if (longest.Count > 0) output.WriteLine($"\nLongest outages\n{Tables.Render(["CHARGER", "GUN", "START", ">DURATION", "ENDED", "CAUSE"], longest)}");
+        if (longest.Count > 0)
+            output.WriteLine($"\nLongest outages\n{Tables.Render(["CHARGER", "GUN", "START", ">DURATION", "ENDED", "CAUSE"], longest)}");
 
         List<string> lines = [];
         var failures = Totals.Failures.Where(failure => report.Fleet.CountOf(failure) > 0).OrderByDescending(report.Fleet.CountOf)

@@ -11,7 +11,9 @@ using Analytics.Actors.Tool.Suggest.Ocpp;
 
 namespace Analytics.Actors.Tool.Reporting;
 
-/// <summary>How the OCPP messages of one topic are read. A report declares its own views with these settings, so it needs no module and no lookup.</summary>
+/// <summary>
+/// How the OCPP messages of one topic are read. A report declares its own views with these settings, so it needs no module and no lookup.
+/// </summary>
 /// <param name="Declared">The user's or the suggested declarations of the topic's views.</param>
 /// <param name="Evidence">Sentences that say where the settings come from.</param>
 internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Declared, IReadOnlyList<string> Evidence)
@@ -28,7 +30,9 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
 
     private IdCase IdCase { get; init; }
 
-    /// <summary>Returns the views that a pipeline declares for a topic, or for its only OCPP topic. Returns null if there are none.</summary>
+    /// <summary>
+    /// Returns the views that a pipeline declares for a topic, or for its only OCPP topic. Returns null if there are none.
+    /// </summary>
     /// <exception cref="BadArgumentsException">The choice is ambiguous.</exception>
     public static ReportViews? Of(PipelineConfiguration pipeline, string? topic)
     {
@@ -39,7 +43,8 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
         if (protocols.Count == 0) return null;
         if ((named.Count > 0 ? named : protocols) is not [var chosen])
         {
-            throw new BadArgumentsException("The pipeline reads OCPP from several topics, or with several transforms. Pass --topic with one of these views: "
+            throw new BadArgumentsException(
+                "The pipeline reads OCPP from several topics, or with several transforms. Pass --topic with one of these views: "
                 + $"{string.Join(", ", protocols.Select(protocol => protocol.Views[0].Name))}.");
         }
 

@@ -13,7 +13,8 @@ internal sealed record ReportedSession(
         var json = JsonElement.Parse(item.Span);
         return new ReportedSession(
             charger, Find("gunNo")?.GetString(), Find("transactionSerialNo")?.GetString() ?? "", json.GetProperty("startMs").GetInt64(),
-            json.GetProperty("endMs").GetInt64(), Find("chargedEnergy")?.GetDouble(), Find("peakPower")?.GetDouble(), Find("stopReason")?.GetString(),
+            json.GetProperty("endMs").GetInt64(), Find("chargedEnergy")?.GetDouble(), Find("peakPower")?.GetDouble(),
+            Find("stopReason")?.GetString(),
             Texts("errorCodes"), Texts("warnings"));
 
         JsonElement? Find(string name) => json.TryGetProperty(name, out var value) ? value : null;

@@ -7,7 +7,9 @@ using static System.FormattableString;
 
 namespace Analytics.Actors.Tool.Reporting;
 
-/// <summary>Builds a <see cref="FleetReport"/> from tables of sessions. Such tables have no statuses, so the report has only sessions and energy.</summary>
+/// <summary>
+/// Builds a <see cref="FleetReport"/> from tables of sessions. Such tables have no statuses, so the report has only sessions and energy.
+/// </summary>
 /// <param name="zone">The zone of the report's days and hours.</param>
 /// <param name="rowZone">The zone of times without an offset.</param>
 internal sealed class SessionReport(SessionLayout layout, LocalClock zone, LocalClock rowZone)
@@ -17,7 +19,8 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
     /// <summary>Takes the rows of a file. A session that is already known counts once, as it does in a pipeline.</summary>
     public void Add(SessionFile file, CancellationToken cancellation)
     {
-        if (!file.Records.Any()) throw new BadArgumentsException($"{file.Name} has no rows of sessions. Pass only tables with the same columns.");
+        if (!file.Records.Any())
+            throw new BadArgumentsException($"{file.Name} has no rows of sessions. Pass only tables with the same columns.");
         if (layout.Required.Where(column => !file.Has(column)).ToList() is [_, ..] missing)
         {
             throw new BadArgumentsException($"{file.Name} lacks columns of {layout.Rows.Name}: {SessionRows.List(missing)}. "
@@ -38,14 +41,16 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
     /// <param name="takeSession">Receives each session of the report, in the order of their ends.</param>
     /// <exception cref="BadArgumentsException">No session is in the requested time.</exception>
     public FleetReport Finish(
-        long? sinceMs, long? untilMs, IReadOnlyList<string> assumptions, IEnumerable<string> fileWarnings, Action<ReportedSession>? takeSession)
+        long? sinceMs, long? untilMs, IReadOnlyList<string> assumptions, IEnumerable<string> fileWarnings,
+        Action<ReportedSession>? takeSession)
     {
         var hours = new FleetHours(zone);
         var (fromMs, toMs) = (sinceMs is { } ms ? hours.Periods.Floor(ms) : long.MinValue, untilMs ?? long.MaxValue);
         var covered = sessions.Sessions.Where(session => session.PlausibleEndMs >= fromMs && session.StartMs < toMs)
             .OrderBy(session => session.PlausibleEndMs).ToList();
         if (covered.Count == 0)
-            throw new BadArgumentsException(string.Join('\n', Warnings().Prepend($"{layout.Rows.Name} has no valid session in the requested time.")));
+            throw new BadArgumentsException(
+                string.Join('\n', Warnings().Prepend($"{layout.Rows.Name} has no valid session in the requested time.")));
 
         Dictionary<(string Station, string? Gun), Totals> guns = [];
         foreach (var session in covered)
@@ -57,7 +62,8 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
             hours.At(session.PlausibleEndMs).Sessions++;
             string[] warnings = session.Fault == SessionFault.None ? [] : [KindOf(session.Fault)];
             takeSession?.Invoke(new ReportedSession(
-                session.Station!, session.Gun, session.Id ?? "", session.StartMs!.Value, session.PlausibleEndMs, session.Kwh, null, null, [], warnings));
+                session.Station!, session.Gun, session.Id ?? "", session.StartMs!.Value, session.PlausibleEndMs, session.Kwh, null, null,
+                [], warnings));
         }
 
         List<GunReport> reports =

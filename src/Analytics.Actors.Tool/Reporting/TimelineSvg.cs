@@ -5,7 +5,10 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Reporting;
 
-/// <summary>Draws the state timelines of a report as inline SVG. The size of a timeline depends on its width, and not on the number of its intervals.</summary>
+/// <summary>
+/// Draws the state timelines of a report as inline SVG. The size of a timeline depends on its width, and not on the number of its
+/// intervals.
+/// </summary>
 internal sealed class TimelineSvg(FleetReport report)
 {
     private const int Width = 1000, LabelsMax = 7, OccupancyLevels = 3;
@@ -36,13 +39,16 @@ internal sealed class TimelineSvg(FleetReport report)
 
     public string Of(GunHistory timeline)
     {
-        var svg = new StringBuilder($"<svg class=\"timeline\" viewBox=\"0 -1 {Width} 2\" preserveAspectRatio=\"none\" role=\"img\" aria-label=\"States\">");
+        var svg = new StringBuilder(
+            $"<svg class=\"timeline\" viewBox=\"0 -1 {Width} 2\" preserveAspectRatio=\"none\" role=\"img\" aria-label=\"States\">");
         Draw(svg, "available", [(timeline.ObservedFromMs, report.ToMs)]);
-        foreach (var level in timeline.Occupancy.Buckets.GroupBy(bucket => (int)Math.Round(bucket.Share * OccupancyLevels)).Where(level => level.Key > 0))
+        foreach (var level in timeline.Occupancy.Buckets.GroupBy(bucket => (int)Math.Round(bucket.Share * OccupancyLevels))
+            .Where(level => level.Key > 0))
             Draw(svg, FormattableString.Invariant($"occupied o{level.Key}"), level.Select(bucket => (bucket.StartMs, bucket.EndMs)));
         Draw(svg, "unknown", timeline.Unknown);
         foreach (var cause in timeline.Outages.GroupBy(outage => outage.Cause).OrderByDescending(cause => cause.Key))
-            Draw(svg, ReliabilityJson.NameOf(cause.Key), cause.Select(outage => (outage.StartMs, outage.EndMs ?? report.ToMs)), OutageWidthMin);
+            Draw(svg, ReliabilityJson.NameOf(cause.Key), cause.Select(outage => (outage.StartMs, outage.EndMs ?? report.ToMs)),
+                OutageWidthMin);
         return svg.Append("</svg>").ToString();
     }
 

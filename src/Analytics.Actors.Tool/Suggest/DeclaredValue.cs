@@ -3,7 +3,9 @@ using Analytics.Actors.Core;
 
 namespace Analytics.Actors.Tool.Suggest;
 
-/// <summary>A JSON value of a declaration. A serializer cannot write it, because its line breaks and comments are chosen for a human reader.</summary>
+/// <summary>
+/// A JSON value of a declaration. A serializer cannot write it, because its line breaks and comments are chosen for a human reader.
+/// </summary>
 internal sealed class DeclaredValue
 {
     private readonly string json;

@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Analytics.Actors.Tool.Suggest;
 
 /// <summary>
-/// Guesses the meaning of a field from its name, using the vocabulary of stations, chargers and meters. Value ranges and counts are stronger evidence
-/// than names.
+/// Guesses the meaning of a field from its name, using the vocabulary of stations, chargers and meters. Value ranges and counts are
+/// stronger evidence than names.
 /// </summary>
 internal static partial class FieldNameHints
 {
@@ -16,14 +16,19 @@ internal static partial class FieldNameHints
         ["station", "chargepoint", "chargingpoint", "chargebox", "location", "site", "depot", "plant", "charger", "cpid", "站"];
     private static readonly string[] Devices =
     [
-        "connector", "gun", "evse", "socket", "plug", "storage", "battery", "module", "host", "cabinet", "pile", "meter", "device", "pv", "inverter",
+        "connector", "gun", "evse", "socket", "plug", "storage", "battery", "module", "host", "cabinet", "pile", "meter", "device",
+        "pv", "inverter",
         "gateway", "sensor", "machine", "asset", "unit", "枪", "桩",
     ];
     private static readonly string[] Sessions = ["transaction", "session", "order", "cdr", Serial];
-    private static readonly string[] Ids = ["id", "ids", "code", "no", "key", "uid", "uuid", "number", "identity", "identifier", "sn", "编号", "编码"];
-    private static readonly string[] Starts = ["start", "begin", "began", "from"], Ends = ["end", "stop", "finish", "until", "expire", "valid", "plan", "next"];
-    private static readonly string[] EventWords = ["send", "sent", "report", "event", "sample", "sampled", "measured", "collect", "updated", "timestamp", "ts"];
-    private static readonly string[] TimeWords = ["time", "timestamp", "ts", "t", "at", "date", "datetime", "updated", "when", "hour", "epoch", "时间"];
+    private static readonly string[] Ids =
+        ["id", "ids", "code", "no", "key", "uid", "uuid", "number", "identity", "identifier", "sn", "编号", "编码"];
+    private static readonly string[] Starts = ["start", "begin", "began", "from"],
+        Ends = ["end", "stop", "finish", "until", "expire", "valid", "plan", "next"];
+    private static readonly string[] EventWords =
+        ["send", "sent", "report", "event", "sample", "sampled", "measured", "collect", "updated", "timestamp", "ts"];
+    private static readonly string[] TimeWords =
+        ["time", "timestamp", "ts", "t", "at", "date", "datetime", "updated", "when", "hour", "epoch", "时间"];
 
     /// <summary>A field with a rank up to this value may identify something other than a station.</summary>
     public const int Unlikely = 50;
@@ -47,7 +52,8 @@ internal static partial class FieldNameHints
     public static int DeviceRank(string path) => Ids.Contains(Words(Last(path))[^1]) ? Find(Devices, Words(path)) : -1;
 
     /// <summary>Returns true if the field identifies a charging session.</summary>
-    public static bool IsSession(string path) => Words(Last(path)) is var own && Ids.Contains(own[^1]) && (own is ["id"] || Find(Sessions, own) >= 0);
+    public static bool IsSession(string path) =>
+        Words(Last(path)) is var own && Ids.Contains(own[^1]) && (own is ["id"] || Find(Sessions, own) >= 0);
 
     public static bool IsStart(string path) => Words(Last(path)).Exists(Starts.Contains);
 
@@ -97,13 +103,15 @@ internal static partial class FieldNameHints
     private static int Find(string[] nouns, List<string> words)
     {
         var all = string.Concat(words);
-        return Array.FindIndex(nouns, noun => noun.Length > 2 || !char.IsAscii(noun[0]) ? all.Contains(noun, StringComparison.Ordinal) : words.Contains(noun));
+        return Array.FindIndex(
+            nouns, noun => noun.Length > 2 || !char.IsAscii(noun[0]) ? all.Contains(noun, StringComparison.Ordinal) : words.Contains(noun));
     }
 
     /// <summary>Splits a name into lower-case words. stationId, station_id, StationID and station.id have the same words.</summary>
     public static List<string> Words(string path)
     {
-        path = SpacedUnit().Replace(path, unit => $"_{(unit.Value[0] is 'k' or 'K' ? 'k' : 'm')}w{(unit.Groups["hours"].Success ? "h" : "")}_");
+        path = SpacedUnit()
+            .Replace(path, unit => $"_{(unit.Value[0] is 'k' or 'K' ? 'k' : 'm')}w{(unit.Groups["hours"].Success ? "h" : "")}_");
         path = PrefixedUnit().Replace(path, unit => $"_{unit.Value.ToLowerInvariant()}_");
         List<string> words = [];
         var begin = 0;

@@ -72,12 +72,16 @@ internal sealed class FieldProfile(string path)
         return !EventTime.IsNone(json) && EventTime.TryRead(json, out var time) ? time : null;
     }
 
-    /// <summary>True if the value is a time. Digits alone may also be an id or a meter reading, so they need a name that suggests a time.</summary>
-    public static bool IsTime(string name, JsonElement value) => value.ValueKind is JsonValueKind.String or JsonValueKind.Number && TimeOf(value) is not null
+    /// <summary>
+    /// True if the value is a time. Digits alone may also be an id or a meter reading, so they need a name that suggests a time.
+    /// </summary>
+    public static bool IsTime(string name, JsonElement value) =>
+        value.ValueKind is JsonValueKind.String or JsonValueKind.Number && TimeOf(value) is not null
         && ((value.ValueKind == JsonValueKind.String && !value.GetString()!.All(char.IsAsciiDigit)) || FieldNameHints.IsTime(name)
             || ((ChargingHints.IsStart(name) || ChargingHints.IsStop(name)) && !ChargingHints.IsEnergy(name)));
 
-    // Removes the type wrapper that database connectors add. Transposes a list of objects, one per gun, into the parallel lists that a grid reads.
+    // Removes the type wrapper that database connectors add. Transposes a list of objects, one per gun, into the parallel lists that a grid
+    // reads.
     private static JsonElement Plain(JsonElement value)
     {
         if (value.ValueKind == JsonValueKind.Array && value.GetArrayLength() > 0 && value[0].ValueKind == JsonValueKind.Object)

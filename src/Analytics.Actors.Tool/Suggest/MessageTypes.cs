@@ -10,7 +10,8 @@ internal sealed record MessageType(string? Name, string? Condition, IReadOnlyLis
     public List<DocumentField> Fields { get; } = DocumentField.Of(Documents);
 
     /// <summary>The field that holds the number in a message of the form <c>{"metric": "power", "value": 5}</c>.</summary>
-    public DocumentField? Measurement => Fields.Find(found => found.IsInValue && found.IsScalar && found.PlainName is "value" or "val" or "v" or "reading");
+    public DocumentField? Measurement =>
+        Fields.Find(found => found.IsInValue && found.IsScalar && found.PlainName is "value" or "val" or "v" or "reading");
 }
 
 /// <summary>Finds the field or header that tells the message types of a topic apart.</summary>
@@ -25,7 +26,8 @@ internal static class MessageTypes
         var candidates = sample.Fields
             .Where(field => (field.IsInValue || field.IsHeader) && field.IsScalar && field.Values.Count >= documents.Count * 0.9)
             .Where(field => field.Distinct is > 1 and <= TypesMax and var distinct && distinct < field.Values.Count)
-            .Where(field => FieldNameHints.StationRank(field.Name) == 0 && !ChargingHints.IsGun(field.Name) && !ChargingHints.IsStatus(field.Name))
+            .Where(field =>
+                FieldNameHints.StationRank(field.Name) == 0 && !ChargingHints.IsGun(field.Name) && !ChargingHints.IsStatus(field.Name))
             .OrderByDescending(field => ChargingHints.IsType(field.Name));
         foreach (var field in candidates)
         {
@@ -37,7 +39,8 @@ internal static class MessageTypes
             var differ = types.Exists(one => types.Exists(other => HasOwnField(one, other) && (isNamed || HasOwnField(other, one))));
             if (differ || (isNamed && types.Exists(NamesMeasurement))) return types;
             // A start and a stop may have the same fields.
-            if (isNamed && types.Exists(type => ChargingHints.IsStart(type.Name!)) && types.Exists(type => ChargingHints.IsStop(type.Name!))) return types;
+            if (isNamed && types.Exists(type => ChargingHints.IsStart(type.Name!))
+                && types.Exists(type => ChargingHints.IsStop(type.Name!))) return types;
         }
 
         return [new MessageType(null, null, documents)];
@@ -45,7 +48,8 @@ internal static class MessageTypes
 
     public static bool NamesMeasurement(MessageType type) =>
         type is { Name: { } name, Measurement: not null } && FieldNameHints.Plain(name) is var plain
-        && (ChargingHints.IsPower(name.Replace('.', '_')) || ChargingHints.IsEnergy(name.Replace('.', '_')) || plain is "status" or "state");
+        && (ChargingHints.IsPower(name.Replace('.', '_')) || ChargingHints.IsEnergy(name.Replace('.', '_'))
+            || plain is "status" or "state");
 
     private static bool HasOwnField(MessageType one, MessageType other) => one.Fields.Exists(field => field.IsInValue
         && field.Values.Count >= one.Documents.Count * 0.8 && !other.Fields.Exists(same => same.Expression == field.Expression));

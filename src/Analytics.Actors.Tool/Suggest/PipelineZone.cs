@@ -13,25 +13,33 @@ internal sealed partial record PipelineZone(LocalClock Zone, string Origin, stri
     private static readonly string[] SeasonalZones =
     [
         "Europe/Berlin", "Europe/London", "Europe/Helsinki", "America/New_York", "America/Chicago", "America/Denver", "America/Los_Angeles",
-        "America/Halifax", "America/Anchorage", "America/Santiago", "Australia/Sydney", "Australia/Adelaide", "Pacific/Auckland", "Asia/Jerusalem",
+        "America/Halifax", "America/Anchorage", "America/Santiago", "Australia/Sydney", "Australia/Adelaide", "Pacific/Auckland",
+        "Asia/Jerusalem",
     ];
 
-    public static PipelineZone? OfOffsets(RecordSample sample) => OfOffsets(sample.Documents.Select(document => WithPlusSigns(document.GetRawText())));
+    public static PipelineZone? OfOffsets(RecordSample sample) =>
+        OfOffsets(sample.Documents.Select(document => WithPlusSigns(document.GetRawText())));
 
-    /// <summary>Returns null if no time has a local offset. Producers everywhere use UTC, so UTC does not show where the stations are.</summary>
+    /// <summary>
+    /// Returns null if no time has a local offset. Producers everywhere use UTC, so UTC does not show where the stations are.
+    /// </summary>
     /// <param name="texts">Texts that contain times.</param>
     public static PipelineZone? OfOffsets(IEnumerable<string> texts)
     {
         List<(long UtcMs, long OffsetMs)> times = [];
         foreach (var found in texts.SelectMany(text => TimeWithOffset().Matches(text)))
-            if (TimeParts.Read(found.ValueSpan, out var offsetMs) is { } time && Math.Abs(offsetMs) <= 14 * Milliseconds.HourMs) times.Add((time.Ms, offsetMs));
+            if (TimeParts.Read(found.ValueSpan, out var offsetMs) is { } time && Math.Abs(offsetMs) <= 14 * Milliseconds.HourMs)
+                times.Add((time.Ms, offsetMs));
         var offsets = times.CountBy(time => time.OffsetMs).ToList();
-        var seasonal = offsets.Count != 2 ? null : SeasonalZones.Select(name => LocalClock.TryParse(name, out var zone) ? zone : LocalClock.Utc)
+        var seasonal = offsets.Count != 2
+            ? null : SeasonalZones.Select(name => LocalClock.TryParse(name, out var zone) ? zone : LocalClock.Utc)
             .FirstOrDefault(zone => times.TrueForAll(time => zone.OffsetAt(time.UtcMs) == time.OffsetMs));
-        if (seasonal is not null) return new PipelineZone(seasonal, "a zone with the summer and winter offsets of the times in the records");
+        if (seasonal is not null)
+            return new PipelineZone(seasonal, "a zone with the summer and winter offsets of the times in the records");
         offsets.RemoveAll(offset => offset.Key == 0);
         return offsets.Count == 0 ? null : new PipelineZone(
-            LocalClock.Of(TimeSpan.FromMilliseconds(offsets.MaxBy(offset => offset.Value).Key)), "the most frequent local offset of the times in the records");
+            LocalClock.Of(TimeSpan.FromMilliseconds(offsets.MaxBy(offset => offset.Value).Key)),
+            "the most frequent local offset of the times in the records");
     }
 
     // The JSON serializer of .NET escapes the plus sign.

@@ -3,7 +3,10 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.Suggest;
 
-/// <summary>The items of a selection as time series: the fields that hold the station, the gun and the time, and the items of each gun in time order.</summary>
+/// <summary>
+/// The items of a selection as time series: the fields that hold the station, the gun and the time, and the items of each gun in time
+/// order.
+/// </summary>
 internal sealed class Readings
 {
     private const int ItemsMax = 50_000;
@@ -25,7 +28,8 @@ internal sealed class Readings
 
         var gun = ids.Where(found => found != Station && ChargingHints.IsGun(found.Path)).MaxBy(found => found.Distinct);
         // Some platforms call a single charging point a station, and name its site beside it.
-        var site = ids.Find(found => FieldNameHints.StationRank(found.Path) > FieldNameHints.Unlikely && ChargingHints.ChargerRank(found.Path) == 0
+        var site = ids.Find(
+            found => FieldNameHints.StationRank(found.Path) > FieldNameHints.Unlikely && ChargingHints.ChargerRank(found.Path) == 0
             && found.Distinct < Station.Distinct && !Varies(found, Station));
         if (gun is null && site is not null)
         {
@@ -35,9 +39,11 @@ internal sealed class Readings
 
         HasGun = gun is not null;
         var devices = ids.FindAll(found => found != Station && found != gun && !FieldNameHints.IsSession(found.Path)
-            && (ChargingHints.ChargerRank(found.Path) > 1 || ChargingHints.IsGun(found.Path) || FieldNameHints.DeviceRank(found.Path) >= 0));
+            && (ChargingHints.ChargerRank(found.Path) > 1 || ChargingHints.IsGun(found.Path)
+                || FieldNameHints.DeviceRank(found.Path) >= 0));
         // Gun numbers that repeat within a station need their charger as a prefix.
-        var device = devices.Where(found => gun is null ? Varies(found, Station) : Varies(found, Station, gun)).MaxBy(found => found.Distinct);
+        var device = devices.Where(found => gun is null ? Varies(found, Station) : Varies(found, Station, gun))
+            .MaxBy(found => found.Distinct);
         Keys = [.. new[] { device, gun }.OfType<FieldProfile>()];
         if (Keys.Count == 0 && ChargingHints.IsGun(Station.Path))
         {
@@ -67,7 +73,8 @@ internal sealed class Readings
     public List<List<SampleItem>> Tracks { get; } = [];
 
     /// <summary>The fields that hold numbers, also as strings, other than ids and times.</summary>
-    public IEnumerable<FieldProfile> Numbers => Fields.Where(found => (found.Numbers + found.NumericTexts) * 10 >= found.Count * 9 && found != Station
+    public IEnumerable<FieldProfile> Numbers =>
+        Fields.Where(found => (found.Numbers + found.NumericTexts) * 10 >= found.Count * 9 && found != Station
         && !Keys.Contains(found) && !Times.Contains(found));
 
     /// <summary>The times between consecutive items of a gun, in ascending order.</summary>
@@ -89,22 +96,30 @@ internal sealed class Readings
     /// <summary>The changes of a number from one item of a gun to the next.</summary>
     public static List<(double From, double To)> Steps(IEnumerable<List<SampleItem>> tracks, FieldProfile of) =>
     [
-        .. tracks.Select(track => track.Select(item => NumberOf(item, of)).OfType<double>().ToList()).SelectMany(values => values.Zip(values.Skip(1))),
+        .. tracks.Select(track => track.Select(item => NumberOf(item, of)).OfType<double>().ToList())
+            .SelectMany(values => values.Zip(values.Skip(1))),
     ];
 
-    /// <summary>Returns the factor to kW or kWh, and a sentence on its origin. A unit in the name wins over a unit field, which wins over the size.</summary>
+    /// <summary>
+    /// Returns the factor to kW or kWh, and a sentence on its origin. A unit in the name wins over a unit field, which wins over the size.
+    /// </summary>
     /// <param name="isLarge">True if the values are too large for kW or kWh.</param>
     public (double Scale, string Why) UnitOf(FieldProfile number, bool isLarge, bool isEnergy)
     {
         var (small, large) = isEnergy ? ("Wh", "kWh") : ("W", "kW");
         var parent = number.Path[..^FieldNameHints.Last(number.Path).Length];
-        var units = Fields.Where(found => ChargingHints.Has(found.Path, "unit", "units", "uom") && found.Path.StartsWith(parent, StringComparison.Ordinal))
+        var units = Fields.Where(
+            found => ChargingHints.Has(found.Path, "unit", "units", "uom") && found.Path.StartsWith(parent, StringComparison.Ordinal))
             .Select(found => Items.Select(item => TextOf(item, found)).OfType<string>().Distinct().ToList())
-            .FirstOrDefault(values => values.Exists(unit => unit.Length > 0 && (isEnergy ? ChargingHints.IsEnergy(unit) : ChargingHints.IsPower(unit))));
+            .FirstOrDefault(values =>
+                values.Exists(unit => unit.Length > 0 && (isEnergy ? ChargingHints.IsEnergy(unit) : ChargingHints.IsPower(unit))));
         if (ChargingHints.ScaleOf(number.Path) is { } named) return (named, "");
-        if (units is [var only] && ChargingHints.ScaleOf(only) is { } stated) return (stated, $" The records give the unit of {number.Path} as {only}.");
-        var mixed = units is { Count: > 1 } ? $" The records use the units {string.Join(", ", units)}; convert them in a \"transform\"." : "";
-        return (isLarge ? 0.001 : 1, $" Uncertain: {number.Path} is read as {(isLarge ? small : large)} because of its size. Check \"scale\".{mixed}");
+        if (units is [var only] && ChargingHints.ScaleOf(only) is { } stated)
+            return (stated, $" The records give the unit of {number.Path} as {only}.");
+        var mixed = units is { Count: > 1 }
+            ? $" The records use the units {string.Join(", ", units)}; convert them in a \"transform\"." : "";
+        return (isLarge
+            ? 0.001 : 1, $" Uncertain: {number.Path} is read as {(isLarge ? small : large)} because of its size. Check \"scale\".{mixed}");
     }
 
     /// <summary>Starts a declaration with the keys that select the items and find their station.</summary>
@@ -113,11 +128,13 @@ internal sealed class Readings
         var declaration = new Declaration(Topic) { Name = name, Purpose = purpose };
         Sample.DeclareUnwrap(declaration);
         selection.Declare(declaration);
-        if (Items[0].Record == Items[^1].Record) declaration.Remark("Uncertain: this declaration is based on a single record. Sample more records.");
+        if (Items[0].Record == Items[^1].Record)
+            declaration.Remark("Uncertain: this declaration is based on a single record. Sample more records.");
         var path = Station!.Path;
         var doubt = ChargingHints.IsGun(path) ? $" Uncertain: {AdviseLookup(path)}"
             : StationRank(Station) <= FieldNameHints.Unlikely ? " Uncertain: no field name suggests a station id." : "";
-        var others = Fields.Where(found => found != Station && !Keys.Contains(found) && FieldNameHints.StationRank(found.Path) > FieldNameHints.Unlikely)
+        var others = Fields.Where(
+            found => found != Station && !Keys.Contains(found) && FieldNameHints.StationRank(found.Path) > FieldNameHints.Unlikely)
             .Select(found => $"{found.Path} ({found.Distinct:#,0} distinct)").ToList();
         if (others.Count > 0) doubt += $" Uncertain: the station id could also be {string.Join(" or ", others)}.";
         declaration.Set("station", path, $"{Station.Distinct:#,0} {(Station.Distinct == 1 ? "station" : "stations")}.{doubt}");
@@ -132,7 +149,8 @@ internal sealed class Readings
     public void DeclareZone(Declaration declaration, FieldProfile latest, long periodMs)
     {
         var zone = Fields.Find(found => found.Distinct == 1 && ChargingHints.Has(found.Path, "timezone", "zone", "tz"));
-        if (zone is not null && Items.Select(item => TextOf(item, zone)).OfType<string>().First() is var name && LocalClock.TryParse(name, out var named))
+        if (zone is not null && Items.Select(item => TextOf(item, zone)).OfType<string>().First() is var name
+            && LocalClock.TryParse(name, out var named))
         {
             declaration.Set("timeZone", name, $"The value of {zone.Path}.");
             declaration.Zone = new PipelineZone(named, $"the value of {zone.Path}");
@@ -153,7 +171,8 @@ internal sealed class Readings
     /// <summary>Declares a grid of one week of hours.</summary>
     /// <param name="series">The entries of the series: one value per gun if there are keys, otherwise one per station.</param>
     public void DeclareGrid(
-        Declaration declaration, (string Times, string Keys) names, List<FieldEntry> series, string why, FieldEntry? stationSeries = null) =>
+        Declaration declaration, (string Times, string Keys) names, List<FieldEntry> series, string why,
+        FieldEntry? stationSeries = null) =>
         DeclareGrid(declaration, names, Keys.ConvertAll(key => key.Path), series,
             why + (Keys.Count > 0 && !HasGun ? $" Uncertain: each {Keys[0].Path} is treated as a gun." : ""), stationSeries);
 
@@ -182,13 +201,15 @@ internal sealed class Readings
     }
 
     // A gun is the station only if nothing else identifies one.
-    private static int StationRank(FieldProfile found) => FieldNameHints.StationRank(found.Path) is var rank && rank > FieldNameHints.Unlikely ? rank
+    private static int StationRank(FieldProfile found) =>
+        FieldNameHints.StationRank(found.Path) is var rank && rank > FieldNameHints.Unlikely ? rank
         : ChargingHints.IsGun(found.Path) ? 6
         : ChargingHints.ChargerRank(found.Path) > 1 ? FieldNameHints.Unlikely
         : rank;
 
     private bool Varies(FieldProfile found, params FieldProfile[] within) =>
-        Items.GroupBy(item => Join(item, within)).Any(group => group.Select(item => TextOf(item, found)).OfType<string>().Distinct().Skip(1).Any());
+        Items.GroupBy(item => Join(item, within))
+            .Any(group => group.Select(item => TextOf(item, found)).OfType<string>().Distinct().Skip(1).Any());
 
     private static string Join(SampleItem item, FieldProfile[] fields) => string.Join('\n', fields.Select(found => TextOf(item, found)));
 }

@@ -2,7 +2,9 @@ using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Tool.Suggest;
 
-/// <summary>The detected layout of a topic's records: the envelope, the items, their fields, and the field that holds the station id.</summary>
+/// <summary>
+/// The detected layout of a topic's records: the envelope, the items, their fields, and the field that holds the station id.
+/// </summary>
 /// <param name="Envelope">The envelope forms, as in the pipeline file. The key can be omitted if each record is one item.</param>
 /// <param name="Station">The station id field; null if none was found.</param>
 internal sealed record RecordLayout(
@@ -51,5 +53,6 @@ internal sealed record RecordLayout(
     };
 
     /// <summary>Returns the station id of an item, or null if the item has none.</summary>
-    public string? StationOf(SampleItem item) => Station is not null && FieldProfile.At(item.Json, Station.Path) is { } id ? id.ToString() : null;
+    public string? StationOf(SampleItem item) =>
+        Station is not null && FieldProfile.At(item.Json, Station.Path) is { } id ? id.ToString() : null;
 }

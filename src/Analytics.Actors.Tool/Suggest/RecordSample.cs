@@ -65,7 +65,8 @@ internal sealed class RecordSample
     public List<DocumentField> Fields { get => field ??= DocumentField.Of(Documents); private init; }
 
     /// <summary>The values that are objects, and the objects in the values that are lists.</summary>
-    public IEnumerable<SampleItem> Objects => Items(new EnvelopeForm(EnvelopeKind.Object)).Concat(Items(new EnvelopeForm(EnvelopeKind.List)));
+    public IEnumerable<SampleItem> Objects =>
+        Items(new EnvelopeForm(EnvelopeKind.Object)).Concat(Items(new EnvelopeForm(EnvelopeKind.List)));
 
     /// <summary>True if the sample contains JSON objects to analyze.</summary>
     public bool HasObjects => values.Exists(value => value.ValueKind == JsonValueKind.Object
@@ -81,9 +82,11 @@ internal sealed class RecordSample
         for (var record = 0; record < values.Count; record++)
         {
             var value = values[record];
-            if (form.Kind == EnvelopeKind.Member && (value.ValueKind != JsonValueKind.Object || !value.TryGetProperty(form.Member!, out value))) continue;
+            if (form.Kind == EnvelopeKind.Member
+                && (value.ValueKind != JsonValueKind.Object || !value.TryGetProperty(form.Member!, out value))) continue;
             if (form.Kind == EnvelopeKind.Object) items.Add(new SampleItem(value, record));
-            else if (value.ValueKind == JsonValueKind.Array) foreach (var item in value.EnumerateArray()) items.Add(new SampleItem(item, record));
+            else if (value.ValueKind == JsonValueKind.Array) foreach (var item in value.EnumerateArray())
+                items.Add(new SampleItem(item, record));
         }
 
         items.RemoveAll(item => item.Json.ValueKind != JsonValueKind.Object);
@@ -94,7 +97,8 @@ internal sealed class RecordSample
     {
         if (Unwrap.Count == 0) return;
         var layers = Unwrap.Select(Wrappings.NameOf).ToList();
-        declaration.Set("unwrap", layers is [var only] ? DeclaredValue.Of(only) : DeclaredValue.List(layers), "The layers that wrap the record values.");
+        declaration.Set("unwrap", layers is [var only] ? DeclaredValue.Of(only) : DeclaredValue.List(layers),
+            "The layers that wrap the record values.");
     }
 
     /// <summary>Returns the sample with the results of the selection's transform as its values.</summary>
@@ -121,10 +125,13 @@ internal sealed class RecordSample
         return selected;
     }
 
-    /// <summary>Returns the sample with the fields of the JSON objects in the strings of a field. Their expressions begin with the variable.</summary>
+    /// <summary>
+    /// Returns the sample with the fields of the JSON objects in the strings of a field. Their expressions begin with the variable.
+    /// </summary>
     public RecordSample WithParsed(DocumentField strings, string variable)
     {
-        var objects = Enumerable.Range(0, Documents.Count).Select(index => OcppSuggestion.Unquoted(strings.Values.GetValueOrDefault(index)));
+        var objects = Enumerable.Range(0, Documents.Count)
+            .Select(index => OcppSuggestion.Unquoted(strings.Values.GetValueOrDefault(index)));
         var parsed = DocumentField.Of(objects).Select(found => found with { Expression = $"{variable}.{found.Expression}" });
         var extended = new RecordSample(Unwrap) { Fields = [.. Fields.Where(other => other != strings), .. parsed] };
         extended.Records.AddRange(Records);
@@ -143,7 +150,8 @@ internal sealed class RecordSample
         {
             writer.WriteStartObject();
             writer.WritePropertyName("key");
-            if (key is ['{' or '[' or '"', ..] && Parse(key).ValueKind != JsonValueKind.Undefined) writer.WriteRawValue(key, skipInputValidation: true);
+            if (key is ['{' or '[' or '"', ..] && Parse(key).ValueKind != JsonValueKind.Undefined)
+                writer.WriteRawValue(key, skipInputValidation: true);
             else writer.WriteStringValue(key);
             writer.WriteStartObject("headers");
             foreach (var header in record.Headers.Where(header => header.Value is not null))
@@ -181,7 +189,8 @@ internal sealed class RecordSample
         {
             using var document = JsonDocument.Parse(value, new JsonDocumentOptions { MaxDepth = RecordSplitter.DepthMax });
             var reader = new Utf8JsonReader(value.Span);
-            while (reader.Read()) if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped) reader.GetString();
+            while (reader.Read()) if (reader.TokenType is JsonTokenType.String or JsonTokenType.PropertyName && reader.ValueIsEscaped)
+                reader.GetString();
             return document.RootElement.Clone();
         }
         catch (Exception none) when (none is JsonException or InvalidOperationException)

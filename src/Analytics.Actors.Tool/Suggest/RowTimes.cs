@@ -43,8 +43,8 @@ internal static class RowTimes
     }
 
     /// <summary>
-    /// Infers the UTC offset of times without a zone from the record timestamps, given that no record is older than its newest time. Returns null if the
-    /// timestamps are inconclusive.
+    /// Infers the UTC offset of times without a zone from the record timestamps, given that no record is older than its newest time.
+    /// Returns null if the timestamps are inconclusive.
     /// </summary>
     /// <param name="aheads">For each record, how far its newest time, read as UTC, is ahead of its timestamp.</param>
     /// <param name="periodMs">The maximum age of a row when it is sent.</param>
@@ -65,7 +65,9 @@ internal static class RowTimes
         return isCertain && Math.Abs(offset) <= 14 * 60 * MinuteMs ? LocalClock.Of(TimeSpan.FromMilliseconds(offset)) : null;
     }
 
-    /// <summary>Returns the value as milliseconds since 1970 in a time zone that is not known yet, or null if the value is not a time.</summary>
+    /// <summary>
+    /// Returns the value as milliseconds since 1970 in a time zone that is not known yet, or null if the value is not a time.
+    /// </summary>
     public static long? WallClockMs(JsonElement? value) => value is { } json && FieldProfile.TimeOf(json) is { } time ? time.Ms : null;
 
     private static bool IsNear(long gap, long period) => gap % period is var rest && Math.Min(rest, period - rest) <= ToleranceMs;

@@ -23,7 +23,8 @@ internal sealed partial class ShapeSuggestion(
     // feeNo1, feeNo2, ...
     private bool Tariff()
     {
-        var run = profiles.Select(profile => (Profile: profile, Number: Numbered().Match(profile.Path))).Where(profile => profile.Number.Success)
+        var run = profiles.Select(profile => (Profile: profile, Number: Numbered().Match(profile.Path)))
+            .Where(profile => profile.Number.Success)
             .GroupBy(profile => profile.Number.Groups["prefix"].Value).MaxBy(group => group.Count());
         if (run is null || run.Count() < NumberedMin) return false;
         var count = run.Max(profile => int.Parse(profile.Number.Groups["number"].Value, System.Globalization.CultureInfo.InvariantCulture));
@@ -56,9 +57,11 @@ internal sealed partial class ShapeSuggestion(
     {
         var end = profiles.FirstOrDefault(profile => profile.Times > 0 && FieldNameHints.IsEnd(profile.Path));
         var shape = Declaration.Shape("tariff").With("member", InputName).With("from", start).With("until", end?.Path);
-        declaration.Set("shape", shape.Inline(), $"The same {id} occurs with several values of {start}. Each item is valid from its {start}.");
+        declaration.Set(
+            "shape", shape.Inline(), $"The same {id} occurs with several values of {start}. Each item is valid from its {start}.");
         // Prices may be in lists and objects of any kind, so all fields are kept.
-        declaration.Set("fields", DeclaredValue.List(profiles.Where(member => member != form.Station).Select(member => member.Path.Split('.')[0]).Distinct()));
+        declaration.Set("fields",
+            DeclaredValue.List(profiles.Where(member => member != form.Station).Select(member => member.Path.Split('.')[0]).Distinct()));
         return true;
     }
 
@@ -105,7 +108,8 @@ internal sealed partial class ShapeSuggestion(
 
         var most = stations.Max(items => Ids(items, device.Path).Distinct().Count());
         if (!MergePartial(device.Path))
-            declaration.Set("mode", "device", $"A station has up to {most} values of {device.Path}. The window keeps the latest item for each.");
+            declaration.Set(
+                "mode", "device", $"A station has up to {most} values of {device.Path}. The window keeps the latest item for each.");
         declaration.Set("device", device.Path);
         declaration.Set("shape", Declaration.Shape("devices").With("member", InputName).Inline(),
             device.Repeated ? "" : "Uncertain: no device occurs twice in the sample.");
@@ -122,10 +126,12 @@ internal sealed partial class ShapeSuggestion(
 
     private bool Columns()
     {
-        var list = profiles.FirstOrDefault(profile => profile.ObjectLists * 2 > form.Items.Count && !profile.Path.Contains('.', StringComparison.Ordinal));
+        var list = profiles.FirstOrDefault(
+            profile => profile.ObjectLists * 2 > form.Items.Count && !profile.Path.Contains('.', StringComparison.Ordinal));
         if (list is null) return false;
         var inside = form.Items.Select(item => FieldProfile.At(item.Json, list.Path)).OfType<JsonElement>()
-            .Where(entries => entries.ValueKind == JsonValueKind.Array).SelectMany(entries => entries.EnumerateArray()).Take(50_000).ToList();
+            .Where(entries => entries.ValueKind == JsonValueKind.Array).SelectMany(entries => entries.EnumerateArray())
+            .Take(50_000).ToList();
         declaration.Set("shape", Declaration.Shape("columns").With("list", list.Path).Inline(),
             "Each item has a station id and a list. The module input has one list per field of the list's entries.");
         if (FieldList.Write(FieldProfile.Of(inside), inside.Count, hasTypes: true) is { } fields) declaration.Set("fields", fields);
@@ -137,10 +143,12 @@ internal sealed partial class ShapeSuggestion(
     private string TimesName => FieldNameHints.Last(time!.Path);
 
     private IEnumerable<FieldProfile> Numbers =>
-        profiles.Where(profile => profile != form.Station && profile != time && profile.IsNumber && FieldNameHints.DeviceRank(profile.Path) < 0);
+        profiles.Where(
+            profile => profile != form.Station && profile != time && profile.IsNumber && FieldNameHints.DeviceRank(profile.Path) < 0);
 
     // The number of rows per station and record.
-    private IEnumerable<int> RowsPerRecord => byStation.Take(StationsMax).SelectMany(rows => rows.GroupBy(row => row.Record)).Select(rows => rows.Count());
+    private IEnumerable<int> RowsPerRecord =>
+        byStation.Take(StationsMax).SelectMany(rows => rows.GroupBy(row => row.Record)).Select(rows => rows.Count());
 
     private void SetWeek(long period) =>
         declaration.Set("window", RowTimes.RowsOfAWeek(period),
@@ -181,7 +189,8 @@ internal sealed partial class ShapeSuggestion(
             .SelectMany(items => items.GroupBy(item => device is null ? "" : $"{FieldProfile.At(item.Json, device)}"));
         foreach (var items in groups)
         {
-            var names = items.Select(item => item.Json.EnumerateObject().Select(property => property.Name).ToHashSet(StringComparer.Ordinal)).ToList();
+            var names = items.Select(
+                item => item.Json.EnumerateObject().Select(property => property.Name).ToHashSet(StringComparer.Ordinal)).ToList();
             all += names.Count - 1;
             partial += names.Skip(1).Where((own, before) => !names[before].IsSubsetOf(own)).Count();
         }

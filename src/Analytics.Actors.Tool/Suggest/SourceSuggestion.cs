@@ -21,9 +21,11 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
         {
             var wanted = declaration.Name ?? (declarations.Count == 1 ? topic : NameFor(declaration));
             var other = NameFor(declaration);
-            declaration.Name = Enumerable.Range(2, used.Count + 1).Select(number => $"{other}-{number}").Prepend(other).Prepend(wanted).First(used.Add);
+            declaration.Name = Enumerable.Range(2, used.Count + 1).Select(number => $"{other}-{number}").Prepend(other).Prepend(wanted)
+                .First(used.Add);
             if (declaration.Name == wanted) continue;
-            declaration.Remark($"{(existing.Contains(wanted) ? "The pipeline already declares" : "Another message type uses the name")} {wanted}, so this "
+            declaration.Remark(
+                $"{(existing.Contains(wanted) ? "The pipeline already declares" : "Another message type uses the name")} {wanted}, so this "
                 + $"declaration is named {declaration.Name}. To use it, list it in the \"topics\" of a module, or let it replace the other declaration.");
         }
 
@@ -33,7 +35,8 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
     private string NameFor(Declaration declaration)
     {
         var name = string.Concat($"{topic}-{declaration.Purpose.ToUpperInvariant()}".Take(240));
-        return TopicReader.IsTopicName(name) ? name : string.Concat(name.Select(character => char.IsAsciiLetterOrDigit(character) ? character : '-'));
+        return TopicReader.IsTopicName(name)
+            ? name : string.Concat(name.Select(character => char.IsAsciiLetterOrDigit(character) ? character : '-'));
     }
 
     private List<Declaration> Choose()
@@ -44,7 +47,8 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
         var types = MessageTypes.Of(sample);
         var views = OcppSuggestion.Of(topic, sample, types);
         // The status view has only the current status, so a topic of status changes also gets their history.
-        if (views.Count > 0) return views.Exists(view => view.Name == ShippedNames.Power) ? views : [.. types.SelectMany(Telemetry), .. views];
+        if (views.Count > 0)
+            return views.Exists(view => view.Name == ShippedNames.Power) ? views : [.. types.SelectMany(Telemetry), .. views];
         if (!sample.HasObjects) return [];
         if (types is [var only]) return Telemetry(only) is { Count: > 0 } found ? found : [Plain(only)];
 
@@ -52,8 +56,10 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
         // A global declaration cannot share its source.
         var global = declarations.FindAll(declaration => declaration.Has("scope"));
         declarations.RemoveAll(global.Contains);
-        // Beside one ordinary type, records without a station id are more likely invalid than another type, and must stay visible as dead letters.
-        if (declarations.Count == 0 || (declarations is [var single] && !single.Has("period"))) return [Plain(new MessageType(null, null, sample.Documents))];
+        // Beside one ordinary type, records without a station id are more likely invalid than another type, and must stay visible as dead
+        // letters.
+        if (declarations.Count == 0 || (declarations is [var single] && !single.Has("period")))
+            return [Plain(new MessageType(null, null, sample.Documents))];
         declarations[0].Remark($"The topic has {types.Count} message types: {string.Join(", ", types.Select(type => type.Name))}.");
         if (global.Count > 0)
             declarations[0].Remark(
@@ -65,10 +71,13 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
     {
         var selection = Select(type, null, mayUseKey: false);
         var declaration = TopicSuggestion.Of(topic, sample, clock, selection);
-        if (type.Documents.Count >= BusyRecordsMin && new Readings(topic, sample, selection, clock) is { Station: not null, SpanMs: < SpanMinMs } readings
-            && readings.Numbers.FirstOrDefault(number => ChargingHints.IsPower(number.Path) || ChargingHints.IsEnergy(number.Path)) is { } measured)
+        if (type.Documents.Count >= BusyRecordsMin
+            && new Readings(topic, sample, selection, clock) is { Station: not null, SpanMs: < SpanMinMs } readings
+            && readings.Numbers.FirstOrDefault(
+                number => ChargingHints.IsPower(number.Path) || ChargingHints.IsEnergy(number.Path)) is { } measured)
         {
-            declaration.Remark($"Uncertain: the sample covers less than 10 minutes, which is too short to infer what {measured.Path} means over time. "
+            declaration.Remark(
+                $"Uncertain: the sample covers less than 10 minutes, which is too short to infer what {measured.Path} means over time. "
                 + "To get an hourly grid, sample more records with --limit.");
         }
 
@@ -83,7 +92,8 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
             if (SessionSuggestion.Of(readings, settings.Choices) is { Count: > 0 } sessions) return sessions;
             if (readings.Station is null) continue;
             if (!readings.HasGun && (readings.SpanMs < SpanMinMs || readings.Time is null)) continue;
-            List<Declaration> found = [.. new[] { new SeriesSuggestion(readings).Declare(), StateSuggestion.Of(readings) }.OfType<Declaration>()];
+            List<Declaration> found =
+                [.. new[] { new SeriesSuggestion(readings).Declare(), StateSuggestion.Of(readings) }.OfType<Declaration>()];
             if (found.Count > 0) return found;
         }
 
@@ -93,8 +103,10 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
     private static Selection Select(MessageType type, DocumentField? list, bool mayUseKey)
     {
         var selection = new Selection { Type = type.Name, Condition = type.Condition, List = list };
-        if (type.Name is not null) selection = selection with { Reasons = [$"Selects the {type.Documents.Count:#,0} records of type {type.Name}."] };
-        if (list is null && type.Fields.Find(found => found.Expression == "value")?.First.ValueKind != JsonValueKind.Object) return selection;
+        if (type.Name is not null)
+            selection = selection with { Reasons = [$"Selects the {type.Documents.Count:#,0} records of type {type.Name}."] };
+        if (list is null && type.Fields.Find(found => found.Expression == "value")?.First.ValueKind != JsonValueKind.Object)
+            return selection;
         if (MessageTypes.NamesMeasurement(type) && list is null)
             selection = selection.Add(type.Name!.Replace('.', '_'), type.Measurement!.Expression, "The type names the measurement.");
 

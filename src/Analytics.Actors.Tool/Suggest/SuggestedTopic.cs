@@ -17,7 +17,8 @@ namespace Analytics.Actors.Tool.Suggest;
 /// <param name="Text">The entries for the pipeline file.</param>
 /// <param name="Names">The names of the declarations.</param>
 /// <param name="Inputs">For each declaration, the module inputs of a few stations after the last record.</param>
-internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, IReadOnlyList<(string Declaration, ModuleInput Input)> Inputs)
+internal sealed record SuggestedTopic(
+    string Text, IReadOnlyList<string> Names, IReadOnlyList<(string Declaration, ModuleInput Input)> Inputs)
 {
     private const int Indent = 4, StationsMax = 3, TriedBytesMax = 4 * 1024 * 1024;
 
@@ -52,7 +53,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         : [.. OcppModules.For([.. OcppViews.Select(nameOf)])];
 
     /// <param name="clock">The time zone of the pipeline.</param>
-    public static SuggestedTopic Of(string topic, IReadOnlyList<RecordedLine> records, LocalClock clock, SuggestionSettings? settings = null)
+    public static SuggestedTopic Of(
+        string topic, IReadOnlyList<RecordedLine> records, LocalClock clock, SuggestionSettings? settings = null)
     {
         settings ??= new SuggestionSettings();
         var sample = new RecordSample(records);
@@ -61,7 +63,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         var sessions = declarations.Find(declaration => declaration.PowerSeries is not null);
         if (sessions is null && settings.Choices.AreSessions)
         {
-            throw new BadArgumentsException($"{topic}: the records are not recognized as sessions, so the options that name columns do not apply. "
+            throw new BadArgumentsException(
+                $"{topic}: the records are not recognized as sessions, so the options that name columns do not apply. "
                 + "Pass --start, --end and --energy, or remove these options.");
         }
 
@@ -94,7 +97,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
 
         Dictionary<string, string> advice = [];
         foreach (var (declaration, declared) in declarations.Zip(topics))
-            if (MissingMessages.Describe(pipeline, declared, sample.Records) is { } doubt) declaration.Remark(advice[declared.Name] = doubt);
+            if (MissingMessages.Describe(pipeline, declared, sample.Records) is { } doubt)
+                declaration.Remark(advice[declared.Name] = doubt);
 
         return new SuggestedTopic(Write(declarations), [.. topics.Select(declared => declared.Name)],
             [.. readers.SelectMany(reader => reader.ByStation.Values.Take(StationsMax).Select(input => (reader.Declaration, input)))])
@@ -142,7 +146,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         {
             { ValueKind: JsonValueKind.Object } fields => fields.EnumerateObject().Max(property => NewestTime(property.Name, property.Value)),
             { ValueKind: JsonValueKind.Array } list => list.EnumerateArray().Max(entry => NewestTime(name, entry)),
-            _ => FieldProfile.IsTime(name, value) && FieldProfile.TimeOf(value) is { } time ? time.IsUtc ? time.Ms : clock.ToUtcMs(time.Ms) : null,
+            _ => FieldProfile.IsTime(name, value) && FieldProfile.TimeOf(value) is { } time ? time.IsUtc
+                ? time.Ms : clock.ToUtcMs(time.Ms) : null,
         };
     }
 
@@ -174,8 +179,10 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
                 rejected[reason] = rejected.GetValueOrDefault(reason) + 1;
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"This declaration accepts {usable:#,0} of {sample.Records.Count:#,0} sampled records")
-            + string.Concat(rejected.Select(reason => string.Create(CultureInfo.InvariantCulture, $"; {reason.Value:#,0} with reason {reason.Key}"))) + ".";
+        return string.Create(
+            CultureInfo.InvariantCulture, $"This declaration accepts {usable:#,0} of {sample.Records.Count:#,0} sampled records")
+            + string.Concat(rejected.Select(
+                reason => string.Create(CultureInfo.InvariantCulture, $"; {reason.Value:#,0} with reason {reason.Key}"))) + ".";
     }
 
     private static List<RecordedLine> Newest(List<RecordedLine> records, string topic)
@@ -192,7 +199,8 @@ internal sealed record SuggestedTopic(string Text, IReadOnlyList<string> Names, 
         private readonly List<(string Declaration, int Record, string Reason)> deadLetters = [];
 
         public ILookup<int, string> Of(string declaration) =>
-            deadLetters.Where(deadLetter => deadLetter.Declaration == declaration).ToLookup(deadLetter => deadLetter.Record, deadLetter => deadLetter.Reason);
+            deadLetters.Where(deadLetter => deadLetter.Declaration == declaration)
+                .ToLookup(deadLetter => deadLetter.Record, deadLetter => deadLetter.Reason);
 
         public override void Write(string? value)
         {

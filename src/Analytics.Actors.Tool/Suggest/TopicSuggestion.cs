@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Tool.Suggest;
 
 /// <summary>
-/// Generates a topic declaration from sample records: the envelope, the station id field, the event-time field and the window. Comments in the output
-/// give the evidence for each choice and flag uncertain choices. The same records always give the same text.
+/// Generates a topic declaration from sample records: the envelope, the station id field, the event-time field and the window. Comments in
+/// the output give the evidence for each choice and flag uncertain choices. The same records always give the same text.
 /// </summary>
 internal sealed class TopicSuggestion
 {
@@ -27,7 +27,8 @@ internal sealed class TopicSuggestion
         this.clock = clock;
         declaration = new Declaration(topic) { Purpose = type ?? "data" };
         form = RecordLayout.Of(sample);
-        byStation = form.Items.Where(item => form.StationOf(item) is not null).ToLookup(item => form.StationOf(item)!, StringComparer.Ordinal);
+        byStation = form.Items.Where(item => form.StationOf(item) is not null)
+            .ToLookup(item => form.StationOf(item)!, StringComparer.Ordinal);
         time = form.Fields.Where(profile => profile.IsScalar && profile.Times > profile.Count * 0.8 && profile.Count * 2 > form.Items.Count)
             .Where(profile => FieldNameHints.TimeRank(profile.Path) > 0).MaxBy(profile => FieldNameHints.TimeRank(profile.Path));
     }
@@ -80,16 +81,19 @@ internal sealed class TopicSuggestion
     private void DeclareStations()
     {
         var station = form.Station!;
-        var others = form.Fields.Where(profile => profile != station && profile.IsScalar && FieldNameHints.StationRank(profile.Path) > FieldNameHints.Unlikely)
+        var others = form.Fields.Where(
+            profile => profile != station && profile.IsScalar && FieldNameHints.StationRank(profile.Path) > FieldNameHints.Unlikely)
             .Select(profile => $"{profile.Path} ({profile.Distinct:#,0} distinct)").ToList();
         declaration.Set("station", station.Path,
             $"{byStation.Count:#,0} {(byStation.Count == 1 ? "station" : "stations")}. The field is present {Share(station.Count)}."
                 + (others.Count > 0 ? $" Uncertain: the station id could also be {string.Join(" or ", others)}." : "")
-                + (FieldNameHints.StationRank(station.Path) <= FieldNameHints.Unlikely ? $" Uncertain: no field name suggests a station id{KeyHint}." : ""));
+                + (FieldNameHints.StationRank(station.Path) <= FieldNameHints.Unlikely
+                    ? $" Uncertain: no field name suggests a station id{KeyHint}." : ""));
         if (byStation.Max(items => items.Count()) is < 3 and var most)
             declaration.Remark($"Uncertain: the sample has at most {(most == 1 ? "one item" : "two items")} per station, "
                 + "which is too few to infer the update mode. Sample more records.");
-        var periodMs = time is null ? null : RowTimes.Period(byStation.Take(StationsMax).Select(rows => rows.Select(TimeOf).OfType<long>()));
+        var periodMs = time is null
+            ? null : RowTimes.Period(byStation.Take(StationsMax).Select(rows => rows.Select(TimeOf).OfType<long>()));
         if (time is not null) DeclareTime(periodMs ?? 0);
         var shape = new ShapeSuggestion(declaration, topic, form, byStation, time, periodMs);
         if (!shape.Declare() && Fields(form.Fields.Where(profile => profile != station)) is { } fields) declaration.Set("fields", fields);
@@ -97,7 +101,8 @@ internal sealed class TopicSuggestion
 
     // A gateway may put the station id into the record key, because a charger's messages do not contain it.
     private string? KeyHint =>
-        sample.Records.Select(record => record.Key).OfType<byte[]>().Select(Encoding.UTF8.GetString).Distinct().Take(3).ToList() is { Count: > 1 } keys
+        sample.Records.Select(record => record.Key).OfType<byte[]>().Select(Encoding.UTF8.GetString).Distinct().Take(3)
+            .ToList() is { Count: > 1 } keys
             ? $", but the record keys may be station ids: {string.Join(", ", keys)}"
             : null;
 

@@ -19,7 +19,8 @@ internal static class Screen
     public static bool IsLive { get; } =
         CanRedraw(!Console.IsOutputRedirected, Environment.GetEnvironmentVariable("TERM"), Environment.GetEnvironmentVariable("NO_COLOR"));
 
-    internal static bool CanRedraw(bool isTerminal, string? term, string? noColor) => isTerminal && term is not "dumb" && string.IsNullOrEmpty(noColor);
+    internal static bool CanRedraw(bool isTerminal, string? term, string? noColor) =>
+        isTerminal && term is not "dumb" && string.IsNullOrEmpty(noColor);
 
     /// <summary>Returns the display width of a text in columns. A Chinese character takes two.</summary>
     public static int Cells(string text) => Ascii.IsValid(text) ? text.Length : new Segment(text).CellCount();
@@ -44,7 +45,8 @@ internal static class Screen
     }
 
     /// <summary>
-    /// Wraps each line of a text with <see cref="Wrap"/>, and indents continuation lines by two more columns. A null width leaves the text unchanged.
+    /// Wraps each line of a text with <see cref="Wrap"/>, and indents continuation lines by two more columns. A null width leaves the text
+    /// unchanged.
     /// </summary>
     public static string Fit(string text, int? width) => width is not { } columns ? text
         : string.Join('\n', text.Split('\n').SelectMany(line => Wrap(line, columns, line.Length - line.TrimStart(' ').Length + 2)));

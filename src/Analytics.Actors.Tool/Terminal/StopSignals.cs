@@ -3,7 +3,8 @@ using System.Runtime.InteropServices;
 namespace Analytics.Actors.Tool.Terminal;
 
 /// <summary>
-/// Handles SIGTERM and Ctrl-C. The first signal requests a graceful stop, which may take time. The second signal ends the process immediately.
+/// Handles SIGTERM and Ctrl-C. The first signal requests a graceful stop, which may take time. The second signal ends the process
+/// immediately.
 /// </summary>
 internal sealed class StopSignals : IDisposable
 {
@@ -17,8 +18,8 @@ internal sealed class StopSignals : IDisposable
     private readonly bool ignoresInterrupts;
     private long interruptedAtMs = long.MinValue;
 
-    /// <param name="ignoresInterrupts">True for a process that its parent starts and stops. Ctrl-C reaches all processes of a terminal at once, and such a
-    /// process leaves the shutdown to its parent.</param>
+    /// <param name="ignoresInterrupts">True for a process that its parent starts and stops. Ctrl-C reaches all processes of a terminal at
+    /// once, and such a process leaves the shutdown to its parent.</param>
     public StopSignals(bool ignoresInterrupts = false)
     {
         this.ignoresInterrupts = ignoresInterrupts;
@@ -29,8 +30,8 @@ internal sealed class StopSignals : IDisposable
     public CancellationToken Stop => stop.Token;
 
     /// <summary>
-    /// Ignores Ctrl-C until the result is disposed, because an interactive child process handles it. The child may be unable to, so a second Ctrl-C
-    /// within a second still stops the command.
+    /// Ignores Ctrl-C until the result is disposed, because an interactive child process handles it. The child may be unable to, so a
+    /// second Ctrl-C within a second still stops the command.
     /// </summary>
     public static IDisposable LeaveInterruptsToChild() => new InteractiveChild();
 

@@ -8,8 +8,8 @@ using Analytics.Actors.Core.Records.Timestamps;
 namespace Analytics.Actors.Tool.Terminal;
 
 /// <summary>
-/// Formats API responses as text. Tables fit the terminal width; in a pipe, each row stays on one line. Ids are never truncated, times are in UTC,
-/// and no colours are used. Control characters in untrusted text are replaced.
+/// Formats API responses as text. Tables fit the terminal width; in a pipe, each row stays on one line. Ids are never truncated, times are
+/// in UTC, and no colours are used. Control characters in untrusted text are replaced.
 /// </summary>
 internal static class Tables
 {
@@ -17,9 +17,9 @@ internal static class Tables
     private const string Bars = "▁▂▃▄▅▆▇█";
 
     /// <summary>
-    /// Renders a table. Columns whose name begins with &gt; are numeric and right-aligned. If the table is wider than the terminal, values that all rows
-    /// share are printed once below it. Then columns whose name ends with … are shortened, and columns whose name begins with ? are hidden, starting with
-    /// the last.
+    /// Renders a table. Columns whose name begins with &gt; are numeric and right-aligned. If the table is wider than the terminal, values
+    /// that all rows share are printed once below it. Then columns whose name ends with … are shortened, and columns whose name begins with
+    /// ? are hidden, starting with the last.
     /// </summary>
     /// <param name="width">Null selects the terminal's width, if there is a terminal.</param>
     public static string Render(IReadOnlyList<string> columns, IEnumerable<IReadOnlyList<string>> rows, int? width = null)
@@ -47,7 +47,8 @@ internal static class Tables
         }
 
         Shorten(ShortenedLeast);
-        if (leftOut.Count > 0) below.Add($"Hidden columns: {string.Join(", ", leftOut.Select(column => heading[column]))} (widen the terminal or use --json)");
+        if (leftOut.Count > 0)
+            below.Add($"Hidden columns: {string.Join(", ", leftOut.Select(column => heading[column]))} (widen the terminal or use --json)");
         var gap = Needed(Gap) > screen && Needed(1) <= screen ? 1 : Gap;
         // A long text in the last column is wrapped within that column, if there is space for a few words per line.
         var space = (int)Math.Min(int.MaxValue, screen - Needed(gap) + widths[shown[^1]]);
@@ -96,13 +97,16 @@ internal static class Tables
 
     public static bool IsTrue(JsonNode? value) => value?.GetValueKind() == JsonValueKind.True;
 
-    /// <summary>Formats a time in Unix milliseconds or ISO 8601 as UTC. A number from a record that is not a valid time is printed unchanged.</summary>
+    /// <summary>
+    /// Formats a time in Unix milliseconds or ISO 8601 as UTC. A number from a record that is not a valid time is printed unchanged.
+    /// </summary>
     public static string Time(JsonNode? time) => time is null ? "-" : RecordTimestamp.Format(time.GetValueKind() == JsonValueKind.String
         ? DateTimeOffset.Parse(time.GetValue<string>(), CultureInfo.InvariantCulture).ToUnixTimeMilliseconds()
         : (long)Number(time));
 
     /// <summary>Formats the age of a time in Unix milliseconds.</summary>
-    public static string Ago(JsonNode? ms, DateTimeOffset now) => ms is null ? "-" : Span((now.ToUnixTimeMilliseconds() - Number(ms)) / 1000);
+    public static string Ago(JsonNode? ms, DateTimeOffset now) =>
+        ms is null ? "-" : Span((now.ToUnixTimeMilliseconds() - Number(ms)) / 1000);
 
     /// <summary>Formats the time remaining until a time, or its age if it has passed.</summary>
     public static string Until(JsonNode? ms, DateTimeOffset now) =>
@@ -132,8 +136,8 @@ internal static class Tables
     };
 
     /// <summary>
-    /// Renders a series as one line of bars, scaled so that the lowest value has the lowest bar. A missing value is a gap. A longer series is downsampled
-    /// to the maximum of each interval.
+    /// Renders a series as one line of bars, scaled so that the lowest value has the lowest bar. A missing value is a gap. A longer series
+    /// is downsampled to the maximum of each interval.
     /// </summary>
     public static string Sparkline(IReadOnlyList<double?> series, int width = 56)
     {
@@ -143,13 +147,17 @@ internal static class Tables
         var count = Math.Min(series.Count, width);
         return string.Concat(Enumerable.Range(0, count).Select(index =>
         {
-            var (from, to) = (index * series.Count / count, Math.Max((index + 1) * series.Count / count, (index * series.Count / count) + 1));
+            var (from, to) = (index * series.Count / count, Math.Max(
+                (index + 1) * series.Count / count, (index * series.Count / count) + 1));
             var values = series.Take(from..to).OfType<double>().ToList();
-            return values.Count == 0 ? ' ' : high <= low ? Bars[0] : Bars[(int)Math.Round((values.Max() - low) / (high - low) * (Bars.Length - 1))];
+            return values.Count == 0 ? ' ' : high <= low
+                ? Bars[0] : Bars[(int)Math.Round((values.Max() - low) / (high - low) * (Bars.Length - 1))];
         }));
     }
 
-    /// <summary>Replaces the control characters that a terminal would interpret. The result is one line unless <paramref name="keepLines"/> is set.</summary>
+    /// <summary>
+    /// Replaces the control characters that a terminal would interpret. The result is one line unless <paramref name="keepLines"/> is set.
+    /// </summary>
     public static string Visible(string text, bool keepLines = false) =>
         string.Concat(text.Select(c => char.IsControl(c) && !(keepLines && c is '\n' or '\t') ? '\u00b7' : c));
 }

@@ -11,7 +11,8 @@ namespace Analytics.Actors.Tool.Topics;
 /// <param name="Results">The results by station.</param>
 /// <param name="Given">The number of results in the record, before any filtering.</param>
 internal sealed record ModuleUpload(
-    TailPosition Place, string? Batch, int Revision, int? Expected, IReadOnlyList<KeyValuePair<string, JsonObject>> Results, IReadOnlyList<string> Failed,
+    TailPosition Place, string? Batch, int Revision, int? Expected, IReadOnlyList<KeyValuePair<string, JsonObject>> Results,
+    IReadOnlyList<string> Failed,
     IReadOnlyList<string> Missing, int Given) : ITailItem
 {
     private const string Station = "station_id";
@@ -101,7 +102,8 @@ internal sealed record ModuleUpload(
         if ((upload["stations"] ?? upload["results"]) is not JsonArray results || upload["batch_id"] is not { } batch) return null;
         var byStation = results.OfType<JsonObject>().Where(result => result[Station] is not null)
             .Select(result => KeyValuePair.Create(Text(result[Station]), WithoutStationId(result))).ToList();
-        return new ModuleUpload(place, Text(batch), (int)Math.Max(1, Tables.Number(upload["revision"])), (int?)upload["expected_count"], byStation,
+        return new ModuleUpload(
+            place, Text(batch), (int)Math.Max(1, Tables.Number(upload["revision"])), (int?)upload["expected_count"], byStation,
             Texts(upload["failed"]), Texts(upload["missing"]), byStation.Count);
     }
 

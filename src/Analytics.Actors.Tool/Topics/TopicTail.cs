@@ -17,13 +17,14 @@ internal interface ITailItem
 }
 
 /// <summary>
-/// Reads a topic from its end: first the latest records, then new records as they arrive. It joins no consumer group and commits no offsets, so it
-/// leaves no state on the brokers.
+/// Reads a topic from its end: first the latest records, then new records as they arrive. It joins no consumer group and commits no
+/// offsets, so it leaves no state on the brokers.
 /// </summary>
 /// <param name="role">The suffix that follows the group name in the name that the brokers see.</param>
 /// <param name="read">Extracts the item from a record, or returns null to skip the record.</param>
 internal sealed class TopicTail<T>(
-    KafkaClientOptions kafka, string group, string role, string topic, Func<LogRecord, IReadOnlyList<RecordHeader>, T?> read) : IAsyncDisposable
+    KafkaClientOptions kafka, string group, string role, string topic, Func<LogRecord, IReadOnlyList<RecordHeader>, T?> read)
+        : IAsyncDisposable
     where T : class, ITailItem
 {
     // Limits the search for a station that rarely appears. Scanning more records would take minutes.
@@ -54,11 +55,12 @@ internal sealed class TopicTail<T>(
     public bool IsEmpty => tails.TrueForAll(tail => tail.Low == tail.High);
 
     /// <summary>
-    /// Returns the newest items, newest first, whose counts add up to at least <paramref name="least"/> if the topic has that many. Returns null if the
-    /// topic does not exist.
+    /// Returns the newest items, newest first, whose counts add up to at least <paramref name="least"/> if the topic has that many. Returns
+    /// null if the topic does not exist.
     /// </summary>
     /// <param name="sinceMs">The scan ends at the first offset with this time. Null scans back to the start of the topic.</param>
-    /// <param name="untilMs">The scan begins shortly after this time, so the caller must still filter. Null begins at the end of the topic.</param>
+    /// <param name="untilMs">The scan begins shortly after this time, so the caller must still filter. Null begins at the end of the
+    /// topic.</param>
     /// <exception cref="TopicException">This user is not authorized to read the topic.</exception>
     /// <exception cref="BrokerUnavailableException">The brokers do not respond in time.</exception>
     public async Task<IReadOnlyList<T>?> NewestAsync(int least, CancellationToken cancellation, long? sinceMs = null, long? untilMs = null)
@@ -66,15 +68,19 @@ internal sealed class TopicTail<T>(
         var counts = await lookup.PartitionCountsAsync().WaitAsync(cancellation).ConfigureAwait(false);
         Topics = counts.Keys;
         if (!counts.TryGetValue(topic, out var count)) return null;
-        var logs = await lookup.ReadAsync(Enumerable.Range(0, count).ToDictionary(partition => new TopicPartition(topic, partition), _ => (long?)null))
+        var logs = await lookup.ReadAsync(
+            Enumerable.Range(0, count).ToDictionary(partition => new TopicPartition(topic, partition), _ => (long?)null))
             .WaitAsync(cancellation).ConfigureAwait(false);
-        if (logs.Count < count) throw new BrokerUnavailableException($"The brokers for {count - logs.Count} of {count} partitions of {topic} do not respond.");
+        if (logs.Count < count)
+            throw new BrokerUnavailableException($"The brokers for {count - logs.Count} of {count} partitions of {topic} do not respond.");
         foreach (var (partition, facts) in logs)
         {
             var low = sinceMs is not { } ms ? facts.Log.Low
-                : await lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, ms)).WaitAsync(cancellation).ConfigureAwait(false);
+                : await lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, ms)).WaitAsync(cancellation)
+                    .ConfigureAwait(false);
             var high = untilMs is not { } endMs ? facts.Log.High
-                : await lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, endMs + DisorderMs)).WaitAsync(cancellation).ConfigureAwait(false);
+                : await lookup.FindAsync(partition, new StartPosition(StartKind.Timestamp, endMs + DisorderMs)).WaitAsync(cancellation)
+                    .ConfigureAwait(false);
             tails.Add(new PartitionTail(partition, low, Math.Max(low, high)));
         }
 

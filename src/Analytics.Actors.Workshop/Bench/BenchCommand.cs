@@ -20,9 +20,11 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
 {
     public Command Command()
     {
-        var names = new Argument<string[]>("SCENARIO") { Description = "Scenarios to run. [default: all]", Arity = ArgumentArity.ZeroOrMore };
+        var names = new Argument<string[]>(
+            "SCENARIO") { Description = "Scenarios to run. [default: all]", Arity = ArgumentArity.ZeroOrMore };
         names.CompletionSources.Add(_ => scenarios.Select(scenario => new System.CommandLine.Completions.CompletionItem(scenario.Name)));
-        var runs = Number("--runs", "Number of runs per variant. The median is reported. [default: 5; 1 for fleet and scale-out]", 1, 1_000);
+        var runs = Number(
+            "--runs", "Number of runs per variant. The median is reported. [default: 5; 1 for fleet and scale-out]", 1, 1_000);
         var records = Number("--records", "Number of records per run. [default: depends on the scenario]", 1_000, 100_000_000);
         var stations = Number("--stations", "Maximum number of stations. [default: depends on the scenario]", 1, 10_000_000);
         var seconds = Number("--seconds", "Duration of a timed run, in seconds. [default: depends on the scenario]", 1, 86_400);
@@ -37,7 +39,8 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         var bootstrap = BootstrapOption.Create("BENCH_BOOTSTRAP", "an embedded broker");
         var program = new Option<FileInfo>("--program")
         {
-            Description = "Installed executable that the \"fleet\", \"restart\" and \"wal\" scenarios measure. [default: this program]", HelpName = "FILE",
+            Description = "Installed executable that the \"fleet\", \"restart\" and \"wal\" scenarios measure. [default: this program]",
+            HelpName = "FILE",
         };
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
@@ -52,7 +55,8 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         };
         var build = new Option<FileInfo>("--node-build")
         {
-            Description = "Another build of analytics-workshop (executable or DLL) that runs the nodes of the \"scale-out\" scenario.", HelpName = "FILE",
+            Description = "Another build of analytics-workshop (executable or DLL) that runs the nodes of the \"scale-out\" scenario.",
+            HelpName = "FILE",
         };
         build.AcceptExistingOnly();
         var list = new Option<bool>("--list") { Description = "List the scenarios without running them." };
@@ -66,7 +70,8 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             if (parse.GetValue(list))
             {
                 output.WriteLine(
-                    Tables.Render(["scenario", "measures"], scenarios.Select(scenario => (IReadOnlyList<string>)[scenario.Name, scenario.Description])));
+                    Tables.Render(["scenario", "measures"],
+                        scenarios.Select(scenario => (IReadOnlyList<string>)[scenario.Name, scenario.Description])));
                 return Task.FromResult(CommandRoot.Done);
             }
 
@@ -85,7 +90,8 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             };
             var chosen = Chosen(parse.GetValue(names) ?? []);
             // An unknown case is refused before any scenario has run. If both scenarios are chosen, --cases selects only from "scale-out".
-            if (chosen.Any(scenario => scenario is FleetScenario) && !chosen.Any(scenario => scenario is ScaleOutScenario)) FleetCase.Check(options.Cases);
+            if (chosen.Any(scenario => scenario is FleetScenario) && !chosen.Any(scenario => scenario is ScaleOutScenario))
+                FleetCase.Check(options.Cases);
             else _ = ScaleOutCase.Select(options.Cases);
             return RunAsync(
                 chosen, options, parse.GetResult(json) is not null, parse.GetValue(json), parse.GetValue(check), output,
@@ -126,7 +132,8 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
     }
 
     private static async Task<int> RunAsync(
-        IReadOnlyList<IBenchScenario> chosen, BenchOptions options, bool isJson, string? file, bool isChecked, TextWriter output, TextWriter error,
+        IReadOnlyList<IBenchScenario> chosen, BenchOptions options, bool isJson, string? file, bool isChecked, TextWriter output,
+        TextWriter error,
         CancellationToken cancellation)
     {
         // Check the brokers once, so that the scenarios do not each wait for their own timeout.
@@ -185,10 +192,12 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
 
     // Five significant digits exceed the precision of a benchmark.
     private static double Rounded(double value) =>
-        value == 0 || !double.IsFinite(value) ? 0 : double.Parse(value.ToString("G5", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
+        value == 0 || !double.IsFinite(value)
+            ? 0 : double.Parse(value.ToString("G5", CultureInfo.InvariantCulture), CultureInfo.InvariantCulture);
 
     private static string Text(double value) =>
-        value.ToString(Math.Abs(value) switch { >= 100 => "#,0", >= 10 => "0.0", >= 1 => "0.00", _ => "0.###" }, CultureInfo.InvariantCulture);
+        value.ToString(
+            Math.Abs(value) switch { >= 100 => "#,0", >= 10 => "0.0", >= 1 => "0.00", _ => "0.###" }, CultureInfo.InvariantCulture);
 
     private static Option<int?> Number(string name, string description, int least, int most) => new(name)
     {
@@ -196,7 +205,8 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         CustomParser = argument =>
         {
             var text = argument.Tokens[0].Value;
-            if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most) return number;
+            if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most)
+                return number;
             argument.AddError(string.Create(CultureInfo.InvariantCulture, $"{name} {text}: must be an integer from {least} to {most}."));
             return null;
         },

@@ -9,10 +9,13 @@ using Analytics.Actors.Workshop.Bench.ScaleOut;
 
 namespace Analytics.Actors.Workshop.Bench;
 
-/// <summary>Measurements of one node run, from the last poll before any record was fetched to the poll that saw the last record applied.</summary>
+/// <summary>
+/// Measurements of one node run, from the last poll before any record was fetched to the poll that saw the last record applied.
+/// </summary>
 /// <param name="ProcessorSeconds">CPU time of the node process during the measurement.</param>
 /// <param name="Events">The number of station events applied.</param>
-/// <param name="StartSeconds">Time from the node's start to the start of the measurement, spent joining groups and taking over shards.</param>
+/// <param name="StartSeconds">Time from the node's start to the start of the measurement, spent joining groups and taking over
+/// shards.</param>
 /// <param name="Checkpoints">The number of group commits during the measurement.</param>
 /// <param name="Uploads">The number of uploads during the measurement.</param>
 /// <param name="ProcessorSecondsBefore">CPU time that the process used before the measurement.</param>
@@ -21,13 +24,14 @@ internal sealed record NodeOutcome(
     double ProcessorSecondsBefore);
 
 /// <summary>
-/// Runs the node under test in a separate process with default settings, a new SQLite file in a temporary folder and a new consumer group. The node
-/// consumes its topics from the beginning. For an embedded broker, only the fetch wait and the session timeout are shortened.
+/// Runs the node under test in a separate process with default settings, a new SQLite file in a temporary folder and a new consumer group.
+/// The node consumes its topics from the beginning. For an embedded broker, only the fetch wait and the session timeout are shortened.
 /// </summary>
 /// <param name="launch">Starts the node's process. Null starts this program.</param>
 internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDisposable
 {
-    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(90), StopLimit = TimeSpan.FromSeconds(60), StallTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(90), StopLimit = TimeSpan.FromSeconds(
+        60), StallTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly HttpClient http = new() { Timeout = TimeSpan.FromSeconds(30) };
@@ -61,14 +65,17 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     {
         var own = Directory.CreateDirectory(Path.Combine(folder, group)).FullName;
         Shards = (int?)settings?["shards"] ?? broker.Partitions;
-        file = await new NodeFiles(broker.Kafka, group, Shards, broker.Translate(pipeline)).WriteAsync(own, settings, cancellation).ConfigureAwait(false);
+        file = await new NodeFiles(broker.Kafka, group, Shards, broker.Translate(pipeline)).WriteAsync(own, settings, cancellation)
+            .ConfigureAwait(false);
         await RestartAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Restarts the last node with its existing store, after <see cref="StopAsync"/> or <see cref="KillAsync"/>.</summary>
     public Task RestartAsync(CancellationToken cancellation) => AwaitListeningAsync(BenchNodeCommand.Run + file, cancellation);
 
-    /// <summary>Restarts the last node after <see cref="KillAsync"/> as users would, in a dedicated process. That process cannot run further nodes.</summary>
+    /// <summary>
+    /// Restarts the last node after <see cref="KillAsync"/> as users would, in a dedicated process. That process cannot run further nodes.
+    /// </summary>
     /// <param name="program">See <see cref="BenchOptions.Program"/>.</param>
     /// <returns>A stopwatch that started with the process.</returns>
     public async Task<Stopwatch> StartProcessAsync(string? program, CancellationToken cancellation)
@@ -117,7 +124,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
 
         await CheckAsync(log, cancellation).ConfigureAwait(false);
         return new NodeOutcome(
-            last.Applied - first.Applied, Stopwatch.GetElapsedTime(first.At, last.At).TotalSeconds, last.ProcessorSeconds - first.ProcessorSeconds,
+            last.Applied - first.Applied, Stopwatch.GetElapsedTime(first.At, last.At).TotalSeconds,
+            last.ProcessorSeconds - first.ProcessorSeconds,
             startSeconds,
             last.Checkpoints - first.Checkpoints, last.Uploads - first.Uploads, process.ResidentBytes(), first.ProcessorSeconds);
     }
@@ -130,7 +138,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         while (Running(await GetAsync("shards?scope=node", cancellation).ConfigureAwait(false)) != Shards)
         {
             if (waited.Elapsed > StallTimeout)
-                throw new BenchFailedException($"The node did not start all shards within {StallTimeout.TotalSeconds:0} s. Last output: {process.LastLine}");
+                throw new BenchFailedException(
+                    $"The node did not start all shards within {StallTimeout.TotalSeconds:0} s. Last output: {process.LastLine}");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
     }
@@ -161,7 +170,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         for (var made = -1L; made != uploads;)
         {
             made = (await PollAsync(cancellation).ConfigureAwait(false))?.Uploads ?? made;
-            if (made > uploads || waited.Elapsed > StallTimeout) throw new BenchFailedException($"Expected {uploads} uploads, but the node produced {made}.");
+            if (made > uploads || waited.Elapsed > StallTimeout)
+                throw new BenchFailedException($"Expected {uploads} uploads, but the node produced {made}.");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
     }
@@ -177,7 +187,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         try
         {
             using var response = await http.GetAsync(new Uri(address, $"api/v1/{what}"), cancellation).ConfigureAwait(false);
-            return response.IsSuccessStatusCode ? JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false)) : null;
+            return response.IsSuccessStatusCode
+                ? JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false)) : null;
         }
         catch (HttpRequestException)
         {
@@ -189,7 +200,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     public async Task StopAsync(CancellationToken cancellation)
     {
         await process.RequestAsync(
-            BenchNodeCommand.Stop, line => line.StartsWith(BenchNodeCommand.Stopped, StringComparison.Ordinal), StopLimit, cancellation).ConfigureAwait(false);
+            BenchNodeCommand.Stop, line => line.StartsWith(BenchNodeCommand.Stopped, StringComparison.Ordinal), StopLimit, cancellation)
+            .ConfigureAwait(false);
         hasNode = false;
     }
 
@@ -210,7 +222,9 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
         Directory.Delete(folder, true);
     }
 
-    /// <summary>Kills the node if it is still running. A node must not outlive its topics, because the brokers would create them again.</summary>
+    /// <summary>
+    /// Kills the node if it is still running. A node must not outlive its topics, because the brokers would create them again.
+    /// </summary>
     public Task EndAsync() => hasNode ? KillAsync() : Task.CompletedTask;
 
     /// <summary>Returns the node's progress counters, or null if the node does not respond.</summary>
@@ -233,5 +247,6 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
 
     /// <summary>A snapshot of the node's progress counters.</summary>
     /// <param name="At">A timestamp from <see cref="Stopwatch.GetTimestamp"/>.</param>
-    internal readonly record struct NodeProgress(long At, long Fetched, long Applied, long Uploads, double ProcessorSeconds, long Checkpoints);
+    internal readonly record struct NodeProgress(
+        long At, long Fetched, long Applied, long Uploads, double ProcessorSeconds, long Checkpoints);
 }

@@ -6,8 +6,8 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>
-/// A child process of a benchmark, which runs this program with another command. The process exits when its standard input closes, and is killed if
-/// it does not.
+/// A child process of a benchmark, which runs this program with another command. The process exits when its standard input closes, and is
+/// killed if it does not.
 /// </summary>
 internal sealed class BenchProcess : IAsyncDisposable
 {
@@ -57,7 +57,8 @@ internal sealed class BenchProcess : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            throw new BenchFailedException($"\"analytics {command}\" did not respond within {limit.TotalSeconds:0} s. Last output: {lastLine}");
+            throw new BenchFailedException(
+                $"\"analytics {command}\" did not respond within {limit.TotalSeconds:0} s. Last output: {lastLine}");
         }
     }
 
@@ -88,12 +89,15 @@ internal sealed class BenchProcess : IAsyncDisposable
         return ProcessorSecondsOf($"/proc/{process.Id}");
     }
 
-    /// <summary>Returns the CPU time of the running child processes, such as a node's Python workers. Returns 0 on systems other than Linux.</summary>
+    /// <summary>
+    /// Returns the CPU time of the running child processes, such as a node's Python workers. Returns 0 on systems other than Linux.
+    /// </summary>
     public double ChildProcessorSeconds() => SumOfChildren(ProcessorSecondsOf);
 
     /// <summary>Returns the resident memory of the running child processes. Returns 0 on systems other than Linux.</summary>
     public long ChildResidentBytes() =>
-        (long)SumOfChildren(folder => long.Parse(File.ReadAllText($"{folder}/statm").Split(' ')[1], CultureInfo.InvariantCulture)) * Environment.SystemPageSize;
+        (long)SumOfChildren(folder =>
+            long.Parse(File.ReadAllText($"{folder}/statm").Split(' ')[1], CultureInfo.InvariantCulture)) * Environment.SystemPageSize;
 
     private double SumOfChildren(Func<string, double> read)
     {

@@ -4,9 +4,9 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>
-/// Creates benchmark topics on the user's brokers. Workloads use topic names that may also exist in production, so each topic gets a prefix unique to
-/// this run and is deleted afterwards. The exception is <see cref="Uc2Workload.Topic"/>, which is also used to measure other programs. It keeps its
-/// name and its records until the next run re-creates it.
+/// Creates benchmark topics on the user's brokers. Workloads use topic names that may also exist in production, so each topic gets a prefix
+/// unique to this run and is deleted afterwards. The exception is <see cref="Uc2Workload.Topic"/>, which is also used to measure other
+/// programs. It keeps its name and its records until the next run re-creates it.
 /// </summary>
 internal sealed class ExternalTopics : IBenchTopics
 {

@@ -6,8 +6,8 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>
-/// Measures the CPU usage (as a share of one core) and the memory of an idle node. The node has 64 shards and 100,000 passivated stations, and
-/// receives no records.
+/// Measures the CPU usage (as a share of one core) and the memory of an idle node. The node has 64 shards and 100,000 passivated stations,
+/// and receives no records.
 /// </summary>
 internal sealed class IdleScenario : IBenchScenario
 {
@@ -16,8 +16,8 @@ internal sealed class IdleScenario : IBenchScenario
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100), StartTimeout = TimeSpan.FromSeconds(90),
         Settled = TimeSpan.FromSeconds(120);
 
-    // Use the client library's default fetch wait and the product's heartbeat interval, and not the shorter values that speed up an embedded broker's
-    // rebalances. Otherwise, the scenario would measure how often the broker is polled.
+    // Use the client library's default fetch wait and the product's heartbeat interval, and not the shorter values that speed up an
+    // embedded broker's rebalances. Otherwise, the scenario would measure how often the broker is polled.
     private static readonly string[] ForEmbeddedBrokers = ["fetch.wait.max.ms", "heartbeat.interval.ms"];
 
     public string Name => "idle";
@@ -49,7 +49,8 @@ internal sealed class IdleScenario : IBenchScenario
             await Task.Delay(TimeSpan.FromSeconds(options.Seconds ?? DefaultSeconds), cancellation).ConfigureAwait(false);
             shares.Add((node.Process.ProcessorSeconds() - before) / time.Elapsed.TotalSeconds * 100);
             bytes.Add(node.Process.ResidentBytes() / 1e6);
-            progress.Report(string.Create(CultureInfo.InvariantCulture, $"{Runs.Label(run, options)}: {shares[^1]:0.00} % of a core, {bytes[^1]:0} MB"));
+            progress.Report(string.Create(
+                CultureInfo.InvariantCulture, $"{Runs.Label(run, options)}: {shares[^1]:0.00} % of a core, {bytes[^1]:0} MB"));
         }
 
         return
@@ -65,7 +66,8 @@ internal sealed class IdleScenario : IBenchScenario
         {
             ["bootstrapServers"] = broker.Kafka.BootstrapServers,
             ["consumer"] = new JsonObject(broker.Kafka.Consumer.Where(option => !ForEmbeddedBrokers.Contains(option.Key)).Select(
-                option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value)).Append(KeyValuePair.Create("fetch.wait.max.ms", (JsonNode?)"500"))),
+                option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))
+                .Append(KeyValuePair.Create("fetch.wait.max.ms", (JsonNode?)"500"))),
         },
     };
 
@@ -77,7 +79,8 @@ internal sealed class IdleScenario : IBenchScenario
         while (counted < stations || running < node.Shards)
         {
             if (waited.Elapsed > StartTimeout)
-                throw new BenchFailedException($"The node did not start in time. It has {running} running shards and {counted} of {stations} stations.");
+                throw new BenchFailedException(
+                    $"The node did not start in time. It has {running} running shards and {counted} of {stations} stations.");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
             if (await node.GetAsync("shards?scope=node", cancellation).ConfigureAwait(false) is not JsonArray shards) continue;
             var own = shards.Where(shard => (string?)shard!["phase"] == "running").ToList();

@@ -7,19 +7,20 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>
-/// Measures the cost and the latency of a result, with a no-op module and exactly-once processing. It first processes a backlog at maximum speed. It
-/// then applies an open-loop load of 3,000 records per second, or one fifth of the maximum if that is lower. The baseline is the Kafka client library
-/// alone, forwarding each record at the same load.
+/// Measures the cost and the latency of a result, with a no-op module and exactly-once processing. It first processes a backlog at maximum
+/// speed. It then applies an open-loop load of 3,000 records per second, or one fifth of the maximum if that is lower. The baseline is the
+/// Kafka client library alone, forwarding each record at the same load.
 /// </summary>
-/// <remarks>An embedded broker scans all record batches of a partition for each batch that it returns, and an open-loop load creates one batch per
-/// record. The broker's CPU usage therefore grows with the data that it holds until it saturates, so a run consists of several short intervals, each
-/// with a new broker. A real broker receives a separate request for each partition, so single records spread over many partitions load it more than
-/// the system under test.</remarks>
+/// <remarks>An embedded broker scans all record batches of a partition for each batch that it returns, and an open-loop load creates one
+/// batch per record. The broker's CPU usage therefore grows with the data that it holds until it saturates, so a run consists of several
+/// short intervals, each with a new broker. A real broker receives a separate request for each partition, so single records spread over
+/// many partitions load it more than the system under test.</remarks>
 internal sealed class LatencyScenario : IBenchScenario
 {
     private const int WarmRecords = 1_000;
     private const int DefaultRecords = 300_000, DefaultStations = 1_000, EmbeddedPartitions = 64, Partitions = 8;
-    private const double DefaultSeconds = 15, IntervalSeconds = 5, SettleSeconds = 2, Share = 0.2, LeastPerSecond = 100, MostPerSecond = 3_000;
+    private const double DefaultSeconds = 15, IntervalSeconds = 5, SettleSeconds = 2, Share = 0.2, LeastPerSecond = 100,
+        MostPerSecond = 3_000;
     private const double GoalMs = 30, GoalPerSecond = 60_000, GoalMicroseconds = 20;
 
     // The time that a record waits in the feed counts as latency. This is Kafka's default linger.
@@ -55,28 +56,32 @@ internal sealed class LatencyScenario : IBenchScenario
     private IEnumerable<BenchFigure> Figures(string variant, IReadOnlyList<Run> runs) =>
     [
         .. Quantiles.Select(quantile => Medians.Figure(
-            Name, $"{variant}, {quantile.Name}", [.. runs.Select(run => run.Ours[quantile.Name])], "ms", [.. runs.Select(run => run.Raw[quantile.Name])],
+            Name, $"{variant}, {quantile.Name}", [.. runs.Select(run => run.Ours[quantile.Name])], "ms",
+            [.. runs.Select(run => run.Raw[quantile.Name])],
             quantile.Name == "p99" ? BenchGoal.AtMost(GoalMs) : null)),
         Medians.Figure(Name, $"{variant}, load", [.. runs.Select(run => run.PerSecond)], "records/s", [.. runs.Select(run => run.Maximum)]),
         Medians.Figure(Name, $"{variant}, maximum", [.. runs.Select(run => run.Maximum)], "uploads/s", BenchGoal.AtLeast(GoalPerSecond)),
         Medians.Figure(Name, $"{variant}, processor", [.. runs.Select(run => run.Microseconds)], "us", BenchGoal.AtMost(GoalMicroseconds)),
     ];
 
-    private static async Task<Run> RunAsync(BenchNode node, bool isKeyed, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
+    private static async Task<Run> RunAsync(
+        BenchNode node, bool isKeyed, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         var (maximum, microseconds) = await MaximumAsync(node, isKeyed, options, progress, cancellation).ConfigureAwait(false);
         var perSecond = Math.Clamp(maximum * Share, LeastPerSecond, MostPerSecond);
         List<double> ours = [], raw = [];
         for (var left = options.Seconds ?? DefaultSeconds; left > 0; left -= IntervalSeconds)
         {
-            await IntervalAsync(node, isKeyed, perSecond, Math.Min(left, IntervalSeconds), options, progress, ours, raw, cancellation).ConfigureAwait(false);
+            await IntervalAsync(node, isKeyed, perSecond, Math.Min(left, IntervalSeconds), options, progress, ours, raw, cancellation)
+                .ConfigureAwait(false);
         }
 
         return new Run(maximum, microseconds, perSecond, AtQuantiles(ours), AtQuantiles(raw));
     }
 
     private static async Task IntervalAsync(
-        BenchNode node, bool isKeyed, double perSecond, double seconds, BenchOptions options, IBenchProgress progress, List<double> ours, List<double> raw,
+        BenchNode node, bool isKeyed, double perSecond, double seconds, BenchOptions options, IBenchProgress progress, List<double> ours,
+        List<double> raw,
         CancellationToken cancellation)
     {
         await using var setup = await Setup.StartAsync(node, isKeyed, WarmRecords, options, progress, cancellation).ConfigureAwait(false);
@@ -118,7 +123,8 @@ internal sealed class LatencyScenario : IBenchScenario
     {
         var sorted = milliseconds.Order().ToList();
         return Quantiles.ToDictionary(
-            quantile => quantile.Name, quantile => sorted[Math.Clamp((int)Math.Ceiling(quantile.Share * sorted.Count) - 1, 0, sorted.Count - 1)]);
+            quantile => quantile.Name,
+            quantile => sorted[Math.Clamp((int)Math.Ceiling(quantile.Share * sorted.Count) - 1, 0, sorted.Count - 1)]);
     }
 
     // Measures a backlog at maximum speed.
@@ -131,7 +137,8 @@ internal sealed class LatencyScenario : IBenchScenario
         await setup.Arrivals.ReachAsync(node, number, MaxWait, cancellation).ConfigureAwait(false);
         var processorSeconds = node.Process.ProcessorSeconds() - read.ProcessorSecondsBefore;
         await node.StopAsync(cancellation).ConfigureAwait(false);
-        return (number / Stopwatch.GetElapsedTime(setup.Arrivals.FirstAt, setup.Arrivals.LastAt).TotalSeconds, processorSeconds * 1e6 / number);
+        return (number / Stopwatch.GetElapsedTime(
+            setup.Arrivals.FirstAt, setup.Arrivals.LastAt).TotalSeconds, processorSeconds * 1e6 / number);
     }
 
     // The baseline takes the node's path through the brokers, from the source to the uploads, without any processing.
@@ -149,7 +156,8 @@ internal sealed class LatencyScenario : IBenchScenario
             chain.Send(uploads[broker.PartitionOf(key)], key, ForwardedValue);
         }, cancellation).ConfigureAwait(false);
         await using var watched = await TopicWatcher.StartAsync(
-            broker, uploads, (_, _, key, at) => arrivals.Arrived(Encoding.UTF8.GetString(key ?? []), at), cancellation).ConfigureAwait(false);
+            broker, uploads, (_, _, key, at) => arrivals.Arrived(Encoding.UTF8.GetString(key ?? []), at), cancellation)
+            .ConfigureAwait(false);
 
         using var feed = new BenchFeed(broker.Kafka, Linger);
         var number = 0L;
@@ -159,10 +167,12 @@ internal sealed class LatencyScenario : IBenchScenario
             return (source[broker.PartitionOf(record.Key)], record);
         }
 
-        static string Key(TopicPartition partition, long offset) => string.Create(CultureInfo.InvariantCulture, $"{partition.Partition}:{offset}");
+        static string Key(TopicPartition partition, long offset) =>
+            string.Create(CultureInfo.InvariantCulture, $"{partition.Partition}:{offset}");
         await feed.PaceAsync(perSecond, Math.Min(SettleSeconds, seconds), Next, null, cancellation).ConfigureAwait(false);
         await feed.PaceAsync(
-            perSecond, seconds, Next, (partition, offset, dueAt) => arrivals.Due(Key(partition, offset), dueAt), cancellation).ConfigureAwait(false);
+            perSecond, seconds, Next, (partition, offset, dueAt) => arrivals.Due(Key(partition, offset), dueAt), cancellation)
+            .ConfigureAwait(false);
         feed.Finish();
         await arrivals.ReachAsync(null, number, MaxWait, cancellation).ConfigureAwait(false);
         chain.Finish();
@@ -173,7 +183,8 @@ internal sealed class LatencyScenario : IBenchScenario
     private static readonly byte[] ForwardedValue = new byte[200];
 
     /// <summary>A broker with records, a node that consumes them, and a consumer of the node's uploads.</summary>
-    private sealed record Setup(BenchBroker Broker, ScaleWorkload Workload, BenchLog Log, ArrivalTimes Arrivals, TopicWatcher Watched) : IAsyncDisposable
+    private sealed record Setup(BenchBroker Broker, ScaleWorkload Workload, BenchLog Log, ArrivalTimes Arrivals, TopicWatcher Watched)
+        : IAsyncDisposable
     {
         public static async Task<Setup> StartAsync(
             BenchNode node, bool isKeyed, int records, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
@@ -188,8 +199,10 @@ internal sealed class LatencyScenario : IBenchScenario
                 var uploads = await broker.AddOutputAsync(Echo.ModuleName, cancellation).ConfigureAwait(false);
                 var arrivals = new ArrivalTimes();
                 watched = await TopicWatcher.StartAsync(
-                    broker, uploads, (_, _, key, at) => arrivals.Arrived(Encoding.UTF8.GetString(key ?? []), at), cancellation).ConfigureAwait(false);
-                await node.StartAsync(broker, BenchPipelines.WithEcho(workload.Pipeline(isKeyed), workload.Topics[0]), cancellation).ConfigureAwait(false);
+                    broker, uploads, (_, _, key, at) => arrivals.Arrived(Encoding.UTF8.GetString(key ?? []), at), cancellation)
+                    .ConfigureAwait(false);
+                await node.StartAsync(broker, BenchPipelines.WithEcho(workload.Pipeline(isKeyed), workload.Topics[0]), cancellation)
+                    .ConfigureAwait(false);
                 return new Setup(broker, workload, log, arrivals, watched);
             }
             catch
@@ -208,13 +221,15 @@ internal sealed class LatencyScenario : IBenchScenario
     }
 
     private sealed record Run(
-        double Maximum, double Microseconds, double PerSecond, IReadOnlyDictionary<string, double> Ours, IReadOnlyDictionary<string, double> Raw);
+        double Maximum, double Microseconds, double PerSecond, IReadOnlyDictionary<string, double> Ours,
+        IReadOnlyDictionary<string, double> Raw);
 
     /// <summary>Consumes partitions in the background until it is disposed.</summary>
     private sealed class TopicWatcher(CancellationTokenSource stop, Task reading) : IAsyncDisposable
     {
         public static async Task<TopicWatcher> StartAsync(
-            BenchBroker broker, IReadOnlyList<TopicPartition> partitions, Action<TopicPartition, long, byte[]?, long> arrived, CancellationToken cancellation)
+            BenchBroker broker, IReadOnlyList<TopicPartition> partitions, Action<TopicPartition, long, byte[]?, long> arrived,
+            CancellationToken cancellation)
         {
             var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             try
@@ -275,7 +290,8 @@ internal sealed class LatencyScenario : IBenchScenario
             while (Count < count)
             {
                 node?.Process.ThrowIfExited();
-                if (waited.Elapsed > limit) throw new BenchFailedException($"Only {Count} of {count} records arrived within {limit.TotalSeconds:0} s.");
+                if (waited.Elapsed > limit)
+                    throw new BenchFailedException($"Only {Count} of {count} records arrived within {limit.TotalSeconds:0} s.");
                 await Task.Delay(20, cancellation).ConfigureAwait(false);
             }
         }

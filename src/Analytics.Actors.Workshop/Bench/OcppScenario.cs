@@ -6,8 +6,8 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>
-/// Measures the CPU time per OCPP MeterValues frame from Kafka into the hourly grid, with checkpoints. The baseline is the plain consume loop, which
-/// also reads every JSON token of each frame.
+/// Measures the CPU time per OCPP MeterValues frame from Kafka into the hourly grid, with checkpoints. The baseline is the plain consume
+/// loop, which also reads every JSON token of each frame.
 /// </summary>
 internal sealed class OcppScenario : IBenchScenario
 {
@@ -26,7 +26,8 @@ internal sealed class OcppScenario : IBenchScenario
         // The first frames are not measured, because the node is still taking over shards and creating stations.
         var uncounted = records / 5;
         var spanMs = new OcppWorkload(stations).TimeOf(records);
-        var workload = new OcppWorkload(stations, new WorkloadOptions { StartMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - spanMs });
+        var workload = new OcppWorkload(
+            stations, new WorkloadOptions { StartMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - spanMs });
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
         progress.Report($"producing {records:#,0} frames for {stations:#,0} chargers");
         var log = await broker.WriteAsync(workload, records, cancellation).ConfigureAwait(false);
@@ -34,7 +35,8 @@ internal sealed class OcppScenario : IBenchScenario
         List<double> baselines = [], keyed = [], notKeyed = [];
         for (var run = options.FirstRun; run <= options.Runs; run++)
         {
-            var raw = await Runs.RawAsync(() => broker.Raw.Consume(log.Partitions, records, cancellation, uncounted, ReadTokens)).ConfigureAwait(false);
+            var raw = await Runs.RawAsync(() => broker.Raw.Consume(log.Partitions, records, cancellation, uncounted, ReadTokens))
+                .ConfigureAwait(false);
             var baseline = Runs.Microseconds(raw);
             var withKey = await MeasureAsync(isKeyed: true).ConfigureAwait(false);
             var withoutKey = await MeasureAsync(isKeyed: false).ConfigureAwait(false);

@@ -5,13 +5,14 @@ using Analytics.Actors.Core.Modules;
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>
-/// Evaluates how much the plans of operation_optimization save on measured data. Every hour, the module is called as in production with the current
-/// forecast and grid, and the first hour of its plan is applied to the actual load. The baselines are no battery, and the maximum saving with perfect
-/// knowledge of the load.
+/// Evaluates how much the plans of operation_optimization save on measured data. Every hour, the module is called as in production with the
+/// current forecast and grid, and the first hour of its plan is applied to the actual load. The baselines are no battery, and the maximum
+/// saving with perfect knowledge of the load.
 /// </summary>
-/// <remarks>The data contains neither batteries nor tariffs, so the evaluation assumes them. The battery holds 4 hours of the station's mean load
-/// before the test period, and its power equals that mean. Its round-trip efficiency is 0.9, nothing is fed into the grid, and the tariff has three
-/// prices. The battery starts empty. Energy left at the end is valued at the cost of buying it at the lowest price.</remarks>
+/// <remarks>The data contains neither batteries nor tariffs, so the evaluation assumes them. The battery holds 4 hours of the station's
+/// mean load before the test period, and its power equals that mean. Its round-trip efficiency is 0.9, nothing is fed into the grid, and
+/// the tariff has three prices. The battery starts empty. Energy left at the end is valued at the cost of buying it at the lowest
+/// price.</remarks>
 internal static class BatteryEvaluation
 {
     public const string ModuleName = "operation_optimization";
@@ -26,12 +27,14 @@ internal static class BatteryEvaluation
             var mean = data.Load[station].AsSpan(0, data.FirstTestHour).ToArray().Average();
             return KeyValuePair.Create(id, (JsonNode?)new JsonObject { ["capacityKwh"] = BatteryHours * mean, ["powerKw"] = mean });
         }));
-        await using var planner = new StudiedModule(request.Pipeline, ModuleName, new JsonObject { ["efficiency"] = Efficiency, ["batteries"] = batteries });
+        await using var planner = new StudiedModule(
+            request.Pipeline, ModuleName, new JsonObject { ["efficiency"] = Efficiency, ["batteries"] = batteries });
         var hours = 0;
         var allHours = (double)data.Stations.Count * (data.Times.Count - data.FirstTestHour);
         void Planned() => request.Done(Interlocked.Increment(ref hours) / allHours);
         var stations = await Task.WhenAll(Enumerable.Range(0, data.Stations.Count).Select(station => Task.Run(
-            () => EvaluateAsync(planner, data, station, batteries[data.Stations[station]]!, Planned, cancellation), cancellation))).ConfigureAwait(false);
+            () => EvaluateAsync(planner, data, station, batteries[data.Stations[station]]!, Planned, cancellation), cancellation)))
+            .ConfigureAwait(false);
 
         var without = stations.Sum(one => one.Without);
         var byPlan = stations.Sum(one => one.ByPlan);
@@ -78,7 +81,8 @@ internal static class BatteryEvaluation
 
         const double Left = Lowest / Efficiency;
         var prices = data.Times.Skip(data.FirstTestHour).Select(time => Price(time.Hour)).ToArray();
-        return (without, without - cost + (stored * Left), PerfectBattery.Saving(load.AsSpan(data.FirstTestHour), prices, capacity, power, Efficiency, Left));
+        return (without, without - cost + (stored * Left), PerfectBattery.Saving(
+            load.AsSpan(data.FirstTestHour), prices, capacity, power, Efficiency, Left));
     }
 
     // Builds the contents of a station's windows at the start of the hour.
@@ -94,7 +98,9 @@ internal static class BatteryEvaluation
         return data.Input(station, hour, fragments);
     }
 
-    /// <summary>Adds the assumed tariff to an object that may already contain service fees. The codes have the meanings that the modules assume.</summary>
+    /// <summary>
+    /// Adds the assumed tariff to an object that may already contain service fees. The codes have the meanings that the modules assume.
+    /// </summary>
     internal static ColumnsFragment TariffOf(JsonObject fees)
     {
         fees["feeNo"] = new JsonArray(

@@ -8,7 +8,9 @@ using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Workshop.Replay;
 
-/// <summary>Adds <c>--data</c> to the <c>evaluate</c> command. It measures the quality of the shipped modules on published data sets.</summary>
+/// <summary>
+/// Adds <c>--data</c> to the <c>evaluate</c> command. It measures the quality of the shipped modules on published data sets.
+/// </summary>
 internal static class DataSetCommand
 {
     public static Command Command()
@@ -45,7 +47,8 @@ internal static class DataSetCommand
             var result = await study.RunAsync(request, cancellation).ConfigureAwait(false);
             progress.Clear();
             if (arguments.IsJson) result.AddTo(report);
-            else await console.Output.WriteLineAsync(Screen.Fit(result.ToText(arguments.ListsStations), Screen.Width)).ConfigureAwait(false);
+            else await console.Output.WriteLineAsync(Screen.Fit(result.ToText(arguments.ListsStations), Screen.Width))
+                .ConfigureAwait(false);
         }
 
         if (arguments.IsJson) await console.Output.WriteLineAsync(Tables.Json(report)).ConfigureAwait(false);

@@ -9,8 +9,8 @@ namespace Analytics.Actors.Workshop.Replay;
 internal sealed record DayLine(string Name, IReadOnlyDictionary<DateTime, double> Values);
 
 /// <summary>
-/// Renders a self-contained HTML page with the module results for one record of one station. The page shows stacked charts over the same hours, and a
-/// table of the values.
+/// Renders a self-contained HTML page with the module results for one record of one station. The page shows stacked charts over the same
+/// hours, and a table of the values.
 /// </summary>
 internal static class DayPage
 {
@@ -32,7 +32,8 @@ internal static class DayPage
     /// <param name="paragraphs">The paragraphs above the charts.</param>
     /// <param name="from">The first hour.</param>
     /// <param name="charts">The charts, each with a title and lines of one unit.</param>
-    public static string Write(string title, IEnumerable<string> paragraphs, DateTime from, IReadOnlyList<(string Title, DayLine[] Lines)> charts)
+    public static string Write(
+        string title, IEnumerable<string> paragraphs, DateTime from, IReadOnlyList<(string Title, DayLine[] Lines)> charts)
     {
         var page = new StringBuilder(Head);
         page.Append(CultureInfo.InvariantCulture, $"<title>{Text(title)}</title><h1>{Text(title)}</h1>");
@@ -67,18 +68,23 @@ internal static class DayPage
         var most = Math.Max(values.Max(), 1e-3);
         double X(DateTime hour) => Left + ((hour - from).TotalHours * (Width - Left) / Hours);
         double Y(double value) => 5 + ((most - value) * (Height - 25) / (most - least));
-        page.Append(CultureInfo.InvariantCulture, $"</h2><svg viewBox=\"0 0 {Width} {Height}\"><path stroke=\"#dfe3e8\" d=\"M{Left} {Y(0):0.0}H{Width}\"/>");
+        page.Append(CultureInfo.InvariantCulture,
+            $"</h2><svg viewBox=\"0 0 {Width} {Height}\"><path stroke=\"#dfe3e8\" d=\"M{Left} {Y(0):0.0}H{Width}\"/>");
         foreach (var value in new[] { least, 0, most }.Distinct())
-            page.Append(CultureInfo.InvariantCulture, $"<text x=\"{Left - 6}\" y=\"{Y(value) + 4:0.0}\" text-anchor=\"end\">{Number(value)}</text>");
+            page.Append(CultureInfo.InvariantCulture,
+                $"<text x=\"{Left - 6}\" y=\"{Y(value) + 4:0.0}\" text-anchor=\"end\">{Number(value)}</text>");
         for (var hour = from; hour < from.AddHours(Hours); hour = hour.AddHours(1))
-            if (hour.Hour % 3 == 0) page.Append(CultureInfo.InvariantCulture, $"<text x=\"{X(hour):0.0}\" y=\"{Height - 4}\">{hour:HH:mm}</text>");
+            if (hour.Hour % 3 == 0)
+                page.Append(CultureInfo.InvariantCulture, $"<text x=\"{X(hour):0.0}\" y=\"{Height - 4}\">{hour:HH:mm}</text>");
         foreach (var (line, colour) in lines.Zip(Colours))
         {
             // Each value is drawn as a step that lasts for its hour.
             var steps = line.Values.Where(value => value.Key >= from && value.Key < from.AddHours(Hours)).OrderBy(value => value.Key)
                 .Select((value, at) => string.Create(
-                    CultureInfo.InvariantCulture, $"{(at == 0 ? 'M' : 'L')}{X(value.Key):0.0} {Y(value.Value):0.0}H{X(value.Key.AddHours(1)):0.0}"));
-            page.Append(CultureInfo.InvariantCulture, $"<path fill=\"none\" stroke-width=\"2\" stroke=\"{colour}\" d=\"{string.Concat(steps)}\"/>");
+                    CultureInfo.InvariantCulture,
+                    $"{(at == 0 ? 'M' : 'L')}{X(value.Key):0.0} {Y(value.Value):0.0}H{X(value.Key.AddHours(1)):0.0}"));
+            page.Append(CultureInfo.InvariantCulture,
+                $"<path fill=\"none\" stroke-width=\"2\" stroke=\"{colour}\" d=\"{string.Concat(steps)}\"/>");
         }
 
         page.Append("</svg>");

@@ -6,9 +6,9 @@ using Analytics.Actors.Samples;
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>
-/// Evaluates load_prediction on measured data against naive forecasts under the same protocol. For each of Melbourne's 37 usable stations, a 24-hour
-/// forecast is made at every midnight from only the preceding hours. Errors are measured over the last 20 % of the hours. The module is called
-/// through a <see cref="Core.Modules.ModuleInput"/>, as in production.
+/// Evaluates load_prediction on measured data against naive forecasts under the same protocol. For each of Melbourne's 37 usable stations,
+/// a 24-hour forecast is made at every midnight from only the preceding hours. Errors are measured over the last 20 % of the hours. The
+/// module is called through a <see cref="Core.Modules.ModuleInput"/>, as in production.
 /// </summary>
 internal static class ForecastEvaluation
 {

@@ -3,15 +3,16 @@ using System.Text.Json.Nodes;
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>
-/// Evaluates how quickly SOH_model detects wear and how often it raises false alarms. Wear is injected into real sessions at random guns and days.
+/// Evaluates how quickly SOH_model detects wear and how often it raises false alarms. Wear is injected into real sessions at random guns
+/// and days.
 /// </summary>
-/// <remarks><list type="bullet"> <item>The sessions are those of Boulder's chargers after <see cref="From"/>. The module's constants were tuned on
-/// the earlier sessions. The chargers of one owner form the guns of one station. Each charger serves about one car per day, so time runs
-/// <see cref="Pace"/> times faster to match the utilisation of fast chargers. A session keeps its energy, with a shorter duration and a
-/// proportionally higher power.</item> <item>A worn gun is limited to its usual power (the 90th percentile of the preceding 30 days) minus a
-/// fraction. The fraction grows to the injected loss within a week.</item> <item>Error rates are ASSUMED, because no published data contains errors.
-/// A healthy gun has one error per 120 sessions, about one per month. An intermittently failing gun has errors in the injected fraction of its
-/// sessions. Each gun is modelled as a separate host.</item> </list></remarks>
+/// <remarks><list type="bullet"> <item>The sessions are those of Boulder's chargers after <see cref="From"/>. The module's constants were
+/// tuned on the earlier sessions. The chargers of one owner form the guns of one station. Each charger serves about one car per day, so
+/// time runs <see cref="Pace"/> times faster to match the utilisation of fast chargers. A session keeps its energy, with a shorter duration
+/// and a proportionally higher power.</item> <item>A worn gun is limited to its usual power (the 90th percentile of the preceding 30 days)
+/// minus a fraction. The fraction grows to the injected loss within a week.</item> <item>Error rates are ASSUMED, because no published data
+/// contains errors. A healthy gun has one error per 120 sessions, about one per month. An intermittently failing gun has errors in the
+/// injected fraction of its sessions. Each gun is modelled as a separate host.</item> </list></remarks>
 internal static class HealthEvaluation
 {
     public const string ModuleName = "SOH_model";
@@ -59,7 +60,8 @@ internal static class HealthEvaluation
             }).ConfigureAwait(false);
             foreach (var gun in station.Guns)
             {
-                var (ofModule, ofThree) = await ErrorsAsync(module, gun, 0, HealthyErrors, random.Next(), cancellation).ConfigureAwait(false);
+                var (ofModule, ofThree) = await ErrorsAsync(module, gun, 0, HealthyErrors, random.Next(), cancellation)
+                    .ConfigureAwait(false);
                 alarms[0] += ofModule.Count;
                 alarms[3] += ofThree.Count;
             }
@@ -70,9 +72,11 @@ internal static class HealthEvaluation
         var daysToFind = new List<double>();
         foreach (var loss in Losses)
         {
-            var days = await Task.WhenAll(Enumerable.Range(0, Plants).Select(_ => PlantAsync(module, memories, loss, new Random(random.Next()), cancellation)))
+            var days = await Task.WhenAll(
+                Enumerable.Range(0, Plants).Select(_ => PlantAsync(module, memories, loss, new Random(random.Next()), cancellation)))
                 .ConfigureAwait(false);
-            for (var method = 0; method <= Simple.Length; method++) found[method].Add(days.Average(day => day[method] <= DaysOfWear + DaysToFind ? 1.0 : 0));
+            for (var method = 0; method <= Simple.Length; method++)
+                found[method].Add(days.Average(day => day[method] <= DaysOfWear + DaysToFind ? 1.0 : 0));
             found[3].Add(double.NaN);
             daysToFind.Add(days.Select(day => day[0]).Order().ElementAt(Plants / 2));
             request.Done(0.3 + (0.2 * daysToFind.Count));
@@ -142,7 +146,8 @@ internal static class HealthEvaluation
             await PlayAsync(module, station, peaks, begin, begin + ((DaysOfWear + DaysToFind) * 4), results[begin - 1], cancellation, (push, result) =>
             {
                 for (var method = 0; method < days.Length; method++)
-                    if (double.IsInfinity(days[method]) && IsFound(method, peaks[gun], gun, push, result)) days[method] = (push - begin) * PushHours / 24.0;
+                    if (double.IsInfinity(days[method]) && IsFound(method, peaks[gun], gun, push, result))
+                        days[method] = (push - begin) * PushHours / 24.0;
                 return days.All(double.IsFinite);
             }).ConfigureAwait(false);
             return days;
@@ -162,13 +167,16 @@ internal static class HealthEvaluation
             {
                 ["gunNo"] = new JsonArray([.. station.Guns.Select(gun => (JsonNode)gun.Name)]),
                 ["sendTime"] = new JsonArray([.. hours.Select(hour => (JsonNode)StudiedModule.TimeText(From.AddHours(hour)))]),
-                ["outputPowerPerGunMax"] = new JsonArray([.. hours.Select(hour => (JsonNode)new JsonArray([.. peaks.Select(gun => (JsonNode)gun[hour])]))]),
+                ["outputPowerPerGunMax"] = new JsonArray(
+                    [.. hours.Select(hour => (JsonNode)new JsonArray([.. peaks.Select(gun => (JsonNode)gun[hour])]))]),
             }, cancellation).ConfigureAwait(false);
             if (onResult(push, last)) return;
         }
     }
 
-    /// <summary>Returns the days on which a new alarm for too many errors starts, for the module and for the rule of three errors in a week.</summary>
+    /// <summary>
+    /// Returns the days on which a new alarm for too many errors starts, for the module and for the rule of three errors in a week.
+    /// </summary>
     private static async Task<(List<double> Module, List<double> Three)> ErrorsAsync(
         StudiedModule module, Gun gun, double from, double share, int seed, CancellationToken cancellation)
     {
@@ -177,14 +185,16 @@ internal static class HealthEvaluation
         var ofThree = new List<double>();
         var wasFound = false;
         var wasThree = false;
-        var errors = gun.Charges.Where(charge => random.NextDouble() < (charge.At < from ? HealthyErrors : share)).Select(charge => charge.At).ToList();
+        var errors = gun.Charges.Where(charge => random.NextDouble() < (charge.At < from ? HealthyErrors : share))
+            .Select(charge => charge.At).ToList();
         JsonObject? last = null;
         for (var index = 0; index < errors.Count; index++)
         {
             last = await CallAsync(module, last, errors[index], new JsonObject
             {
                 ["gunNo"] = new JsonArray(), ["outputPowerPerGunMax"] = new JsonArray(new JsonArray()), ["hostCode"] = new JsonArray(gun.Name),
-                ["sendTime"] = new JsonArray(StudiedModule.TimeText(From.AddHours(errors[index]))), ["dcError"] = new JsonArray($"E{index}"),
+                ["sendTime"] = new JsonArray(StudiedModule.TimeText(From.AddHours(errors[index]))),
+                ["dcError"] = new JsonArray($"E{index}"),
             }, cancellation).ConfigureAwait(false);
             var isFound = (double?)last["hosts"]![0]!["health"] < 1;
             var isThree = index >= 2 && errors[index] - errors[index - 2] < 7 * 24;
@@ -197,7 +207,8 @@ internal static class HealthEvaluation
         return (ofModule, ofThree);
     }
 
-    private static async Task<JsonObject> CallAsync(StudiedModule module, JsonObject? last, double hour, JsonObject input, CancellationToken cancellation)
+    private static async Task<JsonObject> CallAsync(
+        StudiedModule module, JsonObject? last, double hour, JsonObject input, CancellationToken cancellation)
     {
         foreach (var (name, value) in last ?? [])
             if (!input.ContainsKey(name)) input[name] = value!.DeepClone();

@@ -9,12 +9,12 @@ using Analytics.Actors.Samples;
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>
-/// Shows the module results for one station and one measured day, computed late on the previous evening. One record yields the solar power, load,
-/// battery and price results, which are shown next to the actual values.
+/// Shows the module results for one station and one measured day, computed late on the previous evening. One record yields the solar power,
+/// load, battery and price results, which are shown next to the actual values.
 /// </summary>
-/// <remarks>The load comes from a Melbourne station with a regular load pattern. That station has no solar plant, so its solar output is that of ten
-/// 6 kW plants in Florida half a year apart, when the sun's position was similar. The tariff of <see cref="BatteryEvaluation"/>, a service fee of
-/// 0.20 and a half-full battery are assumed.</remarks>
+/// <remarks>The load comes from a Melbourne station with a regular load pattern. That station has no solar plant, so its solar output is
+/// that of ten 6 kW plants in Florida half a year apart, when the sun's position was similar. The tariff of
+/// <see cref="BatteryEvaluation"/>, a service fee of 0.20 and a half-full battery are assumed.</remarks>
 internal static class MeasuredDay
 {
     private const string Station = "13", Realtime = "SCHEDULE-STATION-REALTIME-DATA";
@@ -37,9 +37,11 @@ internal static class MeasuredDay
         // All results of a record share its batch_id.
         var batch = string.Create(CultureInfo.InvariantCulture, $"{Realtime}:0:{records.Count - 1}");
         JsonElement ResultOf(string module) =>
-            run.UploadsOf(module).Where(upload => upload.GetProperty("batch_id").GetString() == batch).Select(upload => upload.GetProperty("stations")[0])
+            run.UploadsOf(module).Where(upload => upload.GetProperty("batch_id").GetString() == batch)
+                .Select(upload => upload.GetProperty("stations")[0])
                 .Cast<JsonElement?>().FirstOrDefault()
-            ?? throw new BadArgumentsException($"Module {module} returned no result for batch {batch}. Check that it is enabled in {pipelineFile}.");
+            ?? throw new BadArgumentsException(
+                $"Module {module} returned no result for batch {batch}. Check that it is enabled in {pipelineFile}.");
         var load = ResultOf(LoadPrediction.ModuleName);
         var solar = ResultOf(SolarEvaluation.ModuleName);
         var plan = ResultOf(BatteryEvaluation.ModuleName);
@@ -51,7 +53,8 @@ internal static class MeasuredDay
                 $"This page shows the results of four modules for one record, {batch}. The results are joined on their batch_id.",
                 string.Create(CultureInfo.InvariantCulture,
                     $"Without the battery, the day's electricity would cost {plan.GetProperty("costWithoutBattery").GetDouble():0.00}. ")
-                    + string.Create(CultureInfo.InvariantCulture, $"The battery plan is expected to save {plan.GetProperty("saving").GetDouble():0.00}."),
+                    + string.Create(CultureInfo.InvariantCulture,
+                        $"The battery plan is expected to save {plan.GetProperty("saving").GetDouble():0.00}."),
                 "The load was measured in Melbourne (CHARGED, Guo et al. 2025). The solar power was measured at a plant in Florida (PVDAQ system 1403) "
                     + "and multiplied by ten. The tariff and the battery are assumptions.",
             ],
@@ -61,7 +64,8 @@ internal static class MeasuredDay
                     new("actual", hours.Where(hour => sun.GetValueOrDefault(InFlorida(hour))?.Power is not null)
                         .ToDictionary(hour => hour, hour => Plants * sun[InFlorida(hour)].Power!.Value))]),
                 ("Load, kW", [DayPage.Line("forecast", load, "loadForecast", "forecastTime"),
-                    new("actual", hours.Select((hour, at) => (hour, at)).ToDictionary(hour => hour.hour, hour => data.Load[0][now + hour.at]))]),
+                    new("actual",
+                        hours.Select((hour, at) => (hour, at)).ToDictionary(hour => hour.hour, hour => data.Load[0][now + hour.at]))]),
                 ("Battery, kW", [DayPage.Line("discharge (+) or charge (-)", plan, "batteryPowerKw", "planTime"),
                     DayPage.Line("grid power", plan, "gridPowerKw", "planTime")]),
                 ("Price per kWh", [DayPage.Line("service fee", price, "serviceFee", "feeTime"),
@@ -69,9 +73,11 @@ internal static class MeasuredDay
             ]);
     }
 
-    private static DateTime InFlorida(DateTime time) => new DateTime(2019, time.Month, time.Day, time.Hour, 0, 0, DateTimeKind.Unspecified).AddDays(-182);
+    private static DateTime InFlorida(DateTime time) =>
+        new DateTime(2019, time.Month, time.Day, time.Hour, 0, 0, DateTimeKind.Unspecified).AddDays(-182);
 
-    private static IEnumerable<(string Topic, JsonNode Value)> Records(MelbourneLoad data, int now, Dictionary<DateTime, SolarEvaluation.SolarHour> sun)
+    private static IEnumerable<(string Topic, JsonNode Value)> Records(
+        MelbourneLoad data, int now, Dictionary<DateTime, SolarEvaluation.SolarHour> sun)
     {
         static JsonObject Of(JsonObject item)
         {
@@ -80,7 +86,8 @@ internal static class MeasuredDay
         }
 
         var fees = JsonNode.Parse(BatteryEvaluation.TariffOf(
-            new JsonObject { ["ebbServerFee"] = 0.2, ["peakServerFee"] = 0.2, ["flatServerFee"] = 0.2 }).GetJson("car_price").Span)!.AsObject();
+            new JsonObject { ["ebbServerFee"] = 0.2, ["peakServerFee"] = 0.2, ["flatServerFee"] = 0.2 })
+            .GetJson("car_price").Span)!.AsObject();
         var codes = fees["feeNo"]!.AsArray();
         fees.Remove("feeNo");
         for (var position = 0; position < codes.Count; position++) fees[$"feeNo{position + 1}"] = codes[position]!.DeepClone();

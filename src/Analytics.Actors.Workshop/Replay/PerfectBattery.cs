@@ -1,9 +1,9 @@
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>
-/// Computes the exact maximum saving of a battery when the load of every hour is known in advance. The marginal value of stored energy falls as the
-/// battery fills, so the value function is a sorted list of slopes. The algorithm goes backwards in time and inserts the energy that each hour can
-/// buy and use into that list.
+/// Computes the exact maximum saving of a battery when the load of every hour is known in advance. The marginal value of stored energy
+/// falls as the battery fills, so the value function is a sorted list of slopes. The algorithm goes backwards in time and inserts the
+/// energy that each hour can buy and use into that list.
 /// </summary>
 internal static class PerfectBattery
 {
@@ -14,7 +14,8 @@ internal static class PerfectBattery
     /// <param name="power">The maximum kWh per hour in either direction, measured on the grid side.</param>
     /// <param name="efficiency">The round-trip efficiency.</param>
     /// <param name="leftValue">The value of a kWh that is left at the end.</param>
-    public static double Saving(ReadOnlySpan<double> load, ReadOnlySpan<double> price, double capacity, double power, double efficiency, double leftValue)
+    public static double Saving(
+        ReadOnlySpan<double> load, ReadOnlySpan<double> price, double capacity, double power, double efficiency, double leftValue)
     {
         // The value of an empty battery, and the marginal value of each further segment, with the most valuable kWh first.
         var empty = 0.0;
@@ -25,7 +26,8 @@ internal static class PerfectBattery
             var bought = power * efficiency;
             Insert(segments, (buy, bought));
             Insert(segments, (price[hour], Math.Min(power, load[hour])));
-            // Energy that is bought during the hour need not be stored at its start. It is removed from the front, where kWh are worth most.
+            // Energy that is bought during the hour need not be stored at its start. It is removed from the front, where kWh are worth
+            // most.
             empty -= bought * buy;
             for (var left = bought; left > 0;)
             {

@@ -25,7 +25,9 @@ internal static class ReplayCommand
     private static readonly DateTime DataStart = new(2023, 4, 1, 0, 0, 0, DateTimeKind.Unspecified);
     private static readonly DateTime DataEnd = new(2023, 10, 1, 0, 0, 0, DateTimeKind.Unspecified);
 
-    /// <summary>Returns the number of weeks by which to shift the data, so that its last requested day is within the week before now.</summary>
+    /// <summary>
+    /// Returns the number of weeks by which to shift the data, so that its last requested day is within the week before now.
+    /// </summary>
     internal static int WeeksToNow(int? days, DateTime now)
     {
         var end = days is { } first && DataStart.AddDays(first) < DataEnd ? DataStart.AddDays(first) : DataEnd;
@@ -34,23 +36,29 @@ internal static class ReplayCommand
 
     public static Command Command()
     {
-        var data = new Option<string>("--data") { Description = "Directory that contains the data sets.", Required = true, HelpName = "DIR" };
+        var data = new Option<string>(
+            "--data") { Description = "Directory that contains the data sets.", Required = true, HelpName = "DIR" };
         var speed = new Option<double>("--speed")
         {
-            Description = "Ratio of event time to real time. 3600 replays one hour per second; 0 replays at maximum speed.", DefaultValueFactory = _ => 3600,
+            Description = "Ratio of event time to real time. 3600 replays one hour per second; 0 replays at maximum speed.",
+            DefaultValueFactory = _ => 3600,
         };
         var hours = new Option<int>("--push-hours")
         {
-            Description = "Interval in hours between pushes of the last 168 hours of data. Must be a divisor of 24.", DefaultValueFactory = _ => 1,
+            Description = "Interval in hours between pushes of the last 168 hours of data. Must be a divisor of 24.",
+            DefaultValueFactory = _ => 1,
         };
         var days = new Option<int?>("--days") { Description = "Number of days to replay from the start of the data. [default: all]" };
-        var shift = new Option<bool>("--to-now") { Description = "Shift all times by whole weeks so that the data ends at the current time." };
-        var command = new Command("replay", "Replay published charging data into Kafka at a chosen speed.") { data, speed, hours, days, shift };
+        var shift = new Option<bool>(
+            "--to-now") { Description = "Shift all times by whole weeks so that the data ends at the current time." };
+        var command = new Command(
+            "replay", "Replay published charging data into Kafka at a chosen speed.") { data, speed, hours, days, shift };
         var kafkaOptions = new KafkaTargetOptions(command);
         command.SetAction((parse, cancellation) => RunAsync(
             new ReplayRequest(
                 parse.GetValue(data)!, parse.GetValue(speed), parse.GetValue(hours), parse.GetValue(days), parse.GetValue(shift)),
-            () => kafkaOptions.FindAsync(parse, "analytics-replay", cancellation), parse.InvocationConfiguration.Output, parse.InvocationConfiguration.Error,
+            () => kafkaOptions.FindAsync(parse, "analytics-replay", cancellation), parse.InvocationConfiguration.Output,
+            parse.InvocationConfiguration.Error,
             cancellation));
         return command;
     }

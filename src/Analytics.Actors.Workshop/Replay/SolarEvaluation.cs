@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>
-/// Evaluates pv_prediction on two 6 kW plants. At every midnight in the last fifth of the year, the module forecasts 24 hours from the preceding 40
-/// days. The measured irradiance replaces an irradiance forecast. Errors cover all measured hours, including nights.
+/// Evaluates pv_prediction on two 6 kW plants. At every midnight in the last fifth of the year, the module forecasts 24 hours from the
+/// preceding 40 days. The measured irradiance replaces an irradiance forecast. Errors cover all measured hours, including nights.
 /// </summary>
 internal static class SolarEvaluation
 {
@@ -93,7 +93,8 @@ internal static class SolarEvaluation
         return table.Rows().GroupBy(row => row[plant]).ToDictionary(
             rows => rows.Key,
             rows => rows.ToDictionary(
-                row => table.Time(row[time]), row => new SolarHour(Number(row[power]), Number(row[global]), Number(row[direct]), Number(row[diffuse]))));
+                row => table.Time(row[time]),
+                row => new SolarHour(Number(row[power]), Number(row[global]), Number(row[direct]), Number(row[diffuse]))));
     }
 
     /// <summary>The measurements of one hour: power in kW and irradiance in W/m2. Missing values are null.</summary>

@@ -44,11 +44,13 @@ internal sealed record StudyTable(
     }
 
     private void Write(StringBuilder text, string[] heads, Func<StudyRow, string[]> namesOf, IReadOnlyList<StudyRow> rows) => text.AppendLine(Tables.Render(
-        [.. heads, .. Columns.Select(column => $">{column}")], rows.Select(row => (IReadOnlyList<string>)[.. namesOf(row), .. row.Values.Select(Number)])));
+        [.. heads, .. Columns.Select(column => $">{column}")],
+        rows.Select(row => (IReadOnlyList<string>)[.. namesOf(row), .. row.Values.Select(Number)])));
 
     // The values in a table have very different magnitudes.
     private static string Number(double value) =>
-        double.IsNaN(value) ? "-" : value.ToString(Math.Abs(value) >= 1000 ? "#,0" : Math.Abs(value) >= 10 ? "0.0" : "0.000", CultureInfo.InvariantCulture);
+        double.IsNaN(value)
+            ? "-" : value.ToString(Math.Abs(value) >= 1000 ? "#,0" : Math.Abs(value) >= 10 ? "0.0" : "0.000", CultureInfo.InvariantCulture);
 
     private JsonObject ToJson(IEnumerable<StudyRow> rows) => new(rows.Select(row => KeyValuePair.Create(row.Name, (JsonNode?)new JsonObject(
         Columns.Zip(row.Values, (column, value) => KeyValuePair.Create(column, double.IsFinite(value) ? (JsonNode?)value : null))))));

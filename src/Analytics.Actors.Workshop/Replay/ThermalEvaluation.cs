@@ -4,12 +4,12 @@ using Analytics.Actors.Core.Modules;
 namespace Analytics.Actors.Workshop.Replay;
 
 /// <summary>
-/// Evaluates the fan energy and the temperature of a host under the cooling levels of thermal_management. It simulates measured loads in ten-second
-/// steps. Every hour, the module is called as in production and the first hour of its plan is applied.
+/// Evaluates the fan energy and the temperature of a host under the cooling levels of thermal_management. It simulates measured loads in
+/// ten-second steps. Every hour, the module is called as in production and the first hour of its plan is applied.
 /// </summary>
-/// <remarks>The data contains no temperatures, so the host is assumed to be a first-order thermal system. Its constants and their sources are in the
-/// module's settings. Its maximum output equals the station's largest hourly load. At full fan speed, it covers 63 % of a temperature step in 5
-/// minutes. Fan power grows with the cube of the speed (hqcalculator.com/fan-law-calculator).</remarks>
+/// <remarks>The data contains no temperatures, so the host is assumed to be a first-order thermal system. Its constants and their sources
+/// are in the module's settings. Its maximum output equals the station's largest hourly load. At full fan speed, it covers 63 % of a
+/// temperature step in 5 minutes. Fan power grows with the cube of the speed (hqcalculator.com/fan-law-calculator).</remarks>
 internal static class ThermalEvaluation
 {
     public const string ModuleName = "thermal_management";
@@ -66,9 +66,11 @@ internal static class ThermalEvaluation
         };
         return data.Input(station, hour,
         [
-            new("SCHEDULE-STATION-REALTIME-DATA", new ColumnsFragment().Add("outputPowerPerStationAvg", [.. past.Select(kw => kw * scale)])),
+            new("SCHEDULE-STATION-REALTIME-DATA",
+                new ColumnsFragment().Add("outputPowerPerStationAvg", [.. past.Select(kw => kw * scale)])),
             new("SCHEDULE-DEVICE-HOST-DCDC", ColumnsFragment.OfJson("device_host_dcdc", new JsonArray(host).ToJsonString())),
-            new("MODULE-OUTPUT-LOAD_PREDICTION", new ColumnsFragment().Add("loadMean", [.. forecast.Select(kw => kw!.GetValue<double>() * scale)])),
+            new("MODULE-OUTPUT-LOAD_PREDICTION",
+                new ColumnsFragment().Add("loadMean", [.. forecast.Select(kw => kw!.GetValue<double>() * scale)])),
         ]);
     }
 

@@ -117,7 +117,8 @@ internal sealed class Charger(WindowContext context) : IGunOwner
         Output.Raise(new ChargerWarned(Output.Shard, Output.Device, context.Topic.Views[0].Name, warning));
 
     /// <summary>Raises a warning about the current message.</summary>
-    public void Warn(ChargerWarningKind kind, string gun, string text, double kwh = double.NaN) => Warn(new ChargerWarning(kind, gun, TimeMs, text, kwh));
+    public void Warn(ChargerWarningKind kind, string gun, string text, double kwh = double.NaN) =>
+        Warn(new ChargerWarning(kind, gun, TimeMs, text, kwh));
 
     long IGunOwner.WaitMsOf(string gun, EndedSession session) => new ChargerSessions(this).WaitMsOf(gun, session);
 

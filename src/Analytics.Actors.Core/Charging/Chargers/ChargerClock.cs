@@ -6,8 +6,8 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Charging.Chargers;
 
 /// <summary>
-/// Keeps one offset for the clock of a charger, and applies it to every message. Only a message that cannot have been queued changes the offset,
-/// because an old time alone may be that of an offline queue or of a replayed log.
+/// Keeps one offset for the clock of a charger, and applies it to every message. Only a message that cannot have been queued changes the
+/// offset, because an old time alone may be that of an offline queue or of a replayed log.
 /// </summary>
 internal readonly struct ChargerClock(Charger charger)
 {
@@ -18,12 +18,17 @@ internal readonly struct ChargerClock(Charger charger)
     // Chargers without a battery-backed clock start at a date such as 1970, 2000 or 2013.
     private static readonly long SetFromMs = new DateTimeOffset(2015, 1, 1, 0, 0, 0, TimeSpan.Zero).ToUnixTimeMilliseconds();
 
-    /// <summary>True while a charger has sent only messages without a time, in so short a span that they may be the start of a replayed log.</summary>
+    /// <summary>
+    /// True while a charger has sent only messages without a time, in so short a span that they may be the start of a replayed log.
+    /// </summary>
     public bool MayBeReplay => State.NewestHourMs == 0 && (State.FirstUntimedMs == 0 || RecordMs - State.FirstUntimedMs < PauseMs);
 
-    /// <summary>True while old messages arrive. A record timestamp then says nothing about the charger's present, because history may be replayed.</summary>
+    /// <summary>
+    /// True while old messages arrive. A record timestamp then says nothing about the charger's present, because history may be replayed.
+    /// </summary>
     public bool IsSendingBacklog =>
-        RecordMs - State.NewestHourMs is > 2 * HourMs and var ageMs && RecordMs - State.BacklogMinuteMs < (ageMs > DayMs ? HourMs : PauseMs);
+        RecordMs - State.NewestHourMs is > 2 * HourMs and var ageMs
+            && RecordMs - State.BacklogMinuteMs < (ageMs > DayMs ? HourMs : PauseMs);
 
     private TrackedState State => charger.State;
     private OcppMessage Message => charger.Message;
@@ -36,7 +41,8 @@ internal readonly struct ChargerClock(Charger charger)
         if (Message.Action == OcppAction.BootNotification && State.ClockOffsetMs >= 365 * DayMs) State.ClockOffsetMs = 0;
         var mayBeReplay = MayBeReplay;
         var presentMs = charger.PresentMs;
-        // Chargers report their status before they have set their clock. That time must not make the record timestamp the charger's present.
+        // Chargers report their status before they have set their clock. That time must not make the record timestamp the charger's
+        // present.
         if (mayBeReplay && Message is { Action: OcppAction.StatusNotification, TimeMs: { } ownMs } && IsUnset(ownMs))
         {
             Message.TimeMs = null;
@@ -61,7 +67,8 @@ internal readonly struct ChargerClock(Charger charger)
         if (offsetMs != 0 && State.ClockOffsetMs != 0)
         {
             var direction = State.ClockOffsetMs < 0 ? "ahead" : "behind";
-            charger.Warn(ChargerWarningKind.WrongClock, "", $"The charger's clock is {Format(State.ClockOffsetMs)} {direction}. The times were corrected.");
+            charger.Warn(ChargerWarningKind.WrongClock, "",
+                $"The charger's clock is {Format(State.ClockOffsetMs)} {direction}. The times were corrected.");
         }
 
         // A status may be stamped by another clock than the readings, so it does not refute them.
@@ -78,7 +85,8 @@ internal readonly struct ChargerClock(Charger charger)
         // While a new offset is uncertain, every later time of the queue improves it.
         if (delayMs < (State.Unsynchronized.Count > 0 ? -JitterMs : -ToleranceMs))
             State.ClockOffsetMs = lagMs < -ToleranceMs || IsUnset(timeMs) ? Rounded(lagMs) : 0;
-        else if (timeMs + State.ClockOffsetMs < presentMs - QueueMaxMs) State.ClockOffsetMs = HasRestarted(timeMs) ? Rounded(presentMs - timeMs) : 0;
+        else if (timeMs + State.ClockOffsetMs < presentMs - QueueMaxMs)
+            State.ClockOffsetMs = HasRestarted(timeMs) ? Rounded(presentMs - timeMs) : 0;
         else if (delayMs > ToleranceMs && (State.ClockOffsetMs != 0 || !State.WasPrompt) && !MayBeQueued(timeMs)) TryKnownOffsets(lagMs);
         if (lagMs - State.ClockOffsetMs > ToleranceMs && WasSetBack(timeMs)) State.ClockOffsetMs = Rounded(lagMs);
 
@@ -111,7 +119,8 @@ internal readonly struct ChargerClock(Charger charger)
         }
         else if (State is { HasIsLocal: false, MeteredMs: 0 } && Message.IsMetering && zonedMs != writtenMs)
         {
-            charger.Warn(ChargerWarningKind.WrongClock, "", "A time has no offset, and the Kafka timestamp does not show its zone. It was read as UTC.");
+            charger.Warn(ChargerWarningKind.WrongClock, "",
+                "A time has no offset, and the Kafka timestamp does not show its zone. It was read as UTC.");
         }
 
         return State.IsLocal ? zonedMs - writtenMs : 0;
@@ -119,7 +128,8 @@ internal readonly struct ChargerClock(Charger charger)
 
     // A clock that was right at the previous message cannot have a queue that is this old.
     private bool HasRestarted(long timeMs) =>
-        IsUnset(timeMs) || (State.NewestHourMs - timeMs > QueueMaxMs && RecordMs - State.NewestHourMs < DayMs && RecordMs - State.BacklogMinuteMs > DayMs);
+        IsUnset(timeMs) || (State.NewestHourMs - timeMs > QueueMaxMs && RecordMs - State.NewestHourMs < DayMs
+            && RecordMs - State.BacklogMinuteMs > DayMs);
 
     // A queue continues the times of the earlier readings, either in a burst or after a silence.
     private bool MayBeQueued(long timeMs) => timeMs - State.MeteredMs is >= 0 and var stepMs
@@ -132,8 +142,10 @@ internal readonly struct ChargerClock(Charger charger)
         var stepMs = RecordMs - State.MeteredRecordMs;
         if (!Message.IsMetering || timeMs > State.MeteredMs || State.MeteredRecordMs - previousMs > ToleranceMs || stepMs < 0) return false;
         if (charger.Transactions.Find(Message.TransactionId, previousMs) is not { HasStopMs: false } running) return false;
-        if (charger.NewestOf(running.Gun)?.Session is not { Warnings: 0, ImportMeter: { HasOffsetKwh: true, PeakRateKw: > 0 } meter }) return false;
-        var growthKwh = (Message.MeterKwh > 0 || Message.Readings.Count == 0 ? Message.MeterKwh : Message.Readings[^1].EnergyKwh) - meter.RegisterKwh;
+        if (charger.NewestOf(running.Gun)?.Session is not { Warnings: 0, ImportMeter: { HasOffsetKwh: true, PeakRateKw: > 0 } meter })
+            return false;
+        var growthKwh = (Message.MeterKwh > 0 || Message.Readings.Count == 0
+            ? Message.MeterKwh : Message.Readings[^1].EnergyKwh) - meter.RegisterKwh;
         return timeMs + State.ClockOffsetMs <= meter.TotalMs && growthKwh > Plausibility.RoundingKwh
             && growthKwh * HourMs <= Plausibility.PowerMargin * meter.PeakRateKw * (RecordMs - meter.TotalMs);
     }
@@ -161,7 +173,8 @@ internal readonly struct ChargerClock(Charger charger)
         if (RecordMs - State.LagSinceMs < PauseMs) return;
         // The offset changes between sessions, so that the distances between readings stay.
         var isCorrected = (State.IsLive || State.ClockOffsetMs != 0) && State.Guns.All(charger.IsIdle);
-        if (isCorrected) State.ClockOffsetMs = Math.Abs(State.ClockOffsetMs + delayMs) <= ToleranceMs ? 0 : Rounded(State.ClockOffsetMs + delayMs);
+        if (isCorrected)
+            State.ClockOffsetMs = Math.Abs(State.ClockOffsetMs + delayMs) <= ToleranceMs ? 0 : Rounded(State.ClockOffsetMs + delayMs);
         charger.Warn(new ChargerWarning(ChargerWarningKind.ClockLag, "", RecordMs,
             $"The charger's times are constantly {Format(delayMs)} behind the Kafka timestamps. "
             + (isCorrected ? "The times of earlier messages were not corrected." : "The times were not corrected.")));

@@ -6,7 +6,10 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Charging.Chargers;
 
 /// <summary>Finds the silences between the messages that a charger has sent, by their record timestamps.</summary>
-/// <remarks>Invariant: a timer only anticipates a silence. The charger's next message replaces it, so the result does not depend on when timers fire.</remarks>
+/// <remarks>
+/// Invariant: a timer only anticipates a silence. The charger's next message replaces it, so the result does not depend on when timers
+/// fire.
+/// </remarks>
 internal readonly struct ChargerContacts(Charger charger, ChargerReliability views)
 {
     /// <summary>When a silence begins to count, or must be judged again.</summary>
@@ -41,7 +44,8 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
             return true;
         }
 
-        var isResponse = message is { Action: OcppAction.Result, CurrentTimeMs: null } && message.IdHash == State.BackendCall && State.BackendCall != 0;
+        var isResponse = message is { Action: OcppAction.Result, CurrentTimeMs: null } && message.IdHash == State.BackendCall
+            && State.BackendCall != 0;
         if (message.Sender != OcppSender.Charger && !isResponse) return false;
 
         if (State.FirstMs == 0) Begin(recordMs);
@@ -59,7 +63,8 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     public void TimePassed(long clockMs)
     {
         if (DueMs > clockMs) return;
-        if (!IsSilent && clockMs - State.LastMs > LimitMs) State.Silences.Add(new ChargerSilence { FromMs = State.LastMs, LimitMs = LimitMs, DueMs = clockMs });
+        if (!IsSilent && clockMs - State.LastMs > LimitMs)
+            State.Silences.Add(new ChargerSilence { FromMs = State.LastMs, LimitMs = LimitMs, DueMs = clockMs });
         for (var index = 0; index < State.Silences.Count; index++)
         {
             var silence = State.Silences[index];

@@ -6,8 +6,9 @@ using Analytics.Actors.Core.Windows.Samples;
 namespace Analytics.Actors.Core.Charging.Chargers;
 
 /// <summary>
-/// Counts the interval energy of a transaction once. A charger can report the same energy in periodic intervals, in clock-aligned intervals, and again in
-/// the stop. Each counted interval goes to the view <c>power</c> and to the samples of its transaction, so the two views agree.
+/// Counts the interval energy of a transaction once. A charger can report the same energy in periodic intervals, in clock-aligned
+/// intervals, and again in the stop. Each counted interval goes to the view <c>power</c> and to the samples of its transaction, so the two
+/// views agree.
 /// </summary>
 internal readonly struct ChargerIntervals(Charger charger)
 {
@@ -75,7 +76,8 @@ internal readonly struct ChargerIntervals(Charger charger)
         var shiftMs = HasStartTimestamps ? 1 : 0;
         if (aligned.Count > 0 && periodic.Count <= 1 && !(hasPeriodic && periodic.Count == 1))
         {
-            Merge(stopped, aligned.ConvertAll(reading => (Math.Min(reading.TimeMs + shiftMs, stopMs), reading.AlignedKwh)), beginsAtStart: true);
+            Merge(stopped, aligned.ConvertAll(reading => (Math.Min(reading.TimeMs + shiftMs, stopMs), reading.AlignedKwh)),
+                beginsAtStart: true);
             stopped.HasFinalInterval = HasStartTimestamps || aligned[^1].TimeMs >= stopMs - DelayMaxMs;
             if (stopped.HasFinalInterval) return;
         }
@@ -96,17 +98,21 @@ internal readonly struct ChargerIntervals(Charger charger)
         VoteOn(gun, reading);
         // An interval counts in the period of its last millisecond. That period also contains the interval's first millisecond.
         var endMs = HasStartTimestamps ? timeMs + 1 : timeMs;
-        if (HasStartTimestamps && !(transaction is { HasStopMs: false } || transaction?.StopMs > timeMs)) transaction = FirstStartFrom(gun, timeMs);
-        else transaction ??= charger.Transactions.LatestOn(gun, timeMs) is { HasStopMs: true } last && timeMs - last.StopMs < AlignedMaxMs ? last : null;
+        if (HasStartTimestamps && !(transaction is { HasStopMs: false } || transaction?.StopMs > timeMs))
+            transaction = FirstStartFrom(gun, timeMs);
+        else transaction ??= charger.Transactions.LatestOn(gun, timeMs) is { HasStopMs: true } last && timeMs - last.StopMs < AlignedMaxMs
+            ? last : null;
 
         if (transaction is not null)
         {
-            var containsStop = transaction.HasStopMs && (endMs >= transaction.StopMs || (HasStartTimestamps && timeMs >= State.AlignedIntervalMs));
+            var containsStop = transaction.HasStopMs
+                && (endMs >= transaction.StopMs || (HasStartTimestamps && timeMs >= State.AlignedIntervalMs));
             if (endMs <= transaction.IntervalsUntilMs || (containsStop && transaction.HasFinalInterval)) return;
             // The session may be waiting for this interval.
             if (containsStop) charger.Timelines.Find(gun, transaction.StopMs - 1)?.BeginChange();
             // The first delivery of a repeated reading may have been placed by the other kind of timestamp.
-            endMs = transaction.Samples.FirstOrDefault(sample => sample.IntervalKwh > 0 && sample.TimeMs - timeMs is 0 or 1)?.TimeMs ?? endMs;
+            endMs = transaction.Samples.FirstOrDefault(
+                sample => sample.IntervalKwh > 0 && sample.TimeMs - timeMs is 0 or 1)?.TimeMs ?? endMs;
         }
 
         Set(gun, transaction, endMs, Math.Round(reading.AlignedKwh - RepeatedBy(gun, reading), 9), true);
@@ -117,9 +123,11 @@ internal readonly struct ChargerIntervals(Charger charger)
     {
         var fromMs = HasStartTimestamps ? aligned.TimeMs : aligned.TimeMs - State.AlignedLengthMs;
         var untilMs = fromMs + State.AlignedLengthMs;
-        var kwh = State.Transactions.Where(known => known.Gun == gun && known.StopMs > fromMs && known.StopMs < untilMs).Sum(known => known.FinalIntervalKwh);
+        var kwh = State.Transactions.Where(known => known.Gun == gun && known.StopMs > fromMs && known.StopMs < untilMs)
+            .Sum(known => known.FinalIntervalKwh);
         if (kwh == 0 || kwh > aligned.AlignedKwh) return 0;
-        charger.Warn(ChargerWarningKind.OverlappingIntervals, gun, "A clock-aligned interval contains the last interval of a stop, which was subtracted.", kwh);
+        charger.Warn(ChargerWarningKind.OverlappingIntervals, gun,
+            "A clock-aligned interval contains the last interval of a stop, which was subtracted.", kwh);
         return kwh;
     }
 
@@ -129,7 +137,8 @@ internal readonly struct ChargerIntervals(Charger charger)
         stopped.IsFinalIntervalAlone = false;
         var isWhole = stopped.FinalIntervalKwh > PowerRiseMax * periodic.IntervalKwh;
         if (isWhole) stopped.IntervalsUntilMs = stopped.StopMs;
-        charger.Warn(ChargerWarningKind.OverlappingIntervals, stopped.Gun, "Periodic intervals arrived after a stop with a single interval. That interval was "
+        charger.Warn(ChargerWarningKind.OverlappingIntervals, stopped.Gun,
+            "Periodic intervals arrived after a stop with a single interval. That interval was "
             + (isWhole ? "taken to cover them." : "taken to follow them."), stopped.FinalIntervalKwh);
     }
 
@@ -143,13 +152,15 @@ internal readonly struct ChargerIntervals(Charger charger)
         State.AlignedIntervalMs = reading.TimeMs;
         State.AlignedLengthMs = lengthMs <= AlignedMaxMs ? lengthMs : Math.Clamp(ageMs, 0, AlignedMaxMs);
         if (ageMs < Math.Min(DelayMaxMs, lengthMs / 2)) Vote(-1);
-        else if ((isNewest && lengthMs <= AlignedMaxMs && Math.Abs(ageMs - lengthMs) < DelayMaxMs) || PrecedesCharging(gun, reading)) Vote(1);
+        else if ((isNewest && lengthMs <= AlignedMaxMs && Math.Abs(ageMs - lengthMs) < DelayMaxMs) || PrecedesCharging(gun, reading))
+            Vote(1);
     }
 
     // Single readings can mislead, such as one in an offline queue.
     private void Vote(int vote) => State.StartTimestampVotes = Math.Clamp(State.StartTimestampVotes + vote, -VotesMax, VotesMax);
 
-    // An interval that ended before a transaction began on an idle gun would have no energy. This also shows start timestamps in a replayed log.
+    // An interval that ended before a transaction began on an idle gun would have no energy. This also shows start timestamps in a replayed
+    // log.
     private bool PrecedesCharging(string gun, in MeterReading reading) =>
         reading.AlignedKwh > StandbyKwh && FirstStartFrom(gun, reading.TimeMs) is not null
         && (charger.Transactions.LatestOn(gun, reading.TimeMs - 1) is not { } previous
@@ -159,7 +170,8 @@ internal readonly struct ChargerIntervals(Charger charger)
         State.Transactions.Where(known => known.Gun == gun && known.HasStartMs && known.StartMs - timeMs is >= 0 and < AlignedMaxMs)
             .MinBy(known => known.StartMs);
 
-    // The first periodic interval begins at the start of its transaction, so it replaces the clock-aligned intervals that were counted before it.
+    // The first periodic interval begins at the start of its transaction, so it replaces the clock-aligned intervals that were counted
+    // before it.
     private void PreferPeriodic(TransactionState? transaction)
     {
         charger.Learn(ChargerTraits.PeriodicIntervals);
@@ -172,7 +184,8 @@ internal readonly struct ChargerIntervals(Charger charger)
         }
     }
 
-    // A single interval in a stop covers either the whole transaction or the time since the previous interval. The message does not say which.
+    // A single interval in a stop covers either the whole transaction or the time since the previous interval. The message does not say
+    // which.
     private bool IsWholeTransaction(TransactionState stopped, in MeterReading reading)
     {
         if (charger.Has(ChargerTraits.StopsWithAllIntervals)) return true;
@@ -183,7 +196,8 @@ internal readonly struct ChargerIntervals(Charger charger)
         return reading.IntervalKwh > Math.Min(PowerRiseMax * expectedKwh, expectedKwh + countedKwh / 2);
     }
 
-    private long StartMsOf(TransactionState stopped, long beforeMs) => ChargerTransactions.BeginOf(charger.Transactions.StartOf(stopped, beforeMs) ?? stopped);
+    private long StartMsOf(TransactionState stopped, long beforeMs) =>
+        ChargerTransactions.BeginOf(charger.Transactions.StartOf(stopped, beforeMs) ?? stopped);
 
     // A series from the start of the transaction repeats the energy that was counted, and adds the rest.
     private void Merge(TransactionState stopped, List<(long EndMs, double Kwh)> series, bool beginsAtStart)

@@ -5,7 +5,9 @@ using static System.FormattableString;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
-/// <summary>Turns transaction messages and meter values into the points of a gun. A method returns false if the gun is not known yet.</summary>
+/// <summary>
+/// Turns transaction messages and meter values into the points of a gun. A method returns false if the gun is not known yet.
+/// </summary>
 internal readonly struct ChargerMetering(Charger charger)
 {
     // Meters send the highest 32-bit numbers in Wh for an invalid value.
@@ -20,11 +22,13 @@ internal readonly struct ChargerMetering(Charger charger)
     {
         if ((NamedGun ?? charger.UseOnlyGun()) is not { } gun)
         {
-            charger.Warn(ChargerWarningKind.UnusedReading, "", "A start names connector 0 of a charger with several guns, and was ignored.");
+            charger.Warn(
+                ChargerWarningKind.UnusedReading, "", "A start names connector 0 of a charger with several guns, and was ignored.");
             return;
         }
 
-        if (Transactions.StartBefore(gun, charger.TimeMs) is { } running && IsRetryOf(running, Message.MeterKwh)) Message.TimeMs = running.StartMs;
+        if (Transactions.StartBefore(gun, charger.TimeMs) is { } running && IsRetryOf(running, Message.MeterKwh))
+            Message.TimeMs = running.StartMs;
         var started = Transactions.Start(gun, charger.TimeMs, Message.MessageId);
         // A gateway may have merged the result into the call.
         var id = Message.TransactionId.IsEmpty ? Transactions.TakeEarlyResult(Message.MessageId) : Message.TransactionId.ToString();
@@ -46,7 +50,8 @@ internal readonly struct ChargerMetering(Charger charger)
         foreach (var reading in Message.Readings)
         {
             if (reading.TimeMs >= last.TimeMs) last = reading with { TimeMs = last.TimeMs };
-            else Add(stopped.Gun, stopped, PointKind.Reading, reading.TimeMs <= stopped.StartMs ? reading with { EnergyKwh = double.NaN } : reading);
+            else Add(stopped.Gun, stopped, PointKind.Reading,
+                reading.TimeMs <= stopped.StartMs ? reading with { EnergyKwh = double.NaN } : reading);
         }
 
         var isMeasured = Message.MeterKwh > 0 && Message.MeterKwh != stopped.StartKwh;
@@ -70,7 +75,8 @@ internal readonly struct ChargerMetering(Charger charger)
             if (gun is null)
             {
                 if (!charger.State.Guns.All(charger.IsIdle))
-                    charger.Warn(ChargerWarningKind.UnusedReading, "", "Only connector 0 has readings, and they cannot be divided between the guns.");
+                    charger.Warn(ChargerWarningKind.UnusedReading, "",
+                        "Only connector 0 has readings, and they cannot be divided between the guns.");
                 return true;
             }
         }
@@ -87,7 +93,8 @@ internal readonly struct ChargerMetering(Charger charger)
         if (isRetry && isStart) return true;
         var isReused = transaction is not null && !isRetry
             && (isStart ? transaction.HasStartMs && timeMs > transaction.StartMs : Transactions.IsReused(transaction, timeMs));
-        if ((transaction is null || isReused) && !Message.TransactionId.IsEmpty) transaction = Transactions.Add(Message.TransactionId.ToString(), gun, timeMs);
+        if ((transaction is null || isReused) && !Message.TransactionId.IsEmpty)
+            transaction = Transactions.Add(Message.TransactionId.ToString(), gun, timeMs);
         if (Message.UnusedValue is { } why && !isStart && !IsStop && !Message.Readings.Exists(static reading => reading.HasRegister))
             charger.Warn(ChargerWarningKind.UnusedReading, gun, $"The only register of a message {why}, and was ignored.");
         if (isEvent) TransactionEvent(charger.State.Edit(transaction!));
@@ -96,7 +103,8 @@ internal readonly struct ChargerMetering(Charger charger)
     }
 
     // Some chargers give each retry of a start a new timestamp. A held stop may show that the first start was aborted instead.
-    private bool IsRetryOf(TransactionState? running, double kwh) => running is { HasStartMs: true, StartKwh: > 0 } && running.StartKwh == kwh
+    private bool IsRetryOf(TransactionState? running, double kwh) =>
+        running is { HasStartMs: true, StartKwh: > 0 } && running.StartKwh == kwh
         && charger.TimeMs is var timeMs && timeMs - running.StartMs is > 0 and < 60_000 && !(running.HasStopMs && running.StopMs <= timeMs)
         && !charger.State.Held.Any(held => held.IsStop && held.TimeMs >= running.StartMs && held.TimeMs <= timeMs);
 
@@ -126,12 +134,14 @@ internal readonly struct ChargerMetering(Charger charger)
         if (!double.IsNaN(Message.BeginKwh) && !transaction.HasStartKwh)
         {
             transaction.StartKwh = Message.BeginKwh;
-            if (transaction.HasStartMs) Add(transaction.Gun, transaction, PointKind.Start, new MeterReading(transaction.StartMs, Message.BeginKwh));
+            if (transaction.HasStartMs)
+                Add(transaction.Gun, transaction, PointKind.Start, new MeterReading(transaction.StartMs, Message.BeginKwh));
         }
 
         if (type == TransactionEventType.Started)
             NoteStart(transaction, edge.HasRegister || !transaction.HasStartKwh ? edge : edge with { EnergyKwh = transaction.StartKwh });
-        if (type != TransactionEventType.Ended && Message.ChargingState.Length > 0) charger.NoteStatus(transaction.Gun, Message.ChargingState, timeMs);
+        if (type != TransactionEventType.Ended && Message.ChargingState.Length > 0)
+            charger.NoteStatus(transaction.Gun, Message.ChargingState, timeMs);
         foreach (var reading in readings) Add(transaction.Gun, transaction, PointKind.Reading, reading);
         if (type == TransactionEventType.Ended) NoteStop(transaction, edge);
     }
@@ -162,7 +172,8 @@ internal readonly struct ChargerMetering(Charger charger)
             if (!transaction.IsReported) transaction.StopReason = Message.StopReason;
             if (last.HasRegister) transaction.StopKwh = last.EnergyKwh;
             if (last.TimeMs < transaction.StartMs)
-                charger.Warn(ChargerWarningKind.WrongClock, transaction.Gun, "A stop has an earlier time than its start, and was given the time of the start.");
+                charger.Warn(ChargerWarningKind.WrongClock, transaction.Gun,
+                    "A stop has an earlier time than its start, and was given the time of the start.");
         }
         else if (last.TimeMs > transaction.StopMs && last.EnergyKwh == transaction.StopKwh)
         {
@@ -178,7 +189,8 @@ internal readonly struct ChargerMetering(Charger charger)
     {
         // Some chargers keep sending the id of a transaction that has stopped.
         if (named is { HasStopMs: true } && reading.TimeMs > named.StopMs) named = null;
-        if (reading.HasInterval && !IsStop) new ChargerIntervals(charger).Add(gun, named ?? Transactions.RunningOn(gun, reading.TimeMs), reading);
+        if (reading.HasInterval && !IsStop)
+            new ChargerIntervals(charger).Add(gun, named ?? Transactions.RunningOn(gun, reading.TimeMs), reading);
 
         var point = charger.Reconciler.Pool.Rent(kind, reading.TimeMs);
         point.HasInterval = reading.HasInterval && !(reading.EnergyKwh > 0);
@@ -199,7 +211,8 @@ internal readonly struct ChargerMetering(Charger charger)
     private bool IsRegister(string gun, double kwh)
     {
         if (kwh is not (< 0 or SignedMaxKwh or UnsignedMaxKwh or > RegisterMaxKwh)) return !double.IsNaN(kwh);
-        charger.Warn(ChargerWarningKind.InvalidReading, gun, Invariant($"The register of {kwh} kWh is an error code. The reading was ignored."));
+        charger.Warn(
+            ChargerWarningKind.InvalidReading, gun, Invariant($"The register of {kwh} kWh is an error code. The reading was ignored."));
         return false;
     }
 
@@ -207,7 +220,8 @@ internal readonly struct ChargerMetering(Charger charger)
     {
         var maxKw = charger.Reconciler.Limits.MaxPowerKw;
         if (!(kw > maxKw)) return !double.IsNaN(kw);
-        charger.Warn(ChargerWarningKind.InvalidReading, gun, Invariant($"The power sample of {kw} kW exceeds \"maxPower\" ({maxKw} kW), and was ignored."));
+        charger.Warn(ChargerWarningKind.InvalidReading, gun,
+            Invariant($"The power sample of {kw} kW exceeds \"maxPower\" ({maxKw} kW), and was ignored."));
         return false;
     }
 }

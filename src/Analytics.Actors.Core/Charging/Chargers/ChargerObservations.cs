@@ -7,7 +7,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
-/// <summary>Records the statuses, ids, transactions and errors of a charger as the events from which its availability and its attempts are derived.</summary>
+/// <summary>
+/// Records the statuses, ids, transactions and errors of a charger as the events from which its availability and its attempts are derived.
+/// </summary>
 internal sealed class ChargerObservations(Charger charger, ChargerReliability views)
 {
     private ReliabilityState State => views.State;
@@ -47,7 +49,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         var gun = Message.Gun > 0 ? Charger.NameOf(Message.Gun.Value) : transaction?.Gun ?? "";
         Add(new ChargerEvent
         {
-            Kind = Message.RejectsId ? ChargerEventKind.Rejection : ChargerEventKind.Id, Gun = gun, TimeMs = charger.TimeMs, Message = Message.IdHash,
+            Kind = Message.RejectsId ? ChargerEventKind.Rejection : ChargerEventKind.Id, Gun = gun, TimeMs = charger.TimeMs,
+            Message = Message.IdHash,
         });
     }
 
@@ -74,14 +77,17 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         new ChargerEvents(views.BeginChange()).End(ended);
     }
 
-    /// <summary>Takes a sample of the corrected register, and notes the energy that the gun delivered while the charger was silent.</summary>
+    /// <summary>
+    /// Takes a sample of the corrected register, and notes the energy that the gun delivered while the charger was silent.
+    /// </summary>
     public void Sample(string gun, in GridSample sample)
     {
         if (!charger.Items.HasAvailability || sample.Kwh == SampleLayout.Withdrawn) return;
         var isStart = sample.Phase == SamplePhase.Start;
         // The start of the export register can follow the first readings of the import register.
         var isImportStart = isStart && double.IsNaN(sample.ExportKwh);
-        if (double.IsNaN(sample.Kwh) && double.IsNaN(sample.IntervalKwh) && (!isImportStart || sample.TimeMs == LastSampleOf(gun).TimeMs)) return;
+        if (double.IsNaN(sample.Kwh) && double.IsNaN(sample.IntervalKwh) && (!isImportStart || sample.TimeMs == LastSampleOf(gun).TimeMs))
+            return;
         var last = LastSampleOf(gun);
         if (!isStart && sample.TimeMs <= last.TimeMs) return;
 
@@ -110,7 +116,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         return timeMs;
     }
 
-    private ChargerEvent? NewestStatusOf(string gun) => State.Events.LastOrDefault(known => known.Kind == ChargerEventKind.Status && known.Gun == gun);
+    private ChargerEvent? NewestStatusOf(string gun) =>
+        State.Events.LastOrDefault(known => known.Kind == ChargerEventKind.Status && known.Gun == gun);
 
     private RegisterSample LastSampleOf(string gun)
     {
@@ -127,7 +134,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
             isInSilence |= State.Silences[index].FromMs < untilMs && State.Silences[index].UntilMs > fromMs;
         if (!isInSilence || untilMs <= fromMs) return;
         views.BeginChange();
-        if (State.Events.LastOrDefault(known => known.Kind == ChargerEventKind.Delivery && known.Gun == gun && known.UntilMs == fromMs) is { } previous)
+        if (State.Events.LastOrDefault(
+            known => known.Kind == ChargerEventKind.Delivery && known.Gun == gun && known.UntilMs == fromMs) is { } previous)
             previous.UntilMs = untilMs;
         else
             Add(new ChargerEvent { Kind = ChargerEventKind.Delivery, Gun = gun, TimeMs = fromMs, UntilMs = untilMs });
@@ -144,7 +152,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     private bool IsFollowed(string gun)
     {
         if (charger.State.Guns.IndexOf(gun) < ChargerReliability.GunsMax) return true;
-        charger.Warn(ChargerWarningKind.UnusedReading, gun, $"The views availability and attempts follow only {ChargerReliability.GunsMax} guns of a charger.");
+        charger.Warn(ChargerWarningKind.UnusedReading, gun,
+            $"The views availability and attempts follow only {ChargerReliability.GunsMax} guns of a charger.");
         return false;
     }
 

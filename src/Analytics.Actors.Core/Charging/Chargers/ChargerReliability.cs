@@ -7,8 +7,8 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Charging.Chargers;
 
 /// <summary>
-/// Keeps the views <c>availability</c> and <c>attempts</c> equal to what the charger's recent events and silences show. After a change, it derives the
-/// timelines and the attempts again, and sends the difference to the station.
+/// Keeps the views <c>availability</c> and <c>attempts</c> equal to what the charger's recent events and silences show. After a change, it
+/// derives the timelines and the attempts again, and sends the difference to the station.
 /// </summary>
 internal sealed class ChargerReliability(Charger charger)
 {
@@ -56,7 +56,9 @@ internal sealed class ChargerReliability(Charger charger)
         Commit(new ItemOrigin(new SourcePartition(State.Source, 0, State.Partition), -1, 0, clockMs));
     }
 
-    /// <summary>Notes whether the current message is history. The first live message calls the modules, so that they see an outage that is running.</summary>
+    /// <summary>
+    /// Notes whether the current message is history. The first live message calls the modules, so that they see an outage that is running.
+    /// </summary>
     public void NoteWarm(bool isWarm)
     {
         isStable |= State.IsWarm && !isWarm;
@@ -98,7 +100,8 @@ internal sealed class ChargerReliability(Charger charger)
         before = null;
         latest = after;
         isStable = false;
-        // Only a message moves the floor, so that it does not depend on timers. In a replayed log, the charger's present precedes the record timestamps.
+        // Only a message moves the floor, so that it does not depend on timers. In a replayed log, the charger's present precedes the
+        // record timestamps.
         if (cause.Offset < 0 || charger.RecordMs < State.LastMs) return;
         var horizonMs = (charger.IsTimeUnknown ? 0 : charger.PresentMs) - charger.Context.Topic.LatenessMs;
         if (new ChargerEvents(State).Trim(horizonMs, after.Attempts)) latest = null;
@@ -121,16 +124,20 @@ internal sealed class ChargerReliability(Charger charger)
         {
             var known = old.Guns.IndexOf(after.Guns[index]);
             var first = GunIntervals.FirstChange(known < 0 ? [] : old.Timelines[known], timeline);
-            var wasDown = known >= 0 && old.Timelines[known].FindLast(interval => interval.State != Availability.Unknown)?.State.IsDown() == true;
-            if (first >= 0 && (wasDown || timeline[first..].Exists(interval => interval.State.IsDown()))) State.StableDueMs = State.AsOfMs + StableMs;
-            if (first >= 0 || sendsAll) Send(after.Guns[index], timeline[(first < 0 ? timeline.Count - 1 : first)..], isRemoved: false, origin);
+            var wasDown = known >= 0
+                && old.Timelines[known].FindLast(interval => interval.State != Availability.Unknown)?.State.IsDown() == true;
+            if (first >= 0 && (wasDown || timeline[first..].Exists(interval => interval.State.IsDown())))
+                State.StableDueMs = State.AsOfMs + StableMs;
+            if (first >= 0 || sendsAll)
+                Send(after.Guns[index], timeline[(first < 0 ? timeline.Count - 1 : first)..], isRemoved: false, origin);
         }
 
         foreach (var gun in old.Guns.Except(after.Guns)) Send(gun, [], isRemoved: true, origin);
     }
 
     private void Send(string gun, List<GunInterval> intervals, bool isRemoved, in ItemOrigin origin) => charger.Items.Availability(
-        new AvailabilityItem(charger.Output.Device, gun, State.AsOfMs, State.Sequence, intervals, isStable, isRemoved), origin, charger.Output);
+        new AvailabilityItem(charger.Output.Device, gun, State.AsOfMs, State.Sequence, intervals, isStable, isRemoved), origin,
+        charger.Output);
 
     private void SendAttempts(Derived old, Derived after, in ItemOrigin origin)
     {
@@ -139,10 +146,13 @@ internal sealed class ChargerReliability(Charger charger)
         if (after.Attempts is not { Decided: var decided }) return;
         var sent = isNewView ? [] : old.Attempts?.Decided ?? [];
         // An announcement gives the view data, so that a module that requires it does not wait for the first attempt.
-        foreach (var gun in after.Guns.Except(isNewView ? [] : old.Guns)) charger.Items.Attempt(gun, null, isWithdrawn: false, origin, charger.Output);
+        foreach (var gun in after.Guns.Except(isNewView ? [] : old.Guns))
+            charger.Items.Attempt(gun, null, isWithdrawn: false, origin, charger.Output);
         if (sent.SequenceEqual(decided)) return;
-        foreach (var attempt in sent.Except(decided)) charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: true, origin, charger.Output);
-        foreach (var attempt in decided.Except(sent)) charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: false, origin, charger.Output);
+        foreach (var attempt in sent.Except(decided))
+            charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: true, origin, charger.Output);
+        foreach (var attempt in decided.Except(sent))
+            charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: false, origin, charger.Output);
     }
 
     /// <param name="Timelines">One per gun, or none if the view <c>availability</c> is not declared.</param>

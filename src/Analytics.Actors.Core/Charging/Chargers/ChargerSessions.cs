@@ -15,8 +15,10 @@ internal readonly struct ChargerSessions(Charger charger)
         if (session.Stop is null) return MissingStopWaitMs;
         if (!session.State.HasStart) return Charger.ResultWaitMs;
         var stopped = EntriesOf(gun, session).Find(known => known.StopMs == session.EndMs);
-        if (double.IsNaN(session.Kwh) && stopped is not null && new ChargerIntervals(charger).LacksLastInterval(stopped)) return ChargerIntervals.AlignedWaitMs;
-        var isCertain = stopped?.StartMs == session.State.BeginMs && session.Stop.Kwh > 0 && session.State is { Warnings: 0, ImportMeter.HasStartKwh: true };
+        if (double.IsNaN(session.Kwh) && stopped is not null && new ChargerIntervals(charger).LacksLastInterval(stopped))
+            return ChargerIntervals.AlignedWaitMs;
+        var isCertain = stopped?.StartMs == session.State.BeginMs && session.Stop.Kwh > 0
+            && session.State is { Warnings: 0, ImportMeter.HasStartKwh: true };
         return isCertain ? 0 : Charger.ReorderWaitMs;
     }
 
@@ -49,7 +51,8 @@ internal readonly struct ChargerSessions(Charger charger)
         foreach (var entry in entries) Close(entry, session);
     }
 
-    private static IEnumerable<(ChargerWarningKind, string)> DoubtsOf(EndedSession session, List<TransactionState> entries, string id, double kwh)
+    private static IEnumerable<(ChargerWarningKind, string)> DoubtsOf(
+        EndedSession session, List<TransactionState> entries, string id, double kwh)
     {
         if (session.Stop is null && entries.Count > 0)
             yield return (ChargerWarningKind.MissingStop, "The transaction has no stop. Its session ends at the gun's next status or start.");

@@ -11,7 +11,8 @@ internal readonly struct ChargerStatuses(Charger charger)
     public void StatusNotification()
     {
         var message = charger.Message;
-        // A status without a time follows all earlier statuses. A status that arrives promptly follows it, even if the charger's clock is slow.
+        // A status without a time follows all earlier statuses. A status that arrives promptly follows it, even if the charger's clock is
+        // slow.
         var timeMs = message.TimeMs ?? charger.State.Faults.Select(known => known.TimeMs).Append(charger.PresentMs).Max();
         if (message.TimeMs is null) charger.State.UntimedStatusMs = timeMs;
         else if (charger.RecordMs - timeMs <= ChargerClock.ToleranceMs) timeMs = Math.Max(timeMs, charger.State.UntimedStatusMs);
@@ -40,7 +41,9 @@ internal readonly struct ChargerStatuses(Charger charger)
         long TimeOf(long? eventMs) => Math.Min(eventMs + offsetMs ?? messageMs, messageMs);
     }
 
-    /// <summary>Lets the statuses of a replayed log replace those that were given the record timestamp before the replay was recognized.</summary>
+    /// <summary>
+    /// Lets the statuses of a replayed log replace those that were given the record timestamp before the replay was recognized.
+    /// </summary>
     public void ForgetTimes()
     {
         foreach (var entry in charger.State.Faults.Concat(charger.State.Connectors))
@@ -61,7 +64,8 @@ internal readonly struct ChargerStatuses(Charger charger)
             var (shown, shownMs) = connector > 0 ? StatusOfEvse(gun, Charger.NameOf(connector.Value), status, timeMs) : (status, timeMs);
             // The view cannot order statuses that have the same time.
             var floorMs = charger.State.StatusFloorMs;
-            if (shownMs >= floorMs || !charger.State.Faults.Any(known => known.Gun == gun && known.Component.Length == 0 && known.TimeMs > shownMs))
+            if (shownMs >= floorMs
+                || !charger.State.Faults.Any(known => known.Gun == gun && known.Component.Length == 0 && known.TimeMs > shownMs))
                 charger.Items.Status(gun, shown, Math.Max(shownMs, floorMs), charger.Origin, charger.Output);
             charger.Observations?.Status(gun, shown, shownMs);
             charger.NoteStatus(gun, shown, shownMs);
@@ -85,15 +89,18 @@ internal readonly struct ChargerStatuses(Charger charger)
         }
 
         if (charger.Has(ChargerTraits.StatusOnGuns)) return null;
-        if (status is "Preparing" or "Charging" or "SuspendedEV" or "SuspendedEVSE" or "Finishing") charger.Learn(ChargerTraits.StatusOnConnectorZero);
+        if (status is "Preparing" or "Charging" or "SuspendedEV" or "SuspendedEVSE" or "Finishing")
+            charger.Learn(ChargerTraits.StatusOnConnectorZero);
         return charger.Has(ChargerTraits.StatusOnConnectorZero) ? charger.UseOnlyGun() : null;
     }
 
     private (string Status, long TimeMs) StatusOfEvse(string gun, string connector, string status, long timeMs)
     {
-        FaultTable.Set(charger.State.Connectors.Edit(), new FaultState { Gun = gun, Component = connector, Code = status, TimeMs = timeMs });
+        FaultTable.Set(
+            charger.State.Connectors.Edit(), new FaultState { Gun = gun, Component = connector, Code = status, TimeMs = timeMs });
         var all = charger.State.Connectors.Where(known => known.Gun == gun).ToList();
-        return all.Count < 2 ? (status, timeMs) : (all.MaxBy(known => Array.IndexOf(Precedence, known.Code))!.Code, all.Max(known => known.TimeMs));
+        return all.Count < 2
+            ? (status, timeMs) : (all.MaxBy(known => Array.IndexOf(Precedence, known.Code))!.Code, all.Max(known => known.TimeMs));
     }
 
     // The first status reports an empty list, so that modules can tell a healthy charger from an unknown one.

@@ -5,8 +5,8 @@ using Analytics.Actors.Core.Records.Binary;
 namespace Analytics.Actors.Core.Charging.Chargers;
 
 /// <summary>
-/// The recent transactions of one charger. It links a transaction's id to its gun and to its start, whichever of the messages arrives first.
-/// In OCPP 1.6, only the result of <c>StartTransaction</c> has the id, and <c>StopTransaction</c> has no connector.
+/// The recent transactions of one charger. It links a transaction's id to its gun and to its start, whichever of the messages arrives
+/// first. In OCPP 1.6, only the result of <c>StartTransaction</c> has the id, and <c>StopTransaction</c> has no connector.
 /// </summary>
 internal readonly struct ChargerTransactions(TrackedState state)
 {
@@ -24,8 +24,10 @@ internal readonly struct ChargerTransactions(TrackedState state)
         for (var index = state.Transactions.Count - 1; index >= 0 && id.Length > 0; index--)
         {
             var candidate = state.Transactions[index];
-            if (!(id.SequenceEqual(candidate.Id) || id.SequenceEqual(candidate.FormerId)) || (gun is not null && gun != candidate.Gun)) continue;
-            if (!(candidate.HasStartMs && timeMs < candidate.StartMs) && !(candidate.HasStopMs && timeMs > candidate.StopMs)) return candidate;
+            if (!(id.SequenceEqual(candidate.Id) || id.SequenceEqual(candidate.FormerId)) || (gun is not null && gun != candidate.Gun))
+                continue;
+            if (!(candidate.HasStartMs && timeMs < candidate.StartMs) && !(candidate.HasStopMs && timeMs > candidate.StopMs))
+                return candidate;
             found ??= candidate;
         }
 
@@ -49,9 +51,12 @@ internal readonly struct ChargerTransactions(TrackedState state)
     public TransactionState? RunningOn(string gun, long timeMs) =>
         LatestOn(gun, timeMs) is { } latest && !(latest.HasStopMs && timeMs > latest.StopMs) ? latest : null;
 
-    /// <summary>True if an id names a later transaction at this time, because its own transaction was over before the gun's next start.</summary>
+    /// <summary>
+    /// True if an id names a later transaction at this time, because its own transaction was over before the gun's next start.
+    /// </summary>
     public bool IsReused(TransactionState named, long timeMs) =>
-        (named.HasStopMs ? timeMs > named.StopMs : !named.HasStartMs) && StartBefore(named.Gun, timeMs) is { } later && later.StartMs > BeginOf(named)
+        (named.HasStopMs ? timeMs > named.StopMs : !named.HasStartMs) && StartBefore(named.Gun, timeMs) is { } later
+            && later.StartMs > BeginOf(named)
         && !(later.HasStopMs && later.StopMs < timeMs);
 
     /// <summary>Notes a CALLERROR, which may answer a start that has no id.</summary>
@@ -72,9 +77,11 @@ internal readonly struct ChargerTransactions(TrackedState state)
     /// <summary>Records a <c>StartTransaction</c> call. A repeat, also with a new message id, finds the same transaction.</summary>
     public TransactionState Start(string gun, long timeMs, string messageId)
     {
-        var started = state.Transactions.LastOrDefault(known => known.Gun == gun && known.HasStartMs && known.StartMs == timeMs) ?? Add("", gun, timeMs);
+        var started = state.Transactions.LastOrDefault(known => known.Gun == gun && known.HasStartMs && known.StartMs == timeMs)
+            ?? Add("", gun, timeMs);
         state.Edit(started).StartMs = timeMs;
-        if (messageId.Length > 0 && !started.MessageIds.Contains(messageId) && started.MessageIds.Count < MessageIdsMax) started.MessageIds.Add(messageId);
+        if (messageId.Length > 0 && !started.MessageIds.Contains(messageId) && started.MessageIds.Count < MessageIdsMax)
+            started.MessageIds.Add(messageId);
         return started;
     }
 
@@ -86,14 +93,17 @@ internal readonly struct ChargerTransactions(TrackedState state)
         return result?.Id;
     }
 
-    /// <summary>Returns the start that a result belongs to. Returns null for a repeat, and for a result that is kept until its call arrives.</summary>
+    /// <summary>
+    /// Returns the start that a result belongs to. Returns null for a repeat, and for a result that is kept until its call arrives.
+    /// </summary>
     public TransactionState? MatchResult(string messageId, string id)
     {
         // Chargers reuse message ids after a reboot.
         var calls = state.Transactions.Edit().Where(known => known.MessageIds.Contains(messageId)).ToList();
         if (calls.Exists(call => call.Id == id || call.FormerId == id)) return null;
         if (state.EarlyResults.Any(early => early.Id == id && early.MessageIds[0] == messageId)) return null;
-        var started = calls.FindLast(call => call.Id.Length == 0) ?? calls.FindLast(call => (call.MessageIds.Count > 1 || call.HasEarlyId) && !call.HasStopMs);
+        var started = calls.FindLast(call => call.Id.Length == 0)
+            ?? calls.FindLast(call => (call.MessageIds.Count > 1 || call.HasEarlyId) && !call.HasStopMs);
         if (started is not null) return started;
         if (state.EarlyResults.Count == EarlyResultsMax) state.EarlyResults.RemoveAt(0);
         state.EarlyResults.Add(new TransactionState { Id = id, MessageIds = { messageId } });
@@ -107,7 +117,8 @@ internal readonly struct ChargerTransactions(TrackedState state)
         // A charger that has repeated its start may use the id of either result.
         if (started.Id != id && started.MessageIds.Count > 1) started.FormerId = started.Id;
         started.HasEarlyId = isEarly;
-        if (state.Transactions.LastOrDefault(known => known.Id == id && !known.HasStartMs && known.Gun == started.Gun && known.SeenMs >= started.StartMs)
+        if (state.Transactions.LastOrDefault(
+            known => known.Id == id && !known.HasStartMs && known.Gun == started.Gun && known.SeenMs >= started.StartMs)
             is { } partial)
         {
             state.Transactions.Remove(partial);
@@ -130,7 +141,9 @@ internal readonly struct ChargerTransactions(TrackedState state)
         return latest;
     }
 
-    /// <summary>Returns the entry that has the start of a transaction. Without results, a start has no id until its transaction has stopped.</summary>
+    /// <summary>
+    /// Returns the entry that has the start of a transaction. Without results, a start has no id until its transaction has stopped.
+    /// </summary>
     public TransactionState? StartOf(TransactionState transaction, long beforeMs) =>
         transaction.HasStartMs ? transaction : StartBefore(transaction.Gun, beforeMs) is { Id: "", HasStopMs: false } start ? start : null;
 
@@ -148,7 +161,8 @@ internal readonly struct ChargerTransactions(TrackedState state)
     // A repeat of a forgotten transaction must not report its session again.
     private void Forget(int index)
     {
-        if (state.Transactions[index] is { IsReported: true } reported) state.ForgottenUntilMs = Math.Max(state.ForgottenUntilMs, reported.StopMs);
+        if (state.Transactions[index] is { IsReported: true } reported)
+            state.ForgottenUntilMs = Math.Max(state.ForgottenUntilMs, reported.StopMs);
         state.Transactions.RemoveAt(index);
     }
 

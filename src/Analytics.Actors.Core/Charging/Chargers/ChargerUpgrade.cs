@@ -6,8 +6,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Charging.Chargers;
 
 /// <summary>
-/// Gives segments to the transactions that release 978e3610 has stored. That release sent registers to the grid on the scale of the transaction's start,
-/// so the corrected register continues them. During a rolling upgrade, such a node can also change a state that already has segments.
+/// Gives segments to the transactions that release 978e3610 has stored. That release sent registers to the grid on the scale of the
+/// transaction's start, so the corrected register continues them. During a rolling upgrade, such a node can also change a state that
+/// already has segments.
 /// </summary>
 internal static class ChargerUpgrade
 {
@@ -34,7 +35,8 @@ internal static class ChargerUpgrade
         }
     }
 
-    public static bool IsReconciled(TransactionState transaction) => transaction.ReconciledMs == Math.Max(transaction.StartMs, transaction.StopMs);
+    public static bool IsReconciled(TransactionState transaction) =>
+        transaction.ReconciledMs == Math.Max(transaction.StartMs, transaction.StopMs);
 
     private static void Replace(ChargerState state, GunSegmentState segment)
     {
@@ -92,7 +94,8 @@ internal static class ChargerUpgrade
 
         foreach (var sample in transaction.Samples.Where(sample => sample.HasPowerKw).OrderBy(sample => sample.TimeMs))
         {
-            meter.EstimateKwh += sample.EarlierKwh + meter.PowerKw * Math.Min(sample.TimeMs - meter.PowerMs, SeriesSampling.None.MaxGapMs) / HourMs;
+            meter.EstimateKwh += sample.EarlierKwh
+                + meter.PowerKw * Math.Min(sample.TimeMs - meter.PowerMs, SeriesSampling.None.MaxGapMs) / HourMs;
             meter.PowerKw = sample.PowerKw;
             meter.PowerMs = sample.TimeMs;
             meter.PeakKw = Math.Max(meter.PeakKw, sample.PowerKw);

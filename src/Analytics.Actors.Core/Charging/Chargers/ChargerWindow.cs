@@ -9,8 +9,8 @@ using Analytics.Actors.Core.Windows.Devices;
 namespace Analytics.Actors.Core.Charging.Chargers;
 
 /// <summary>
-/// Receives the OCPP messages of one charger, corrects their times, and dispatches them. Messages may arrive in any order and repeatedly: a message
-/// whose gun is unknown is held until another message names the gun, or until the gun has to be guessed.
+/// Receives the OCPP messages of one charger, corrects their times, and dispatches them. Messages may arrive in any order and repeatedly: a
+/// message whose gun is unknown is held until another message names the gun, or until the gun has to be guessed.
 /// </summary>
 internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(context)
 {
@@ -39,8 +39,10 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     // A message waits for half of the allowed lateness at most, so that its samples are still accepted afterwards.
     private long HoldMs => Math.Max(Charger.ReorderWaitMs, Topic.LatenessMs / 2);
 
-    // A guess waits for messages that were overtaken. While history is replayed, the other chargers of a station could make its samples late meanwhile.
-    private bool MayGuessAtOnce => Items.HasLookup && State.CallsWithoutResult == CallsToAssumeNoResults && !charger.Has(ChargerTraits.OutOfOrder);
+    // A guess waits for messages that were overtaken. While history is replayed, the other chargers of a station could make its samples
+    // late meanwhile.
+    private bool MayGuessAtOnce =>
+        Items.HasLookup && State.CallsWithoutResult == CallsToAssumeNoResults && !charger.Has(ChargerTraits.OutOfOrder);
 
     public override bool Receive(ReadOnlyMemory<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs)
     {
@@ -112,7 +114,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         if (calls != State.CallsWithoutResult) State.CallsWithoutResult = calls;
     }
 
-    // The message that reveals a wrong clock may be the oldest of a queue. The newest message of that queue gives the offset for all of them.
+    // The message that reveals a wrong clock may be the oldest of a queue. The newest message of that queue gives the offset for all of
+    // them.
     private bool AwaitsOffset(ReadOnlyMemory<byte> frame, long previousOffsetMs)
     {
         var waiting = State.Unsynchronized;
@@ -245,7 +248,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         }
     }
 
-    // When history is replayed, event time passes much faster than the timers. What waits is resolved before the current message makes it late.
+    // When history is replayed, event time passes much faster than the timers. What waits is resolved before the current message makes it
+    // late.
     private void ResolveBefore(long beforeMs, ReadOnlySpan<byte> frame, long offsetMs)
     {
         var origin = charger.Origin;
@@ -266,7 +270,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     {
         // A guess is made after half of the allowed lateness at the latest, and the last attempt after all of it.
         var arrivedBeforeMs = charger.RecordMs - Charger.ResultWaitMs;
-        var old = State.Held.Where(held => held.GuessMs == 0 ? held.TimeMs < beforeMs - HoldMs : held.TimeMs < beforeMs || held.TimestampMs < arrivedBeforeMs)
+        var old = State.Held.Where(
+            held => held.GuessMs == 0 ? held.TimeMs < beforeMs - HoldMs : held.TimeMs < beforeMs || held.TimestampMs < arrivedBeforeMs)
             .OrderBy(held => held.TimeMs).ToList();
         foreach (var held in old) Resolve(held, isFinal: beforeMs - held.TimeMs > HoldMs);
         return old.Count > 0;
@@ -295,7 +300,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
             if (TryProcess(mayGuess: true)) return;
         }
 
-        var detail = $"No message of charger \"{charger.Output.Device}\" has named the connector or EVSE of transaction \"{held.Transaction}\". "
+        var detail =
+            $"No message of charger \"{charger.Output.Device}\" has named the connector or EVSE of transaction \"{held.Transaction}\". "
             + "Send the message that starts the transaction, then replay this dead letter.";
         charger.Output.Reject(held.Topic, new Rejection("unknown-transaction", detail), held.Item.Memory, charger.Origin);
     }

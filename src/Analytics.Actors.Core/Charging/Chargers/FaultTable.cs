@@ -2,7 +2,9 @@ using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
-/// <summary>Keeps the newest code of each source of faults. A cleared fault keeps its entry, so that an older message cannot raise it again.</summary>
+/// <summary>
+/// Keeps the newest code of each source of faults. A cleared fault keeps its entry, so that an older message cannot raise it again.
+/// </summary>
 internal static class FaultTable
 {
     private const int EntriesMax = 200;
@@ -41,13 +43,15 @@ internal static class FaultTable
         && (!general.HasInstance || (specific.HasInstance && AreSame(general.Instance, specific.Instance)))
         && (general.MonitorId.Length == 0 || general.MonitorId == specific.MonitorId);
 
-    private static bool Replaces(FaultState newer, FaultState older) => older.Code.Length > 0 && (newer.Code.Length == 0 || !newer.HasInstance);
+    private static bool Replaces(FaultState newer, FaultState older) =>
+        older.Code.Length > 0 && (newer.Code.Length == 0 || !newer.HasInstance);
 
     // A cleared entry goes first, and then an active entry whose code the view still shows without it.
     private static bool TryEvict(IList<FaultState> entries)
     {
         var evicted = entries.Where(known => known.Code.Length == 0).MinBy(known => known.TimeMs)
-            ?? entries.GroupBy(known => (known.Gun, known.Code)).Where(same => same.Count() > 1).SelectMany(same => same).MinBy(known => known.TimeMs);
+            ?? entries.GroupBy(known => (known.Gun, known.Code)).Where(same => same.Count() > 1).SelectMany(same => same)
+                .MinBy(known => known.TimeMs);
         return evicted is not null && entries.Remove(evicted);
     }
 

@@ -2,7 +2,10 @@ using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
-/// <summary>Keeps the newest interval energies of a transaction, so that a repeat is recognized. The oldest sample holds the sum of all earlier ones.</summary>
+/// <summary>
+/// Keeps the newest interval energies of a transaction, so that a repeat is recognized. The oldest sample holds the sum of all earlier
+/// ones.
+/// </summary>
 internal static class IntervalSamples
 {
     private const int SamplesMax = 32;

@@ -14,14 +14,18 @@ using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
-/// <summary>Writes the items of the OCPP views, with the fields of the default topics. The instance is shared by all chargers of a shard.</summary>
+/// <summary>
+/// Writes the items of the OCPP views, with the fields of the default topics. The instance is shared by all chargers of a shard.
+/// </summary>
 internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
 {
-    private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+    private static readonly JsonWriterOptions Writing =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
     private static readonly byte[] PhaseField = Encoding.UTF8.GetBytes(SampleLayout.PhaseField);
 
     private readonly ArrayBufferWriter<byte> buffer = new();
-    private readonly TopicConfiguration[][] byView = [.. Enum.GetValues<OcppView>().Select(kind => views.Where(view => view.Ocpp == kind).ToArray())];
+    private readonly TopicConfiguration[][] byView =
+        [.. Enum.GetValues<OcppView>().Select(kind => views.Where(view => view.Ocpp == kind).ToArray())];
 
     public OcppReader Reader { get; } = new();
 
@@ -45,7 +49,9 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
         byView[(int)OcppView.Power].Max(view => view.Grid?.KeyedSeries[0].Numbers?.Max) ?? OcppPresets.DefaultMaxPowerKw,
         byView[(int)OcppView.Power].DefaultIfEmpty(views[0]).Min(view => view.LatenessMs), AliveIntervalMs));
 
-    /// <summary>The interval at which an idle gun is reported. It is at most 15 minutes, so that it never spans two periods in any time zone.</summary>
+    /// <summary>
+    /// The interval at which an idle gun is reported. It is at most 15 minutes, so that it never spans two periods in any time zone.
+    /// </summary>
     public long AliveIntervalMs { get; } = views.Select(view => view.PeriodMs).OfType<long>().Append(15 * 60_000).Min();
 
     private Utf8JsonWriter Writer => field ??= new Utf8JsonWriter(buffer, Writing);
@@ -66,7 +72,8 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
         }
     }
 
-    public void Session(TransactionState transaction, EndedSession session, double energyKwh, LocalClock clock, in ItemOrigin origin, IDeviceOutput output)
+    public void Session(
+        TransactionState transaction, EndedSession session, double energyKwh, LocalClock clock, in ItemOrigin origin, IDeviceOutput output)
     {
         var state = session.State;
         var id = transaction.Id.Length > 0 ? transaction.Id : FormattableString.Invariant($"{transaction.Gun}-{state.BeginMs}");
@@ -155,7 +162,8 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
         }
     }
 
-    private static string GunName(TopicConfiguration view, string gun, IDeviceOutput output) => view.Lookup is null ? gun : $"{output.Device}/{gun}";
+    private static string GunName(TopicConfiguration view, string gun, IDeviceOutput output) =>
+        view.Lookup is null ? gun : $"{output.Device}/{gun}";
 
     // The charger is part of every item, so that a dead letter of the item can be replayed.
     private Utf8JsonWriter Begin(IDeviceOutput output)

@@ -4,7 +4,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
-/// <summary>Finds the transaction of a <c>StopTransaction</c>, which names no connector and whose id may be absent, foreign or reused.</summary>
+/// <summary>
+/// Finds the transaction of a <c>StopTransaction</c>, which names no connector and whose id may be absent, foreign or reused.
+/// </summary>
 internal readonly struct StopMatcher(Charger charger)
 {
     /// <summary>What speaks against a gun. A higher flag outweighs all lower ones.</summary>
@@ -24,7 +26,8 @@ internal readonly struct StopMatcher(Charger charger)
         var timeMs = charger.TimeMs;
         var kwh = charger.Message.MeterKwh;
         var all = charger.State.Transactions;
-        if (all.FirstOrDefault(known => known.StopMs == timeMs && known.StopKwh == kwh && (id.Length > 0 ? known.Id == id : kwh > 0)) is { } repeated)
+        if (all.FirstOrDefault(
+            known => known.StopMs == timeMs && known.StopKwh == kwh && (id.Length > 0 ? known.Id == id : kwh > 0)) is { } repeated)
             return repeated;
 
         var named = Transactions.Find(id, timeMs, gun);
@@ -33,7 +36,8 @@ internal readonly struct StopMatcher(Charger charger)
         if (isOverlapping && Transactions.StartOf(named!, named!.SeenMs + 1) is { } own) Transactions.Identify(named = own, id);
         var isRetry = named is { StopKwh: > 0 } && named.StopKwh == kwh && named.StartKwh > 0;
         var isOver = named is { HasStopMs: true } && timeMs > named.StopMs && !isRetry;
-        var isShared = gun is null && named is not null && all.Any(known => known.Id == id && known.Gun != named.Gun && !known.HasStopMs && !known.IsReported);
+        var isShared = gun is null && named is not null
+            && all.Any(known => known.Id == id && known.Gun != named.Gun && !known.HasStopMs && !known.IsReported);
         if (named is not null && !isOver && !isShared && !(named is { HasStartMs: false } && Transactions.IsReused(named, timeMs)))
         {
             if (id == named.FormerId && !named.IsReported)
@@ -63,8 +67,10 @@ internal readonly struct StopMatcher(Charger charger)
         foreach (var gun in charger.State.Guns)
             if (Judge(gun, kwh) is { } candidate) candidates.Add(candidate);
         candidates = [.. candidates.OrderBy(one => one.Doubts).ThenBy(one => one.DistanceKwh).ThenBy(one => one.Session.BeginMs)];
-        if (candidates is [{ Session.HasReadings: false } best, var second, ..] && best.Doubts == second.Doubts && second.DistanceKwh < Plausibility.BatteryKwh)
-            charger.Warn(ChargerWarningKind.AmbiguousGun, best.Gun, $"A message without a known id also fits gun {second.Gun}.", best.DistanceKwh);
+        if (candidates is [{ Session.HasReadings: false } best, var second, ..] && best.Doubts == second.Doubts
+            && second.DistanceKwh < Plausibility.BatteryKwh)
+            charger.Warn(
+                ChargerWarningKind.AmbiguousGun, best.Gun, $"A message without a known id also fits gun {second.Gun}.", best.DistanceKwh);
         return candidates.FirstOrDefault()?.Gun;
     }
 
@@ -81,7 +87,8 @@ internal readonly struct StopMatcher(Charger charger)
         var fits = Plausibility.IsPossible(growthKwh, timeMs - meter.TotalMs, charger.Reconciler.Limits);
         var hasId = session.IdHash != 0 || started?.Id.Length > 0;
         var hasOtherId = idHash != 0 && hasId && session.IdHash != idHash;
-        var continues = points.Any(point => point.TimeMs > timeMs + MinuteMs && point.IdHash != 0 && (point.StartMs != 0 || point.IdHash == session.IdHash));
+        var continues = points.Any(
+            point => point.TimeMs > timeMs + MinuteMs && point.IdHash != 0 && (point.StartMs != 0 || point.IdHash == session.IdHash));
         // The message may be of a transaction whose start was lost, so a transaction with another id needs evidence.
         if (hasOtherId && (continues || (charger.State.Guns.Count > 1 && kwh > 0 && !fits))) return null;
 
@@ -93,7 +100,8 @@ internal readonly struct StopMatcher(Charger charger)
         if (!fits) doubts |= Doubts.OtherRegister;
         if (!points.Any(point => point.Kind is PointKind.Finishing or PointKind.Available && Math.Abs(point.TimeMs - timeMs) <= MinuteMs))
             doubts |= Doubts.NoEndingStatus;
-        return new Candidate(gun, session, doubts, fits ? Math.Abs(growthKwh - new PowerIntegral(meter).EstimateAt(timeMs)) : double.MaxValue);
+        return new Candidate(
+            gun, session, doubts, fits ? Math.Abs(growthKwh - new PowerIntegral(meter).EstimateAt(timeMs)) : double.MaxValue);
     }
 
     // A start at the time of the stop belongs to the next transaction, unless the transaction was aborted at once.
@@ -103,7 +111,8 @@ internal readonly struct StopMatcher(Charger charger)
         foreach (var segment in (ReadOnlySpan<GunSegment?>)[charger.Timelines.Find(gun, timeMs - 1), charger.Timelines.Find(gun, timeMs)])
         {
             if (segment?.StateAt(timeMs).Session is not { } session) continue;
-            var started = charger.State.Transactions.FirstOrDefault(known => known.Gun == gun && known.HasStartMs && known.StartMs == session.BeginMs);
+            var started = charger.State.Transactions.FirstOrDefault(
+                known => known.Gun == gun && known.HasStartMs && known.StartMs == session.BeginMs);
             if (started is not { HasStopMs: true }) return (started, session);
         }
 

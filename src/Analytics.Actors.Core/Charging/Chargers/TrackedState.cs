@@ -68,7 +68,9 @@ internal sealed class TrackedState(ChargerState stored, IGunOwner owner)
     /// <inheritdoc cref="GunSegment.Expire"/>
     public void ExpireWaits(long nowMs, long recordMs, long beforeMs) => IsChanged |= Timelines.Expire(nowMs, recordMs, beforeMs);
 
-    /// <summary>Clamps future processing times to the current time. The next owner would do the same, so this causes no checkpoint.</summary>
+    /// <summary>
+    /// Clamps future processing times to the current time. The next owner would do the same, so this causes no checkpoint.
+    /// </summary>
     public void LimitTimers(long nowMs)
     {
         foreach (var held in stored.Held.Concat(stored.Unsynchronized))

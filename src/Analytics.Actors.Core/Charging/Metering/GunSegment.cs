@@ -25,8 +25,9 @@ internal interface IGunOwner
 }
 
 /// <summary>
-/// Keeps the recent points of one gun between two starts, and keeps the views equal to their reconciliation. After a change, it reconciles the points
-/// again and sends the difference to the grid. Sessions and warnings cannot be withdrawn, so they wait for messages that may have been overtaken.
+/// Keeps the recent points of one gun between two starts, and keeps the views equal to their reconciliation. After a change, it reconciles
+/// the points again and sends the difference to the grid. Sessions and warnings cannot be withdrawn, so they wait for messages that may
+/// have been overtaken.
 /// </summary>
 internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
 {
@@ -101,7 +102,9 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
         Settle();
     }
 
-    /// <summary>Reports the sessions and warnings whose wait is over by processing time, by record timestamps or by the charger's time.</summary>
+    /// <summary>
+    /// Reports the sessions and warnings whose wait is over by processing time, by record timestamps or by the charger's time.
+    /// </summary>
     public bool Expire(long nowMs, long recordMs, long beforeMs)
     {
         // Record timestamps can be out of order by minutes.
@@ -111,7 +114,8 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
         return isSessionDue || isWarningDue;
 
         bool IsOver(WaitState? wait, long leastMs) =>
-            wait is not null && (DueOf(wait) <= nowMs || wait.RecordMs + Math.Max(wait.LengthMs, leastMs) <= recordMs || wait.EventMs < beforeMs);
+            wait is not null
+                && (DueOf(wait) <= nowMs || wait.RecordMs + Math.Max(wait.LengthMs, leastMs) <= recordMs || wait.EventMs < beforeMs);
     }
 
     /// <summary>Reports all sessions and warnings that wait.</summary>
@@ -120,7 +124,8 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
     private static long DueOf(WaitState? wait) => wait is null ? DueTimes.Never : wait.SinceMs + wait.LengthMs;
 
     private bool IsAwaited(GunPoint point) => state.Settled.Session is { } open
-        && (point.Kind == PointKind.Stop ? point.TimeMs >= open.BeginMs : point is { Kind: PointKind.Start, HasKwh: true } && !open.ImportMeter.HasStartKwh);
+        && (point.Kind == PointKind.Stop
+            ? point.TimeMs >= open.BeginMs : point is { Kind: PointKind.Start, HasKwh: true } && !open.ImportMeter.HasStartKwh);
 
     // The energy of settled points is counted. A late reading can only improve its division between periods.
     private void AddLate(GunPoint point)
@@ -135,11 +140,14 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
             : new GridSample(point.TimeMs, SamplePhase.Active, fits ? kwh : double.NaN, point.HasKw ? point.Kw : double.NaN));
 
         var isCovered = isInside ? fits || !(point.Kwh > 0)
-            : point.TimeMs == state.StartMs || (double.IsNaN(kwh) ? point.TimeMs == range?.EndMs : Math.Abs(kwh - range!.TotalKwh) <= ToleranceKwh);
-        var showsCharging = point.Kind == PointKind.Stop || point.IdHash != 0 || point.Kw >= MeteringLimits.ChargingKw || !settled.HasTransactions;
+            : point.TimeMs == state.StartMs
+                || (double.IsNaN(kwh) ? point.TimeMs == range?.EndMs : Math.Abs(kwh - range!.TotalKwh) <= ToleranceKwh);
+        var showsCharging = point.Kind == PointKind.Stop || point.IdHash != 0 || point.Kw >= MeteringLimits.ChargingKw
+            || !settled.HasTransactions;
         if (isCovered || !showsCharging) return;
         owner.Warn(new ChargerWarning(ChargerWarningKind.UnusedReading, state.Gun, point.TimeMs,
-            isInside && double.IsNaN(kwh) ? "A reading arrived or was repeated after many newer ones of a corrected session. Its register was ignored."
+            isInside && double.IsNaN(kwh)
+                ? "A reading arrived or was repeated after many newer ones of a corrected session. Its register was ignored."
                 : "A reading arrived after many newer ones, and does not fit their session. It was ignored.",
             kwh > range?.TotalKwh ? kwh - range.TotalKwh : double.NaN));
     }
@@ -197,15 +205,18 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
             if (!old.TryGetValue(key, out var known) || known != sample) owner.Emit(state.Gun, sample);
     }
 
-    /// <param name="forcedBefore">What the points before this index have caused cannot wait, because these points are about to be settled.</param>
+    /// <param name="forcedBefore">What the points before this index have caused cannot wait, because these points are about to be
+    /// settled.</param>
     private void Publish(Reconciled result, int forcedBefore, bool isSessionDue = false, bool isWarningDue = false)
     {
         WaitState? sessionWait = null;
-        CompareWithReport(result.Sessions.FindAll(known => known.State.BeginMs < state.ReportedUntilMs && known.EndMs > state.ReportedFromMs));
+        CompareWithReport(
+            result.Sessions.FindAll(known => known.State.BeginMs < state.ReportedUntilMs && known.EndMs > state.ReportedFromMs));
         foreach (var session in result.Sessions)
         {
             if (session.State.BeginMs < state.ReportedUntilMs) continue;
-            var waitMs = session.Index < forcedBefore || (isSessionDue && session.EndMs <= state.SessionWait.EventMs) ? 0 : owner.WaitMsOf(state.Gun, session);
+            var waitMs = session.Index < forcedBefore || (isSessionDue && session.EndMs <= state.SessionWait.EventMs)
+                ? 0 : owner.WaitMsOf(state.Gun, session);
             if (waitMs > 0)
             {
                 sessionWait = Wait(state.SessionWait?.EventMs == session.EndMs ? state.SessionWait : null, waitMs, session.EndMs);
@@ -240,7 +251,8 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
     }
 
     private WaitState Wait(WaitState? running, long lengthMs, long eventMs) =>
-        running?.LengthMs == lengthMs ? running : new WaitState { SinceMs = owner.NowMs, RecordMs = owner.RecordMs, LengthMs = lengthMs, EventMs = eventMs };
+        running?.LengthMs == lengthMs
+            ? running : new WaitState { SinceMs = owner.NowMs, RecordMs = owner.RecordMs, LengthMs = lengthMs, EventMs = eventMs };
 
     private void CompareWithReport(List<EndedSession> sessions)
     {
@@ -248,7 +260,8 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
         var differenceKwh = Math.Abs(kwh - state.ReportedKwh);
         if (sessions.Count == 0 || !state.HasReportedKwh || differenceKwh <= ToleranceKwh) return;
         state.ReportedKwh = kwh;
-        var text = FormattableString.Invariant($"A late message changed a reported session to {kwh:0.###} kWh. Only the view power was corrected.");
+        var text = FormattableString.Invariant(
+            $"A late message changed a reported session to {kwh:0.###} kWh. Only the view power was corrected.");
         owner.Warn(new ChargerWarning(ChargerWarningKind.LateCorrection, state.Gun, sessions[^1].EndMs, text, differenceKwh));
     }
 
@@ -262,7 +275,8 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
         {
             if (point.TimeMs >= waitingMs || owner.RecordMs - (point.TimeMs + point.DelayMs) < RetainedMs) break;
             // Without a stop, the points may yet turn out to belong to another transaction.
-            if (points.Count - count <= Reconciler.Lookahead && point.TimeMs > state.ReportedUntilMs && (Next is null || waitingMs < long.MaxValue)) break;
+            if (points.Count - count <= Reconciler.Lookahead && point.TimeMs > state.ReportedUntilMs
+                && (Next is null || waitingMs < long.MaxValue)) break;
         }
 
         if (count == 0) return;

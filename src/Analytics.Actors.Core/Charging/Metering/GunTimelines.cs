@@ -3,7 +3,9 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Charging.Metering;
 
-/// <summary>Assigns the points of a charger to the segments of their guns. The gun and the time decide, and a transaction id only resolves overlaps.</summary>
+/// <summary>
+/// Assigns the points of a charger to the segments of their guns. The gun and the time decide, and a transaction id only resolves overlaps.
+/// </summary>
 internal sealed class GunTimelines
 {
     private const int SegmentsMax = 1_000;
@@ -95,7 +97,8 @@ internal sealed class GunTimelines
         if (segment is null || segment == previous)
         {
             segment = Insert(gun, point.TimeMs, Inherit(previous, point.TimeMs));
-            for (var points = previous?.State.Points; points is [.., var last] && last.TimeMs >= point.TimeMs; points.RemoveAt(points.Count - 1))
+            for (var points = previous?.State.Points; points is [.., var last]
+                && last.TimeMs >= point.TimeMs; points.RemoveAt(points.Count - 1))
                 moved.Insert(0, last);
             if (previous is not null) TakeOverSession(previous.State, segment.State);
         }
@@ -150,7 +153,8 @@ internal sealed class GunTimelines
         return segment;
     }
 
-    // If both transactions read the same register, the energy after the second start must count once. Otherwise each keeps its own readings.
+    // If both transactions read the same register, the energy after the second start must count once. Otherwise each keeps its own
+    // readings.
     private void AddOverlapping(GunSegment earlier, GunSegment current, GunPoint point)
     {
         var second = earlier.Next!.State;
@@ -163,7 +167,8 @@ internal sealed class GunTimelines
         if (isShared && point.Kind == PointKind.Stop && meter is not null) earlier.Add(new GunPoint(point) { Kwh = second.StartKwh });
 
         var warning = new ChargerWarning(ChargerWarningKind.OverlappingTransactions, second.Gun, second.StartMs,
-            "A transaction started before the previous one had stopped. " + (isShared ? "The energy after this start counts for the second transaction."
+            "A transaction started before the previous one had stopped. "
+                + (isShared ? "The energy after this start counts for the second transaction."
                 : "Each transaction has its own register, and the energy of the first one counts before this start."));
         if ((earlier.State.Warned & warning.Bit) == 0) owner.Warn(warning);
         earlier.State.Warned |= warning.Bit;

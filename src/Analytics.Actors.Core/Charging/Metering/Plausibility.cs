@@ -27,9 +27,12 @@ internal static class Plausibility
     /// <summary>The floor keeps the resolution of a meter from looking like a jump between two close readings.</summary>
     public static double RateOf(double kwh, long ms) => kwh * HourMs / Math.Max(ms, MinuteMs);
 
-    public static bool IsPossible(double growthKwh, long ms, MeteringLimits limits) => growthKwh > -RoundingKwh && RateOf(growthKwh, ms) <= limits.MaxPowerKw;
+    public static bool IsPossible(double growthKwh, long ms, MeteringLimits limits) =>
+        growthKwh > -RoundingKwh && RateOf(growthKwh, ms) <= limits.MaxPowerKw;
 
-    /// <summary>True if the growth exceeds a known power by a wide margin. Any gun is taken to be able to deliver the power of an AC outlet.</summary>
+    /// <summary>
+    /// True if the growth exceeds a known power by a wide margin. Any gun is taken to be able to deliver the power of an AC outlet.
+    /// </summary>
     public static bool IsFarAbove(double growthKwh, long ms, double kw) =>
         RateOf(growthKwh - 2 * ResolutionKwh, ms) > Math.Max(WideMargin * kw, AlternatingCurrentKw);
 }

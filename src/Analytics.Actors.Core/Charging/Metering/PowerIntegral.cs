@@ -9,7 +9,8 @@ internal readonly struct PowerIntegral(MeterState meter)
     private const long HoldMaxMs = HourMs, HoldMinMs = 15 * MinuteMs, LeadMaxMs = 30 * MinuteMs;
 
     /// <summary>True if the next sample is not overdue at this time.</summary>
-    public bool Reaches(long timeMs) => meter.HasPowerKw && timeMs - meter.PowerMs <= Math.Clamp(meter.PowerStepMs * 11 / 10, HoldMinMs, HoldMaxMs);
+    public bool Reaches(long timeMs) =>
+        meter.HasPowerKw && timeMs - meter.PowerMs <= Math.Clamp(meter.PowerStepMs * 11 / 10, HoldMinMs, HoldMaxMs);
 
     /// <param name="chargingFromMs">The time from which the first sample of a session applies.</param>
     public void Add(long timeMs, double kw, long chargingFromMs)
@@ -20,7 +21,8 @@ internal readonly struct PowerIntegral(MeterState meter)
         {
             if (stepMs <= Plausibility.DenseMs) meter.LeastKwh += Math.Min(kw, meter.PowerKw) * stepMs / HourMs;
             Cover(meter.PowerMs, meter.PowerMs + (stepMs <= HoldMaxMs ? stepMs : HoldMinMs), meter.PowerKw);
-            var isOverdue = stepMs > HoldMaxMs || (stepMs > Plausibility.DenseMs && stepMs > 2 * meter.PowerStepMs && meter.PowerStepMs > 0);
+            var isOverdue = stepMs > HoldMaxMs
+                || (stepMs > Plausibility.DenseMs && stepMs > 2 * meter.PowerStepMs && meter.PowerStepMs > 0);
             if (isOverdue && Math.Max(kw, meter.PowerKw) >= MeteringLimits.ChargingKw) meter.GapMs += stepMs;
         }
         else if (stepMs <= LeadMaxMs)
@@ -48,7 +50,9 @@ internal readonly struct PowerIntegral(MeterState meter)
     public double EstimateAt(long timeMs) =>
         meter.EstimateKwh + (Reaches(timeMs) ? meter.PowerKw * Math.Max(0, timeMs - Math.Max(meter.PowerMs, meter.TotalMs)) / HourMs : 0);
 
-    /// <summary>Remembers the estimate at the last sample. The first and the last mark of a slot are enough to divide energy between periods.</summary>
+    /// <summary>
+    /// Remembers the estimate at the last sample. The first and the last mark of a slot are enough to divide energy between periods.
+    /// </summary>
     public void Mark(long slotMs)
     {
         if (meter.PowerMs <= meter.TotalMs) return;

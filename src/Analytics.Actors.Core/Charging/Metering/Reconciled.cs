@@ -15,9 +15,12 @@ internal sealed record MeteringLimits(double MaxPowerKw, long LatenessMs, long S
     public long ReachMs => LatenessMs * 9 / 10;
 }
 
-/// <summary>A sample for the view <c>power</c>, with corrected registers. Its time and phase identify it. NaN means that a value is absent.</summary>
+/// <summary>
+/// A sample for the view <c>power</c>, with corrected registers. Its time and phase identify it. NaN means that a value is absent.
+/// </summary>
 internal readonly record struct GridSample(
-    long TimeMs, SamplePhase Phase, double Kwh = double.NaN, double Kw = double.NaN, double ExportKwh = double.NaN, double IntervalKwh = double.NaN)
+    long TimeMs, SamplePhase Phase, double Kwh = double.NaN, double Kw = double.NaN, double ExportKwh = double.NaN,
+    double IntervalKwh = double.NaN)
 {
     public (long, SamplePhase) Key => (TimeMs, Phase);
 
@@ -46,7 +49,9 @@ internal sealed record EndedSession(SessionState State, long EndMs, GunPoint? St
         _ => double.NaN,
     };
 
-    /// <summary>Null if no message shows when the gun was charging. Statuses are more exact than readings, but only if they include the pauses.</summary>
+    /// <summary>
+    /// Null if no message shows when the gun was charging. Statuses are more exact than readings, but only if they include the pauses.
+    /// </summary>
     public long? ChargingMs => State switch
     {
         { ImportMeter.IsAdopted: true } => null,

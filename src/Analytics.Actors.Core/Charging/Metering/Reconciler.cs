@@ -6,10 +6,12 @@ using static Analytics.Actors.Core.Charging.Metering.MeteringLimits;
 namespace Analytics.Actors.Core.Charging.Metering;
 
 /// <summary>
-/// Derives the sessions of one gun from its starts, stops, statuses and readings in time order. The result does not depend on the order in which the
-/// points arrived, except that a session cannot continue once it has been reported. One instance serves a whole shard.
+/// Derives the sessions of one gun from its starts, stops, statuses and readings in time order. The result does not depend on the order in
+/// which the points arrived, except that a session cannot continue once it has been reported. One instance serves a whole shard.
 /// </summary>
-/// <remarks>Invariants: A gun has at most one session at a time. A session and the grid get their energy from the same corrected register.</remarks>
+/// <remarks>
+/// Invariants: A gun has at most one session at a time. A session and the grid get their energy from the same corrected register.
+/// </remarks>
 internal sealed class Reconciler(MeteringLimits limits)
 {
     /// <summary>The decision about a point considers this many later points at most.</summary>
@@ -40,14 +42,17 @@ internal sealed class Reconciler(MeteringLimits limits)
 
     /// <summary>True if the readings of a session have ceased, and no status explains that.</summary>
     public static bool IsOverdue(GunState gun, long timeMs) =>
-        gun is { Session: { ReadMs: > 0, EndMs: 0, IsOverdue: false } open, Status: not PointKind.Suspended } && timeMs - open.ReadMs > HourMs + StatusSkewMs;
+        gun is { Session: { ReadMs: > 0, EndMs: 0, IsOverdue: false } open, Status: not PointKind.Suspended }
+            && timeMs - open.ReadMs > HourMs + StatusSkewMs;
 
     /// <summary>Applies a range of a segment's points to a state, and replaces <see cref="Result"/>.</summary>
-    public void Run(GunState state, GunSegmentState of, GunSegmentState? following, int from, int until) => Run(state, of, following, from, until, false);
+    public void Run(GunState state, GunSegmentState of, GunSegmentState? following, int from, int until) =>
+        Run(state, of, following, from, until, false);
 
     /// <summary>Applies the first points of a segment to its settled state. Their results were published before.</summary>
     /// <param name="isRegular">True if later points are known to change no decision, which saves looking at them.</param>
-    public void Settle(GunSegmentState of, GunSegmentState? following, int count, bool isRegular) => Run(of.Settled, of, following, 0, count, isRegular);
+    public void Settle(GunSegmentState of, GunSegmentState? following, int count, bool isRegular) =>
+        Run(of.Settled, of, following, 0, count, isRegular);
 
     private void Run(GunState state, GunSegmentState of, GunSegmentState? following, int from, int until, bool onlyAdvances)
     {
@@ -59,7 +64,10 @@ internal sealed class Reconciler(MeteringLimits limits)
         for (index = from; index < until; index++) Apply(segment.Points[index]);
     }
 
-    /// <summary>Adds what follows if no further point arrives. It ends a session that lacks only its stop, and leaves the state of the run unchanged.</summary>
+    /// <summary>
+    /// Adds what follows if no further point arrives. It ends a session that lacks only its stop, and leaves the state of the run
+    /// unchanged.
+    /// </summary>
     public void Finish()
     {
         if (next is null && Gun.Session is not { IsAvailable: true }) return;
@@ -73,8 +81,10 @@ internal sealed class Reconciler(MeteringLimits limits)
         }
 
         if (next is not { StartKwh: > 0 } || next.StartMs < Gun.TimeMs) return;
-        if (segment is { HasStartKwh: true, StartKwh: 0 } && Gun.ImportRegister is { CountsFromZero: true } last && next.StartKwh >= last.Kwh)
-            Warn(ChargerWarningKind.StartRegister, $"The previous session was counted from 0, but this start has a lifetime register.", last.Kwh);
+        if (segment is { HasStartKwh: true, StartKwh: 0 } && Gun.ImportRegister is { CountsFromZero: true } last
+            && next.StartKwh >= last.Kwh)
+            Warn(ChargerWarningKind.StartRegister,
+                $"The previous session was counted from 0, but this start has a lifetime register.", last.Kwh);
         NoteIdleRegister(next.StartKwh, next.StartMs);
     }
 
@@ -127,7 +137,8 @@ internal sealed class Reconciler(MeteringLimits limits)
                 Start(point);
                 break;
             case PointKind.Stop when point.StartMs == 0 && IsContinuedLater():
-                Warn(ChargerWarningKind.UnmatchedStop, $"The gun's transaction continued after a stop with another id. The stop was ignored.");
+                Warn(ChargerWarningKind.UnmatchedStop,
+                    $"The gun's transaction continued after a stop with another id. The stop was ignored.");
                 break;
             case PointKind.Reading or PointKind.Stop:
                 Read(point);
@@ -154,7 +165,8 @@ internal sealed class Reconciler(MeteringLimits limits)
     private void WarnOverdue()
     {
         var warnings = Session.Warnings;
-        Warn(ChargerWarningKind.MissingStop, $"The readings have ended, but the session is still open. Its energy is only in the view power so far.",
+        Warn(ChargerWarningKind.MissingStop,
+            $"The readings have ended, but the session is still open. Its energy is only in the view power so far.",
             Session.ImportMeter.EnergyKwh + Session.ImportMeter.EstimateKwh);
         Session.Warnings = warnings;
         Session.IsOverdue = true;
@@ -165,7 +177,8 @@ internal sealed class Reconciler(MeteringLimits limits)
         if (Session.IsAvailable)
         {
             var isOwn = point.StartMs != 0 || (point.IdHash != 0 && point.IdHash == Session.IdHash);
-            var isOther = !isOwn && point.Kind == PointKind.Reading && (point.IdHash != 0 ? Session.IdHash != 0 || IsInUse : IsInUse && Flows(point));
+            var isOther = !isOwn && point.Kind == PointKind.Reading
+                && (point.IdHash != 0 ? Session.IdHash != 0 || IsInUse : IsInUse && Flows(point));
             // A reported session cannot continue, so further charging is another session.
             isOther |= segment.ReportedUntilMs == Session.EndMs && point.Kind == PointKind.Reading && Flows(point);
             if (isOther || (!isOwn && point.TimeMs - Session.EndMs > limits.ReachMs)) End(Session.EndMs, null);
@@ -204,10 +217,12 @@ internal sealed class Reconciler(MeteringLimits limits)
         if (Gun.Session is null)
         {
             Result.Add(new GridSample(point.TimeMs, SamplePhase.None));
-            if (isStop) Warn(ChargerWarningKind.UnmatchedStop, $"A stop arrived while the gun had no transaction. The stop gives no session.");
+            if (isStop) Warn(
+                ChargerWarningKind.UnmatchedStop, $"A stop arrived while the gun had no transaction. The stop gives no session.");
             if (point.HasKwh) NoteIdleRegister(point.Kwh, point.TimeMs);
             else if (point.Kw >= 1 && point.TimeMs - (Gun.Ended?.EndMs ?? 0) > StatusSkewMs)
-                Warn(ChargerWarningKind.UnusedReading, $"The gun reported {point.Kw:0.###} kW without a transaction or a status. The sample was ignored.");
+                Warn(ChargerWarningKind.UnusedReading,
+                    $"The gun reported {point.Kw:0.###} kW without a transaction or a status. The sample was ignored.");
         }
         else if (Session.IsAvailable && !isStop && !Flows(point))
         {
@@ -233,7 +248,8 @@ internal sealed class Reconciler(MeteringLimits limits)
         if (point.IdHash != 0 && point.Kind == PointKind.Reading) return true;
         var growthKwh = IdleGrowthOf(point);
         if (point.Kind == PointKind.Stop) return growthKwh >= StandbyKwh;
-        var hasGrown = growthKwh >= StandbyKwh || (growthKwh > 0 && growthKwh * HourMs > ChargingKw * (point.TimeMs - Gun.ImportRegister.TimeMs));
+        var hasGrown = growthKwh >= StandbyKwh
+            || (growthKwh > 0 && growthKwh * HourMs > ChargingKw * (point.TimeMs - Gun.ImportRegister.TimeMs));
         var hasPower = point.Kw >= ChargingKw;
         if (!Gun.HasTransactions || Gun.Status is PointKind.Charging or PointKind.Occupied) return hasGrown || hasPower;
         return hasGrown && hasPower && Gun.Status != PointKind.Available && point.TimeMs - (Gun.Ended?.EndMs ?? 0) > MinuteMs;
@@ -251,13 +267,15 @@ internal sealed class Reconciler(MeteringLimits limits)
         var growthKwh = IdleGrowthOf(point);
         var beginMs = point.TimeMs;
         if (Gun.Status is PointKind.Charging or PointKind.Occupied) beginMs = Gun.StatusMs;
-        else if (growthKwh > 0 && point.Kw >= ChargingKw) beginMs = Math.Max(Gun.ImportRegister.TimeMs, beginMs - (long)(growthKwh / point.Kw * HourMs));
+        else if (growthKwh > 0 && point.Kw >= ChargingKw)
+            beginMs = Math.Max(Gun.ImportRegister.TimeMs, beginMs - (long)(growthKwh / point.Kw * HourMs));
         else if (growthKwh > 0) beginMs = Math.Max(Gun.ImportRegister.TimeMs, IsInUse ? Gun.StatusMs : 0);
 
         // The start may still arrive, and the grid must then accept the withdrawal of this estimate.
         var reachMs = Gun.HasTransactions ? limits.LatenessMs / 4 : limits.ReachMs;
         Begin(Math.Max(beginMs, Math.Max(point.TimeMs - reachMs, Gun.Ended?.EndMs + 1 ?? 0)), hasStart: false);
-        Warn(ChargerWarningKind.MissingStart, $"The gun is charging, but no start has arrived. The session's start time and first energy are estimates.",
+        Warn(ChargerWarningKind.MissingStart,
+            $"The gun is charging, but no start has arrived. The session's start time and first energy are estimates.",
             growthKwh > 0 ? growthKwh : double.NaN);
     }
 
@@ -287,7 +305,8 @@ internal sealed class Reconciler(MeteringLimits limits)
             Export.Take(point);
         }
 
-        if (point.Kw < ChargingKw && (Session.ImportMeter.TotalKwh - beforeKwh) * HourMs <= ChargingKw * (point.TimeMs - Gun.TimeMs)) return;
+        if (point.Kw < ChargingKw && (Session.ImportMeter.TotalKwh - beforeKwh) * HourMs <= ChargingKw * (point.TimeMs - Gun.TimeMs))
+            return;
         Session.ActiveMs = point.TimeMs;
         if (point.TimeMs - Session.EndMs > MinuteMs) Session.EndMs = 0;
     }
@@ -355,7 +374,8 @@ internal sealed class Reconciler(MeteringLimits limits)
         last.Kwh = kwh;
         last.TimeMs = timeMs;
         if (Gun.UncountedKwh < StandbyKwh) return;
-        Warn(ChargerWarningKind.UncountedGrowth, $"The register grew to {kwh:0.###} kWh outside a session. The growth was not counted.", Gun.UncountedKwh);
+        Warn(ChargerWarningKind.UncountedGrowth, $"The register grew to {kwh:0.###} kWh outside a session. The growth was not counted.",
+            Gun.UncountedKwh);
         Gun.UncountedKwh = 0;
     }
 }

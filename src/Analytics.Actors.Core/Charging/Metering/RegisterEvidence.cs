@@ -3,7 +3,9 @@ using static Analytics.Actors.Core.Charging.Metering.Plausibility;
 
 namespace Analytics.Actors.Core.Charging.Metering;
 
-/// <summary>Answers what the power samples and the following readings say about one reading of a register. It does not change the meter.</summary>
+/// <summary>
+/// Answers what the power samples and the following readings say about one reading of a register. It does not change the meter.
+/// </summary>
 internal readonly struct RegisterEvidence(Reconciler run, MeterState meter, bool isExport)
 {
     /// <summary>The charger's register at the last accepted reading.</summary>
@@ -11,15 +13,18 @@ internal readonly struct RegisterEvidence(Reconciler run, MeterState meter, bool
 
     public RegisterState? Previous => isExport ? run.Gun.ExportRegister : run.Gun.ImportRegister;
 
-    public double PowerOf(GunPoint point) => isExport ? (point.HasExportKw ? point.ExportKw : double.NaN) : point.HasKw ? point.Kw : double.NaN;
+    public double PowerOf(GunPoint point) =>
+        isExport ? (point.HasExportKw ? point.ExportKw : double.NaN) : point.HasKw ? point.Kw : double.NaN;
 
     public double RegisterOf(GunPoint point) =>
-        isExport ? (point.HasExportKwh ? point.ExportKwh : double.NaN) : point.HasKwh && !IsBesideTransaction(point) ? point.Kwh : double.NaN;
+        isExport ? (point.HasExportKwh ? point.ExportKwh : double.NaN) : point.HasKwh && !IsBesideTransaction(point)
+            ? point.Kwh : double.NaN;
 
     /// <summary>True for a reading without a transaction id, if the transaction has readings of its own that count from 0.</summary>
     public bool IsBesideTransaction(GunPoint point)
     {
-        if (isExport || point is not { Kind: PointKind.Reading, IdHash: 0, HasKwh: true } || meter is not { HasStartKwh: true, StartKwh: 0 }) return false;
+        if (isExport || point is not { Kind: PointKind.Reading, IdHash: 0, HasKwh: true }
+            || meter is not { HasStartKwh: true, StartKwh: 0 }) return false;
         if (run.Session.HasNamedRegister) return true;
         run.Result.IsRegular = false;
         for (var distance = 1; run.Peek(distance) is { } later; distance++)
@@ -27,8 +32,11 @@ internal readonly struct RegisterEvidence(Reconciler run, MeterState meter, bool
         return false;
     }
 
-    /// <summary>True if the gun can have delivered this energy since the last accepted reading, and the evidence does not contradict it.</summary>
-    public bool Allows(double growthKwh, GunPoint point) => IsPossible(growthKwh, point.TimeMs - meter.TotalMs, run.Limits) && !Contradicts(growthKwh, point);
+    /// <summary>
+    /// True if the gun can have delivered this energy since the last accepted reading, and the evidence does not contradict it.
+    /// </summary>
+    public bool Allows(double growthKwh, GunPoint point) =>
+        IsPossible(growthKwh, point.TimeMs - meter.TotalMs, run.Limits) && !Contradicts(growthKwh, point);
 
     /// <summary>True if the session's power makes this growth unlikely. A register may stand still for a while and then catch up.</summary>
     public bool Contradicts(double growthKwh, GunPoint point)

@@ -8,8 +8,8 @@ using static Analytics.Actors.Core.Charging.ChargerWarningKind;
 namespace Analytics.Actors.Core.Charging.Metering;
 
 /// <summary>
-/// Turns the readings of one session and direction into a corrected register that never falls. A reading continues the current counter, continues
-/// another counter, begins a new counter, or is ignored. The power samples bridge the time that no counter covers.
+/// Turns the readings of one session and direction into a corrected register that never falls. A reading continues the current counter,
+/// continues another counter, begins a new counter, or is ignored. The power samples bridge the time that no counter covers.
 /// </summary>
 internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isExport)
 {
@@ -43,7 +43,8 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         if (!meter.HasOffsetKwh)
         {
             SetBase(kwh);
-            if (Evidence.Previous is { CountsFromZero: false } previous && previous.Kwh != kwh) meter.OtherOffsetKwh = meter.BaseKwh - previous.Kwh;
+            if (Evidence.Previous is { CountsFromZero: false } previous && previous.Kwh != kwh)
+                meter.OtherOffsetKwh = meter.BaseKwh - previous.Kwh;
         }
         else if (kwh > 0 && !meter.IsCorrected && kwh <= meter.TotalKwh && Math.Abs(kwh - meter.BaseKwh) < BatteryKwh)
         {
@@ -79,7 +80,8 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         }
 
         if (meter.MarkKwh[0] > 0 && !run.HasWarned(PowerGap))
-            run.Warn(PowerGap, $"The session has had no {Name} for most of the allowed lateness. The energy of its first hours is divided evenly.");
+            run.Warn(PowerGap,
+                $"The session has had no {Name} for most of the allowed lateness. The energy of its first hours is divided evenly.");
         Power.DropOldestMark();
     }
 
@@ -92,16 +94,20 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
             var final = new GunPoint { TimeMs = timeMs, Kind = PointKind.Stop };
             var growthKwh = run.Session.FinalKwh - Evidence.LastKwh;
             if (Evidence.LastKwh > 0 && Evidence.Allows(growthKwh, final) && !IsStalled(growthKwh, final)) Advance(timeMs, growthKwh);
-            else if (meter.HasOtherOffsetKwh && TrySwitch(meter.OtherOffsetKwh, run.Session.FinalKwh, final, double.NaN)) meter.IsCorrected = true;
+            else if (meter.HasOtherOffsetKwh && TrySwitch(meter.OtherOffsetKwh, run.Session.FinalKwh, final, double.NaN))
+                meter.IsCorrected = true;
         }
 
         if (timeMs > meter.TotalMs && meter.HasPowerKw) UseEstimate(timeMs);
-        else if (timeMs - meter.TotalMs > MinuteMs && stop is not null && meter.IsKnown && (isExport ? meter.GrownMs == meter.TotalMs : !UsesIntervals))
-            run.Warn(UnknownEnergy, $"The stop has no usable {Name}. The energy of the last {(timeMs - meter.TotalMs) / MinuteMs} min is missing.");
+        else if (timeMs - meter.TotalMs > MinuteMs && stop is not null && meter.IsKnown
+            && (isExport ? meter.GrownMs == meter.TotalMs : !UsesIntervals))
+            run.Warn(UnknownEnergy,
+                $"The stop has no usable {Name}. The energy of the last {(timeMs - meter.TotalMs) / MinuteMs} min is missing.");
 
         var isInGrid = meter.IsKnown && !(meter.IsAdopted && meter.PeakRateKw == 0);
         Emit(timeMs, SamplePhase.Stop, isInGrid ? meter.TotalKwh : double.NaN);
-        meter.IsKnown |= !UsesIntervals && meter is { HasStartKwh: true, StartKwh: 0, IsCorrected: false } && stop is { HasKwh: true, Kwh: 0 };
+        meter.IsKnown |= !UsesIntervals && meter is { HasStartKwh: true, StartKwh: 0, IsCorrected: false }
+            && stop is { HasKwh: true, Kwh: 0 };
         if (!meter.HasOffsetKwh) return null;
         var last = new RegisterState { Kwh = Evidence.LastKwh, TimeMs = timeMs };
         // Without a 0 in the start, only a register that has fallen differs from a new lifetime register.
@@ -124,7 +130,8 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         return kw;
     }
 
-    // Without a register in its start, a session continues the gun's last register, or else the power samples show what preceded the first reading.
+    // Without a register in its start, a session continues the gun's last register, or else the power samples show what preceded the first
+    // reading.
     private double BaselineOf(double kwh, GunPoint point)
     {
         if (point.TimeMs <= run.Session.BeginMs) return kwh;
@@ -154,8 +161,10 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
 
         // A start of 0 or an outdated start on a gun with a lifetime register is from a meter that was not ready.
         var isFirstAfterZero = Evidence.LastKwh == 0 && growthKwh > 0 && !meter.IsAdopted;
-        var isFirstAfterOutdated = point.Kind == PointKind.Reading && meter.TotalMs == run.Session.BeginMs && meter.OtherOffsetKwh < -ResolutionKwh;
-        if ((isFirstAfterZero || isFirstAfterOutdated) && Evidence.Previous is { HasCountsFromZero: true, CountsFromZero: false } && meter.HasOtherOffsetKwh
+        var isFirstAfterOutdated = point.Kind == PointKind.Reading && meter.TotalMs == run.Session.BeginMs
+            && meter.OtherOffsetKwh < -ResolutionKwh;
+        if ((isFirstAfterZero || isFirstAfterOutdated) && Evidence.Previous is { HasCountsFromZero: true, CountsFromZero: false }
+            && meter.HasOtherOffsetKwh
             && TrySwitch(meter.OtherOffsetKwh, kwh, point, double.NaN))
         {
             return true;
@@ -179,7 +188,8 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         isDoubtful |= point.Kind == PointKind.Stop && run.Session.HasReadings && meter is { PeakRateKw: 0, HasPowerKw: false }
             && !Evidence.IsEarlyStop(point) && IsFarAbove(growthKwh, point.TimeMs - meter.TotalMs, 0);
         var kind = isFirstAfterZero ? StartRegister : CounterJump;
-        if (isDoubtful) run.Warn(kind, $"The {Name} rose to {kwh:0.###} kWh much faster than before or after. The growth was counted.", growthKwh);
+        if (isDoubtful)
+            run.Warn(kind, $"The {Name} rose to {kwh:0.###} kWh much faster than before or after. The growth was counted.", growthKwh);
         else if (!Evidence.IsEarlyStop(point)) CompareWithPower(growthKwh, point.TimeMs);
         Advance(point.TimeMs, growthKwh);
         return true;
@@ -210,7 +220,8 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
 
         var following = Evidence.NextReading();
         if (IsUndecided(point)) return false;
-        var isConfirmed = following is not null && IsPossible(Evidence.RegisterOf(following) - kwh, following.TimeMs - point.TimeMs, run.Limits);
+        var isConfirmed = following is not null
+            && IsPossible(Evidence.RegisterOf(following) - kwh, following.TimeMs - point.TimeMs, run.Limits);
         var isFromZero = kwh < Evidence.LastKwh
             && RateOf(kwh, point.TimeMs - meter.TotalMs) <= Math.Min(2 * Evidence.HighestPower(point), run.Limits.MaxPowerKw);
         var isFirstAfterZero = Evidence.LastKwh == 0;
@@ -235,7 +246,8 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
             ? IsPossible(growthKwh, point.TimeMs - meter.TotalMs, run.Limits) : Evidence.Allows(growthKwh, point);
         if (!isAllowed || growthKwh > returnKwh - Evidence.LastKwh + RoundingKwh) return false;
         if (EnergyKwh > 0 || offsetKwh >= 0 || point is { Kind: PointKind.Reading, IdHash: 0 }) WarnMixed(kwh);
-        else run.Warn(StartRegister, $"The start has {Evidence.LastKwh:0.###} kWh, which is below the gun's last register. It was ignored.", offsetKwh);
+        else run.Warn(StartRegister,
+            $"The start has {Evidence.LastKwh:0.###} kWh, which is below the gun's last register. It was ignored.", offsetKwh);
         Switch(offsetKwh, kwh, point.TimeMs);
         return true;
     }
@@ -251,14 +263,16 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
     private bool Ignore(double kwh)
     {
         meter.IsCorrected = true;
-        run.Warn(CounterGlitch, $"The {Name} of {kwh:0.###} kWh does not fit the readings around it. The reading was ignored.", kwh - Evidence.LastKwh);
+        run.Warn(CounterGlitch, $"The {Name} of {kwh:0.###} kWh does not fit the readings around it. The reading was ignored.",
+            kwh - Evidence.LastKwh);
         return false;
     }
 
     private void WarnMixed(double kwh)
     {
         if (run.HasWarned(MixedCounters)) return;
-        run.Warn(MixedCounters, $"The readings {Evidence.LastKwh:0.###} and {kwh:0.###} kWh are from two counters. Their difference was not counted.",
+        run.Warn(MixedCounters,
+            $"The readings {Evidence.LastKwh:0.###} and {kwh:0.###} kWh are from two counters. Their difference was not counted.",
             kwh - Evidence.LastKwh);
     }
 
@@ -267,7 +281,8 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
     {
         if (!Power.Reaches(timeMs) || meter.GapMs > 0 || !run.Session.HasReadings) return;
         // A late first sample says little about the power before it. Only a start of 0 or a far higher growth is compared with that sample.
-        if (meter.PowerStepMs > DenseMs && EnergyKwh == 0 && Evidence.LastKwh > 0 && !IsFarAbove(growthKwh, timeMs - meter.TotalMs, meter.PeakKw)) return;
+        if (meter.PowerStepMs > DenseMs && EnergyKwh == 0 && Evidence.LastKwh > 0
+            && !IsFarAbove(growthKwh, timeMs - meter.TotalMs, meter.PeakKw)) return;
         meter.ExcessKwh = Math.Max(0, meter.ExcessKwh + growthKwh - PowerMargin * meter.PeakKw * (timeMs - meter.TotalMs) / HourMs);
         meter.DeficitKwh = Math.Max(0, meter.DeficitKwh + meter.LeastKwh / PowerMargin - growthKwh);
         var differenceKwh = Math.Max(meter.ExcessKwh, meter.DeficitKwh);
@@ -289,10 +304,12 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
 
         var estimateKwh = Power.EstimateAt(timeMs);
         if (meter.GapMs > 0)
-            run.Warn(PowerGap, $"Neither a {Name} nor power samples cover {meter.GapMs / MinuteMs} min. The energy of that time is uncertain.",
+            run.Warn(PowerGap,
+                $"Neither a {Name} nor power samples cover {meter.GapMs / MinuteMs} min. The energy of that time is uncertain.",
                 meter.PeakKw * meter.GapMs / HourMs);
         if (meter.HasOffsetKwh && (meter.BaseKwh > 0 || meter.PeakRateKw > 0) && meter.MarkMs.Count > 0 && estimateKwh > 0)
-            run.Warn(PowerMismatch, $"The {Name} did not follow the power samples, or has a wrong unit. The power samples were used.", estimateKwh);
+            run.Warn(PowerMismatch,
+                $"The {Name} did not follow the power samples, or has a wrong unit. The power samples were used.", estimateKwh);
         if (!meter.IsKnown && !meter.IsAdopted) Emit(run.Session.BeginMs, SamplePhase.Start, meter.BaseKwh);
         Advance(timeMs, estimateKwh, isEstimate: true);
     }

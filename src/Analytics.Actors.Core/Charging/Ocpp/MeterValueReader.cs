@@ -5,12 +5,13 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Charging.Ocpp;
 
 /// <summary>Reduces a list of OCPP meter values to one <see cref="MeterReading"/> per time. The instance is reused.</summary>
-/// <remarks>A total is preferred to the sum of the phases, the outlet to other locations, and a current reading to one from the transaction's start.
-/// An invalid value is left out, because its message may also start or stop a transaction.</remarks>
+/// <remarks>A total is preferred to the sum of the phases, the outlet to other locations, and a current reading to one from the
+/// transaction's start. An invalid value is left out, because its message may also start or stop a transaction.</remarks>
 internal sealed class MeterValueReader
 {
     private const int Phases = 3, Energy = 0, Power = Phases + 1, Interval = 2 * (Phases + 1), Aligned = 3 * (Phases + 1);
-    private const int ExportEnergy = 4 * (Phases + 1), ExportPower = 5 * (Phases + 1), Soc = 6 * (Phases + 1), OtherPhase = Soc + 1, Slots = Soc + 2;
+    private const int ExportEnergy = 4 * (Phases + 1), ExportPower = 5 * (Phases + 1), Soc = 6 * (Phases + 1), OtherPhase = Soc + 1,
+        Slots = Soc + 2;
     private const int BeginRank = 1, CurrentRank = 3;
 
     // For each measurand: the total and the three phases, each with the rank of the sampled value that it came from.
@@ -47,7 +48,8 @@ internal sealed class MeterValueReader
         // Some chargers label their only register with the neutral conductor.
         var kwh = Total(Energy);
         into.Readings.Add(new MeterReading(
-            timeMs, double.IsNaN(kwh) ? Single(OtherPhase) : kwh, Math.Max(0, Total(Power)), Math.Max(0, Total(Interval)), Math.Max(0, Total(Aligned)),
+            timeMs, double.IsNaN(kwh) ? Single(OtherPhase) : kwh, Math.Max(0, Total(Power)), Math.Max(0, Total(Interval)),
+            Math.Max(0, Total(Aligned)),
             isFinalInterval, Total(ExportEnergy), Math.Abs(Total(ExportPower)), Single(Soc)));
         Array.Clear(merged);
     }
@@ -112,7 +114,8 @@ internal sealed class MeterValueReader
             else if (name.SequenceEqual("phase"u8)) phase = PhaseOf(reader.Scalar());
             else if (name.SequenceEqual("location"u8)) location = reader.Scalar();
             else if (name.SequenceEqual("format"u8)) isSigned = reader.Scalar().SequenceEqual("SignedData"u8);
-            else if (name.SequenceEqual("unitOfMeasure"u8) && reader.TokenType == JsonTokenType.StartObject) unit = ReadUnit(ref reader, out multiplier);
+            else if (name.SequenceEqual("unitOfMeasure"u8) && reader.TokenType == JsonTokenType.StartObject)
+                unit = ReadUnit(ref reader, out multiplier);
             else reader.Skip();
         }
 

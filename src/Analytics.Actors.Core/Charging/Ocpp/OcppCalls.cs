@@ -2,16 +2,21 @@ using System.Text.Json;
 
 namespace Analytics.Actors.Core.Charging.Ocpp;
 
-/// <summary>Reads what availability and attempts need from the calls and results that no other view uses. An invalid field counts as absent.</summary>
+/// <summary>
+/// Reads what availability and attempts need from the calls and results that no other view uses. An invalid field counts as absent.
+/// </summary>
 internal static class OcppCalls
 {
     private const double IntervalMaxSeconds = 7 * 86_400;
 
     /// <summary>True for a call that only a charger sends, and for <c>DataTransfer</c>, which backends rarely send.</summary>
     public static bool IsFromCharger(ReadOnlySpan<byte> action) =>
-        action.EndsWith("Notification"u8) || action.StartsWith("Report"u8) || action.SequenceEqual("Authorize"u8) || action.SequenceEqual("DataTransfer"u8)
-        || (action.StartsWith("Notify"u8) && !action.SequenceEqual("NotifyAllowedEnergyTransfer"u8) && !action.SequenceEqual("NotifyWebPaymentStarted"u8))
-        || action.SequenceEqual("SignCertificate"u8) || action.SequenceEqual("Get15118EVCertificate"u8) || action.SequenceEqual("GetCertificateStatus"u8)
+        action.EndsWith("Notification"u8) || action.StartsWith("Report"u8) || action.SequenceEqual("Authorize"u8)
+            || action.SequenceEqual("DataTransfer"u8)
+        || (action.StartsWith("Notify"u8) && !action.SequenceEqual("NotifyAllowedEnergyTransfer"u8)
+            && !action.SequenceEqual("NotifyWebPaymentStarted"u8))
+        || action.SequenceEqual("SignCertificate"u8) || action.SequenceEqual("Get15118EVCertificate"u8)
+        || action.SequenceEqual("GetCertificateStatus"u8)
         || action.SequenceEqual("ClearedChargingLimit"u8) || action.SequenceEqual("ReservationStatusUpdate"u8);
 
     public static bool IsRemoteStart(ReadOnlySpan<byte> action) =>
@@ -47,9 +52,11 @@ internal static class OcppCalls
             var seconds = double.NaN;
             while (reader.Read())
             {
-                var isValue = reader.TokenType == JsonTokenType.PropertyName && (reader.ValueSpan.EndsWith("value"u8) || reader.ValueSpan.EndsWith("Value"u8));
+                var isValue = reader.TokenType == JsonTokenType.PropertyName
+                    && (reader.ValueSpan.EndsWith("value"u8) || reader.ValueSpan.EndsWith("Value"u8));
                 if (isValue && reader.Read()) seconds = OcppValues.Number(reader.Scalar());
-                isInterval |= reader.TokenType == JsonTokenType.String && System.Text.Ascii.EqualsIgnoreCase(reader.ValueSpan, "HeartbeatInterval"u8);
+                isInterval |= reader.TokenType == JsonTokenType.String
+                    && System.Text.Ascii.EqualsIgnoreCase(reader.ValueSpan, "HeartbeatInterval"u8);
                 // The payload, or an element of its list, holds one setting.
                 if (reader.TokenType != JsonTokenType.EndObject || reader.CurrentDepth > 3) continue;
                 if (isInterval) return IntervalMsOf(seconds);

@@ -6,7 +6,8 @@ namespace Analytics.Actors.Core.Charging.Ocpp;
 /// <summary>The OCPP messages that the views use. <see cref="Other"/> is any other call, or an error about a result.</summary>
 internal enum OcppAction
 {
-    Other, Error, Result, Heartbeat, BootNotification, MeterValues, StartTransaction, StopTransaction, TransactionEvent, StatusNotification, NotifyEvent,
+    Other, Error, Result, Heartbeat, BootNotification, MeterValues, StartTransaction, StopTransaction, TransactionEvent,
+        StatusNotification, NotifyEvent,
 }
 
 /// <summary>Who has sent a call. The sender of a result or an error is unknown.</summary>
@@ -21,7 +22,8 @@ internal enum TransactionEventType { Updated, Started, Ended }
 /// <param name="AlignedKwh">The energy of the clock-aligned interval that starts or ends at this time.</param>
 /// <param name="IsFinal">True if <paramref name="IntervalKwh"/> has the context <c>Transaction.End</c>.</param>
 internal readonly record struct MeterReading(
-    long TimeMs, double EnergyKwh = double.NaN, double PowerKw = double.NaN, double IntervalKwh = double.NaN, double AlignedKwh = double.NaN,
+    long TimeMs, double EnergyKwh = double.NaN, double PowerKw = double.NaN, double IntervalKwh = double.NaN,
+    double AlignedKwh = double.NaN,
     bool IsFinal = false, double ExportKwh = double.NaN, double ExportKw = double.NaN, double Soc = double.NaN)
 {
     public bool HasRegister => !double.IsNaN(EnergyKwh);
@@ -29,7 +31,9 @@ internal readonly record struct MeterReading(
     public bool HasValue => HasRegister || !double.IsNaN(PowerKw) || HasInterval;
 }
 
-/// <summary>The <c>AvailabilityState</c> of a connector from a <c>NotifyEvent</c>, which replaces <c>StatusNotification</c> in OCPP 2.1.</summary>
+/// <summary>
+/// The <c>AvailabilityState</c> of a connector from a <c>NotifyEvent</c>, which replaces <c>StatusNotification</c> in OCPP 2.1.
+/// </summary>
 internal readonly record struct ConnectorEvent(int Evse, int Connector, string Status, long? TimeMs);
 
 /// <summary>A fault of a component, or its end, from an OCPP 2 <c>NotifyEvent</c>.</summary>
@@ -61,13 +65,18 @@ internal sealed class OcppMessage
     /// <summary>True for <c>Authorize</c> and for a remote start.</summary>
     public bool IsAuthorization { get; set; }
 
-    /// <summary>True if a driver has presented an id to begin charging. The id of an OCPP 1.6 start is part of its transaction instead.</summary>
-    public bool PresentsId => IsAuthorization || (Action == OcppAction.TransactionEvent && IdTag.Length > 0 && EventType != TransactionEventType.Ended);
+    /// <summary>
+    /// True if a driver has presented an id to begin charging. The id of an OCPP 1.6 start is part of its transaction instead.
+    /// </summary>
+    public bool PresentsId =>
+        IsAuthorization || (Action == OcppAction.TransactionEvent && IdTag.Length > 0 && EventType != TransactionEventType.Ended);
 
     /// <summary>True for a result that does not accept the id of its call.</summary>
     public bool RejectsId { get; set; }
 
-    /// <summary>The heartbeat interval in a result that accepts a <c>BootNotification</c> or in a change of the configuration, or 0.</summary>
+    /// <summary>
+    /// The heartbeat interval in a result that accepts a <c>BootNotification</c> or in a change of the configuration, or 0.
+    /// </summary>
     public long HeartbeatMs { get; set; }
 
     /// <summary>The connector in OCPP 1.6, or the EVSE in OCPP 2. 0 is the charger as a whole.</summary>
@@ -130,7 +139,9 @@ internal sealed class OcppMessage
 
     public void SetTransactionId(ReadOnlySpan<byte> id) => transactionIdLength = Encoding.UTF8.GetChars(id, transactionId);
 
-    /// <summary>Adds an offset to all times, and sorts the readings. A reading without a time gets the time of the message or of its record.</summary>
+    /// <summary>
+    /// Adds an offset to all times, and sorts the readings. A reading without a time gets the time of the message or of its record.
+    /// </summary>
     public void ShiftTimes(long offsetMs, long recordMs)
     {
         OffsetMs = offsetMs;

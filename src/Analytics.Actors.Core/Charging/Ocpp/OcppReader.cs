@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Records.Binary;
 namespace Analytics.Actors.Core.Charging.Ocpp;
 
 /// <summary>
-/// Parses an OCPP-J frame of version 1.6, 2.0.1 or 2.1 in one pass. The versions name their fields differently, so no version has to be known.
-/// The instance is reused.
+/// Parses an OCPP-J frame of version 1.6, 2.0.1 or 2.1 in one pass. The versions name their fields differently, so no version has to be
+/// known. The instance is reused.
 /// </summary>
 internal sealed class OcppReader
 {
@@ -17,7 +17,8 @@ internal sealed class OcppReader
     private static readonly (byte[] Name, OcppAction Action)[] Actions =
         [.. Enum.GetValues<OcppAction>().Where(action => action > OcppAction.Result).Select(action => (Encoding.UTF8.GetBytes(action.ToString()), action))];
 
-    private static readonly string[] StatusComponents = ["Connector", "EVSE", "ChargingStation"], FaultFlags = ["Problem", "Tripped", "Overload", "Fallback"];
+    private static readonly string[] StatusComponents = ["Connector", "EVSE", "ChargingStation"],
+        FaultFlags = ["Problem", "Tripped", "Overload", "Fallback"];
 
     private readonly MeterValueReader meterValues = new();
     private bool hasSnakeCase;
@@ -31,7 +32,8 @@ internal sealed class OcppReader
         {
             var reader = new Utf8JsonReader(frame);
             var isCall = reader.Read() && reader.Read() && reader.ValueSpan.SequenceEqual("2"u8) && reader.Read() && reader.Read();
-            return isCall && reader.ValueSpan is { IsEmpty: false } name && ActionOf(name) == OcppAction.Other && !OcppCalls.IsFromCharger(name);
+            return isCall && reader.ValueSpan is { IsEmpty: false } name && ActionOf(name) == OcppAction.Other
+                && !OcppCalls.IsFromCharger(name);
         }
         catch (JsonException)
         {
@@ -89,7 +91,8 @@ internal sealed class OcppReader
         if (reader.Read() && type == CallResult && reader.TokenType == JsonTokenType.String) reader.Read();
         if (reader.TokenType == JsonTokenType.StartObject) ReadPayload(ref reader, frame);
         else if (type != CallResult) throw new OcppFormatException($"The payload of the {Message.Action} message is not an object.");
-        if (Message.Action == OcppAction.StartTransaction || (type == CallResult && Message.TransactionId.Length > 0)) Message.MessageId = id.Text();
+        if (Message.Action == OcppAction.StartTransaction || (type == CallResult && Message.TransactionId.Length > 0))
+            Message.MessageId = id.Text();
     }
 
     private void ReadAction(ref Utf8JsonReader reader)
@@ -101,7 +104,8 @@ internal sealed class OcppReader
         var isRemoteStart = OcppCalls.IsRemoteStart(name);
         Message.IsAuthorization = isRemoteStart || name.SequenceEqual("Authorize"u8);
         if (isRemoteStart) Message.Gun = OcppCalls.GunOfRemoteStart(reader);
-        if (name.SequenceEqual("ChangeConfiguration"u8) || name.SequenceEqual("SetVariables"u8)) Message.HeartbeatMs = OcppCalls.HeartbeatOf(reader);
+        if (name.SequenceEqual("ChangeConfiguration"u8) || name.SequenceEqual("SetVariables"u8))
+            Message.HeartbeatMs = OcppCalls.HeartbeatOf(reader);
     }
 
     private static OcppAction ActionOf(ReadOnlySpan<byte> name)
@@ -123,7 +127,8 @@ internal sealed class OcppReader
             if (name.SequenceEqual("transactionId"u8)) message.SetTransactionId(KnownId(reader.ShortScalar()));
             else if (name.SequenceEqual("currentTime"u8)) message.CurrentTimeMs = reader.Time(json);
             else if (message.Action == OcppAction.Result && !SnakeCase.IsKnownField(name)) result.Read(ref reader, name);
-            else if (name.SequenceEqual("meterValue"u8) || name.SequenceEqual("transactionData"u8)) meterValues.Read(ref reader, json, message);
+            else if (name.SequenceEqual("meterValue"u8) || name.SequenceEqual("transactionData"u8))
+                meterValues.Read(ref reader, json, message);
             else if (name.SequenceEqual("connectorId"u8)) connector = reader.GunNumber();
             else if (name.SequenceEqual("evseId"u8)) message.Gun = reader.GunNumber();
             else if (name.SequenceEqual("timestamp"u8) || name.SequenceEqual("generatedAt"u8)) ReadTime(ref reader, json);
@@ -134,7 +139,8 @@ internal sealed class OcppReader
             else if (name.SequenceEqual("reason"u8)) message.StopReason = reader.Text();
             else if (name.SequenceEqual("idTag"u8)) message.IdTag = reader.Text();
             else if (isObject && name.SequenceEqual("evse"u8)) (message.Gun, connector) = ReadEvse(ref reader);
-            else if (isObject && (name.SequenceEqual("transactionInfo"u8) || name.SequenceEqual("idToken"u8))) ReadTransactionInfo(ref reader);
+            else if (isObject && (name.SequenceEqual("transactionInfo"u8) || name.SequenceEqual("idToken"u8)))
+                ReadTransactionInfo(ref reader);
             else if (name.SequenceEqual("eventData"u8) && reader.TokenType == JsonTokenType.StartArray) ReadEvents(ref reader, json);
             else Skip(ref reader, name);
         }
@@ -204,7 +210,8 @@ internal sealed class OcppReader
             var isOff = isFlag && !value.Equals("true", StringComparison.OrdinalIgnoreCase);
             var instance = FormattableString.Invariant($"{component.Connector}\n{component.Instance}\n{variable.Instance}");
             Message.Events.Add(
-                new ComponentEvent(component.Evse, $"{component.Name}.{variable.Name}", instance, isOff ? "" : monitor, !isCleared && !isOff, timeMs));
+                new ComponentEvent(
+                    component.Evse, $"{component.Name}.{variable.Name}", instance, isOff ? "" : monitor, !isCleared && !isOff, timeMs));
         }
     }
 

@@ -7,7 +7,9 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Charging.Ocpp;
 
-/// <summary>Reads the scalar values of OCPP messages. Chargers write numbers as strings and the reverse, so both forms are accepted.</summary>
+/// <summary>
+/// Reads the scalar values of OCPP messages. Chargers write numbers as strings and the reverse, so both forms are accepted.
+/// </summary>
 internal static class OcppValues
 {
     public const int TextBytesMax = 512;
@@ -38,7 +40,8 @@ internal static class OcppValues
     }
 
     public static ReadOnlySpan<byte> ShortScalar(this scoped ref Utf8JsonReader reader) =>
-        reader.Scalar() is { Length: <= TextBytesMax } text ? text : throw new OcppFormatException($"A string is longer than {TextBytesMax} bytes.");
+        reader.Scalar() is { Length: <= TextBytesMax } text
+            ? text : throw new OcppFormatException($"A string is longer than {TextBytesMax} bytes.");
 
     public static string Text(this ref Utf8JsonReader reader) => Encoding.UTF8.GetString(reader.ShortScalar());
 
@@ -48,7 +51,8 @@ internal static class OcppValues
         // Most values are integers, whose parser is several times as fast.
         if (Utf8Parser.TryParse(text, out int integer, out var length) && length == text.Length) return integer;
         text = text.Trim((byte)' ');
-        return Utf8Parser.TryParse(text, out double number, out var read) && read == text.Length && double.IsFinite(number) ? number : double.NaN;
+        return Utf8Parser.TryParse(text, out double number, out var read) && read == text.Length && double.IsFinite(number)
+            ? number : double.NaN;
     }
 
     public static int? GunNumber(this ref Utf8JsonReader reader)
@@ -83,9 +87,11 @@ internal static class OcppValues
         reader.Skip();
         var written = json[start..(int)reader.BytesConsumed];
         timeMs = EventTime.TryRead(written, LocalClock.Utc, out var readMs) ? readMs : null;
-        // A clock that was never set counts from 1970, which the general parser does not accept. An offset does not matter for such a clock.
+        // A clock that was never set counts from 1970, which the general parser does not accept. An offset does not matter for such a
+        // clock.
         if (timeMs is null && reader.TokenType == JsonTokenType.String && reader.ValueSpan.Length >= LocalTimeBytes
-            && Utf8Parser.TryParse([.. reader.ValueSpan[..LocalTimeBytes], .. ".0000000"u8], out DateTime early, out _, 'O') && early.Year < 2000)
+            && Utf8Parser.TryParse([.. reader.ValueSpan[..LocalTimeBytes], .. ".0000000"u8], out DateTime early, out _, 'O')
+            && early.Year < 2000)
         {
             timeMs = early > DateTime.UnixEpoch ? (long)(early - DateTime.UnixEpoch).TotalMilliseconds : null;
             return null;

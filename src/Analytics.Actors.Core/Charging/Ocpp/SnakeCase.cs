@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace Analytics.Actors.Core.Charging.Ocpp;
 
-/// <summary>Converts payloads with field names such as <c>connector_id</c>. The Python library for OCPP passes this form to a backend.</summary>
+/// <summary>
+/// Converts payloads with field names such as <c>connector_id</c>. The Python library for OCPP passes this form to a backend.
+/// </summary>
 internal static class SnakeCase
 {
     /// <summary>True for the fields of which every payload that a view needs has at least one.</summary>

@@ -87,7 +87,8 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
     private void Apply(AttemptItem update)
     {
         // The gun 0 stands for the charger only until another gun is announced, unless it has attempts.
-        if (update.Attempt is null && state.Guns.FirstOrDefault(known => known.Charger == update.Charger && IsPlaceholder(known)) is { } placeholder)
+        if (update.Attempt is null
+            && state.Guns.FirstOrDefault(known => known.Charger == update.Charger && IsPlaceholder(known)) is { } placeholder)
             state.Guns.Remove(placeholder);
         var index = 0;
         while (index < state.Guns.Count && string.CompareOrdinal(state.Guns[index].Gun, update.Gun) < 0) index++;
@@ -113,7 +114,8 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
 
     private void Withdraw(ChargeAttempt attempt)
     {
-        if (state.Recent.LastOrDefault(known => known.Gun == attempt.Gun && known.StartMs == attempt.StartMs) is { } listed) state.Recent.Remove(listed);
+        if (state.Recent.LastOrDefault(known => known.Gun == attempt.Gun && known.StartMs == attempt.StartMs) is { } listed)
+            state.Recent.Remove(listed);
     }
 
     private void Count(GunAttempts gun, ChargeAttempt attempt, int step)

@@ -8,8 +8,8 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Charging.Reliability;
 
 /// <summary>
-/// The timelines of the guns of one station. It triggers modules when a timeline changes and when a day ends. Older days keep only their outages, so the
-/// size does not grow with the sessions.
+/// The timelines of the guns of one station. It triggers modules when a timeline changes and when a day ends. Older days keep only their
+/// outages, so the size does not grow with the sessions.
 /// </summary>
 internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(context), IViewWindow
 {
@@ -89,11 +89,13 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
         var isKnown = index < state.Guns.Count && state.Guns[index].Gun == update.Gun;
         if (isKnown && update.IsRemoved && update.Sequence >= state.Guns[index].Sequence) Remove(index);
         if (update.IsRemoved || update.Intervals is not [var first, ..]) return isKnown;
-        if (!isKnown) state.Guns.Insert(index, new GunAvailability { Gun = update.Gun, Charger = update.Charger, OrderedFromMs = first.StartMs });
+        if (!isKnown)
+            state.Guns.Insert(index, new GunAvailability { Gun = update.Gun, Charger = update.Charger, OrderedFromMs = first.StartMs });
 
         var gun = state.Guns[index];
         if (update.Sequence < gun.Sequence) return FillIn(gun, update.Intervals);
-        var isRepeat = update.Intervals.Count == 1 && gun.Intervals is [.., var last] && last.HasStateOf(first) && last.StartMs <= first.StartMs
+        var isRepeat = update.Intervals.Count == 1 && gun.Intervals is [.., var last] && last.HasStateOf(first)
+            && last.StartMs <= first.StartMs
             && !first.ErrorCodes.Except(last.ErrorCodes).Any();
         var isNewDay = DayOf(gun.AsOfMs) != DayOf(update.AsOfMs);
         foreach (var interval in update.Intervals) GunIntervals.Set(gun.Intervals, interval);

@@ -2,7 +2,9 @@ using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
-/// <summary>Learns the interval of recurring messages. Only several similar distances in a row change it, because an outage is a long distance too.</summary>
+/// <summary>
+/// Learns the interval of recurring messages. Only several similar distances in a row change it, because an outage is a long distance too.
+/// </summary>
 internal static class Cadences
 {
     private const long DistanceMinMs = 1_000, RepeatMaxMs = 30_000;

@@ -3,7 +3,10 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
-/// <summary>The attempts that the retained events of a charger show. They are a function of these events, so repeats and restarts do not change them.</summary>
+/// <summary>
+/// The attempts that the retained events of a charger show. They are a function of these events, so repeats and restarts do not change
+/// them.
+/// </summary>
 internal sealed class ChargerAttempts
 {
     /// <summary>The gun of what belongs to no known connector. OCPP uses this number for the charger itself.</summary>
@@ -20,7 +23,8 @@ internal sealed class ChargerAttempts
     {
         events = [.. charger.Events];
         transactions = Array.FindAll(events, known => known.Kind == ChargerEventKind.Transaction);
-        rejected = new(events.Where(result => result.Kind == ChargerEventKind.Rejection).Select(CallOf), ReferenceEqualityComparer.Instance);
+        rejected = new(
+            events.Where(result => result.Kind == ChargerEventKind.Rejection).Select(CallOf), ReferenceEqualityComparer.Instance);
         for (var index = 0; index < events.Length; index++)
             if (events[index] is { Kind: ChargerEventKind.Id, Gun: "" } id) assigned[id] = GunOf(index, guns);
         foreach (var gun in assigned.ContainsValue(WholeCharger) ? guns.Union([WholeCharger]) : guns)
@@ -40,7 +44,8 @@ internal sealed class ChargerAttempts
 
     /// <summary>True for an event of the gun or of its charger. An id belongs to at most one gun, even if its message names none.</summary>
     public bool BelongsTo(ChargerEvent happened, string gun) =>
-        happened.Kind == ChargerEventKind.Id ? assigned.GetValueOrDefault(happened, happened.Gun) == gun : GunIntervals.Concerns(happened, gun);
+        happened.Kind == ChargerEventKind.Id
+            ? assigned.GetValueOrDefault(happened, happened.Gun) == gun : GunIntervals.Concerns(happened, gun);
 
     /// <summary>True if the backend has rejected the id in a call.</summary>
     public bool IsRejected(ChargerEvent call) => rejected.Contains(call);
@@ -68,7 +73,8 @@ internal sealed class ChargerAttempts
         return guns is [var only] ? only : WholeCharger;
     }
 
-    // Returns the closest of the plug-ins that wait for an id, and of the plug-ins and transactions that follow soon. The events are sorted by time.
+    // Returns the closest of the plug-ins that wait for an id, and of the plug-ins and transactions that follow soon. The events are sorted
+    // by time.
     private ChargerEvent? ClosestStart(int idIndex, IReadOnlyList<string> guns)
     {
         var timeMs = events[idIndex].TimeMs;
@@ -95,7 +101,9 @@ internal sealed class ChargerAttempts
     private IEnumerable<ChargerEvent> TransactionsAt(long timeMs) =>
         transactions.Where(known => known.TimeMs < timeMs && (known.UntilMs == 0 || known.UntilMs >= timeMs));
 
-    private static bool IsStatusOrTransaction(ChargerEvent happened) => happened.Kind is ChargerEventKind.Status or ChargerEventKind.Transaction;
+    private static bool IsStatusOrTransaction(ChargerEvent happened) =>
+        happened.Kind is ChargerEventKind.Status or ChargerEventKind.Transaction;
 
-    private static bool IsPlugIn(ChargerEvent happened) => happened is { Status: GunStatus.Preparing or GunStatus.Occupied, IsBaseline: false };
+    private static bool IsPlugIn(ChargerEvent happened) =>
+        happened is { Status: GunStatus.Preparing or GunStatus.Occupied, IsBaseline: false };
 }

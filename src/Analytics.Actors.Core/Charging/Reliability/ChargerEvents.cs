@@ -16,8 +16,10 @@ internal readonly struct ChargerEvents(ReliabilityState state)
         for (var index = Events.Count - 1; index >= 0 && Events[index].TimeMs >= added.TimeMs - added.ShiftMs; index--)
         {
             var known = Events[index];
-            if (known.TimeMs - known.ShiftMs != added.TimeMs - added.ShiftMs || known.Kind != added.Kind || known.Gun != added.Gun) continue;
-            if (known.Kind == ChargerEventKind.Transaction || (known.Message, known.Status, known.Code) == (added.Message, added.Status, added.Code))
+            if (known.TimeMs - known.ShiftMs != added.TimeMs - added.ShiftMs || known.Kind != added.Kind || known.Gun != added.Gun)
+                continue;
+            if (known.Kind == ChargerEventKind.Transaction
+                || (known.Message, known.Status, known.Code) == (added.Message, added.Status, added.Code))
                 return true;
         }
 
@@ -65,7 +67,9 @@ internal readonly struct ChargerEvents(ReliabilityState state)
         if (!Contains(ended)) Insert(ended);
     }
 
-    /// <summary>Drops what no message within the allowed lateness can change. The timelines and the attempts after the new floor stay the same.</summary>
+    /// <summary>
+    /// Drops what no message within the allowed lateness can change. The timelines and the attempts after the new floor stay the same.
+    /// </summary>
     /// <returns>False if no trim was due.</returns>
     public bool Trim(long horizonMs, ChargerAttempts? attempts)
     {
@@ -90,13 +94,16 @@ internal readonly struct ChargerEvents(ReliabilityState state)
     // An id is dropped with the events of its gun. Without them, it would become an attempt of another gun.
     private void Drop(long horizonMs, ChargerAttempts? attempts)
     {
-        List<ChargeAttempt> unfinished = attempts is null ? [] : [.. attempts.Decided.Where(attempt => attempt.EndMs >= horizonMs), .. attempts.Open];
+        List<ChargeAttempt> unfinished = attempts is null
+            ? [] : [.. attempts.Decided.Where(attempt => attempt.EndMs >= horizonMs), .. attempts.Open];
         var baselines = new HashSet<string>(StringComparer.Ordinal);
         for (var index = Events.Count - 1; index >= 0; index--)
         {
             var known = Events[index];
-            var lastMs = known.Kind == ChargerEventKind.Error ? known.TimeMs + GunIntervals.ErrorSkewMs : Math.Max(known.TimeMs, known.UntilMs);
-            if (lastMs >= horizonMs || unfinished.Exists(attempt => attempt.StartMs <= lastMs && attempts!.BelongsTo(known, attempt.Gun))) continue;
+            var lastMs = known.Kind == ChargerEventKind.Error
+                ? known.TimeMs + GunIntervals.ErrorSkewMs : Math.Max(known.TimeMs, known.UntilMs);
+            if (lastMs >= horizonMs || unfinished.Exists(attempt => attempt.StartMs <= lastMs && attempts!.BelongsTo(known, attempt.Gun)))
+                continue;
             if (known.Kind == ChargerEventKind.Status && baselines.Add(known.Gun)) known.IsBaseline = true;
             else Events.RemoveAt(index);
         }

@@ -14,7 +14,8 @@ internal static class GunIntervals
 
     public static bool IsDown(this Availability state) => state is Availability.Faulted or Availability.Unavailable or Availability.Offline;
 
-    public static bool HasStateOf(this GunInterval interval, GunInterval other) => interval.State == other.State && interval.IsOnline == other.IsOnline;
+    public static bool HasStateOf(this GunInterval interval, GunInterval other) =>
+        interval.State == other.State && interval.IsOnline == other.IsOnline;
 
     /// <summary>Returns the timeline from the charger's first message, or from its oldest retained events.</summary>
     public static List<GunInterval> Of(ReliabilityState charger, string gun)
@@ -30,7 +31,8 @@ internal static class GunIntervals
             else own = happened.Status;
             var state = StateOf(own, whole);
             if (state == timeline[^1].State) continue;
-            Set(timeline, new GunInterval { StartMs = Math.Max(fromMs, happened.TimeMs), State = state, IsOnline = state == Availability.Unknown });
+            Set(timeline,
+                new GunInterval { StartMs = Math.Max(fromMs, happened.TimeMs), State = state, IsOnline = state == Availability.Unknown });
         }
 
         foreach (var (index, interval) in timeline.Index())
@@ -60,7 +62,8 @@ internal static class GunIntervals
     public static bool Concerns(ChargerEvent happened, string gun) => happened.Gun.Length == 0 || happened.Gun == gun;
 
     public static IEnumerable<string> ErrorCodesOf(IEnumerable<ChargerEvent> events, string gun, long fromMs, long untilMs) => events
-        .Where(happened => happened.Kind == ChargerEventKind.Error && Concerns(happened, gun) && happened.TimeMs >= fromMs && happened.TimeMs <= untilMs)
+        .Where(happened =>
+            happened.Kind == ChargerEventKind.Error && Concerns(happened, gun) && happened.TimeMs >= fromMs && happened.TimeMs <= untilMs)
         .Select(happened => happened.Code).Distinct().Take(ErrorCodesMax);
 
     /// <summary>Replaces the timeline from the start of an interval onward.</summary>
@@ -69,7 +72,8 @@ internal static class GunIntervals
         while (timeline is [.., var last] && last.StartMs >= interval.StartMs) timeline.RemoveAt(timeline.Count - 1);
         if (timeline is not [.., var previous] || !previous.HasStateOf(interval)) timeline.Add(interval);
         else if (interval.ErrorCodes.Count > 0)
-            previous.ErrorCodes.AddRange([.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(ErrorCodesMax - previous.ErrorCodes.Count)]);
+            previous.ErrorCodes.AddRange(
+                [.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(ErrorCodesMax - previous.ErrorCodes.Count)]);
     }
 
     /// <summary>Returns the index from which the new timeline must be sent to a receiver of the old one, or -1 if they are equal.</summary>

@@ -4,7 +4,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
-/// <summary>Divides the events of one gun into attempts. An attempt lasts from a plug-in, an id or a start until the gun is free again.</summary>
+/// <summary>
+/// Divides the events of one gun into attempts. An attempt lasts from a plug-in, an id or a start until the gun is free again.
+/// </summary>
 /// <param name="events">The events of the gun and of its charger, in time order.</param>
 internal sealed class GunVisits(ChargerAttempts result, string gun, List<ChargerEvent> events)
 {
@@ -83,7 +85,8 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
     private void PlugIn(long timeMs, GunStatus previous)
     {
         // After a reboot or a fault, the status of a parked vehicle is repeated.
-        var isNew = previous is GunStatus.Available or GunStatus.Reserved || (previous == GunStatus.Unknown && status != GunStatus.Charging);
+        var isNew = previous is GunStatus.Available or GunStatus.Reserved
+            || (previous == GunStatus.Unknown && status != GunStatus.Charging);
         if (visit is null && !isNew) return;
         visit ??= new Visit(timeMs);
         visit.IsPlugged = true;
@@ -109,12 +112,14 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
     private void TakeTransaction(ChargerEvent transaction)
     {
         CloseIfOver(transaction.TimeMs);
-        Begin(transaction.TimeMs, endsPrevious: visit is { HasTransaction: true } && (visit.IsSuccess || !visit.IsDecided || !visit.IsPlugged));
+        Begin(transaction.TimeMs,
+            endsPrevious: visit is { HasTransaction: true } && (visit.IsSuccess || !visit.IsDecided || !visit.IsPlugged));
         visit.IsDecided = transaction.UntilMs > 0;
         visit.BusyUntilMs = visit.IsDecided ? transaction.UntilMs : long.MaxValue;
         visit.EndMs = Math.Max(transaction.TimeMs, transaction.UntilMs);
         visit.AgainMs = null;
-        visit.IsRejected = transaction.Code == "DeAuthorized" || result.IsRejected(transaction) || (visit.IsRejected && visit.IdMs == transaction.TimeMs);
+        visit.IsRejected = transaction.Code == "DeAuthorized" || result.IsRejected(transaction)
+            || (visit.IsRejected && visit.IdMs == transaction.TimeMs);
         if (!visit.IsDecided) return;
 
         if (transaction.HasKwh) visit.Kwh = (visit.Kwh ?? 0) + transaction.Kwh;
@@ -136,7 +141,8 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
         visit ??= new Visit(timeMs) { IsPlugged = status is GunStatus.Preparing or GunStatus.Occupied or GunStatus.Charging };
     }
 
-    private static bool IsFaultReason(string reason) => reason is "EmergencyStop" or "PowerLoss" or "GroundFault" or "OvercurrentFault" or "PowerQuality"
+    private static bool IsFaultReason(string reason) =>
+        reason is "EmergencyStop" or "PowerLoss" or "GroundFault" or "OvercurrentFault" or "PowerQuality"
         or "Reboot" or "HardReset" or "SoftReset" or "ImmediateReset";
 
     private bool IsFaultedAtEnd(ChargerEvent transaction)
@@ -183,7 +189,9 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
         /// <summary>The time of the last id. The id in the start of an OCPP 2 transaction has the time of that start.</summary>
         public long IdMs { get; set; }
 
-        /// <summary>The end of the last transaction: 0 without one, and <see cref="long.MaxValue"/> until its session is reported.</summary>
+        /// <summary>
+        /// The end of the last transaction: 0 without one, and <see cref="long.MaxValue"/> until its session is reported.
+        /// </summary>
         public long BusyUntilMs { get; set; }
 
         /// <summary>When the gun was preparing again after the last transaction.</summary>

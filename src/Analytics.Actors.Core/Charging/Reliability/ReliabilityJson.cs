@@ -6,7 +6,8 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// <summary>An item of the view <c>availability</c>. Its intervals replace the gun's timeline from the start of the first one.</summary>
 /// <param name="AsOfMs">The last interval is known to last until this time.</param>
 /// <param name="Sequence">Increases with each item of a charger.</param>
-/// <param name="IsStable">True if modules are called although nothing has changed: an hour after an outage began or ended, or after a warm start.</param>
+/// <param name="IsStable">True if modules are called although nothing has changed: an hour after an outage began or ended, or after a warm
+/// start.</param>
 /// <param name="IsRemoved">True if the gun no longer belongs to the station.</param>
 internal sealed record AvailabilityItem(
     string Charger, string Gun, long AsOfMs, long Sequence, IReadOnlyList<GunInterval> Intervals, bool IsStable, bool IsRemoved);
@@ -17,11 +18,14 @@ internal sealed record AvailabilityItem(
 /// <param name="IsRemoved">True if the gun no longer belongs to the station.</param>
 internal sealed record AttemptItem(string Charger, string Gun, ChargeAttempt? Attempt, bool IsWithdrawn, bool IsRemoved);
 
-/// <summary>Writes and reads the JSON of intervals and attempts. Module inputs and the items from a charger to its station have the same fields.</summary>
+/// <summary>
+/// Writes and reads the JSON of intervals and attempts. Module inputs and the items from a charger to its station have the same fields.
+/// </summary>
 internal static class ReliabilityJson
 {
     private static readonly string[] States = Array.ConvertAll(Enum.GetNames<Availability>(), JsonNamingPolicy.KebabCaseLower.ConvertName);
-    private static readonly string[] Failures = Array.ConvertAll(Enum.GetNames<AttemptFailure>(), JsonNamingPolicy.KebabCaseLower.ConvertName);
+    private static readonly string[] Failures = Array.ConvertAll(
+        Enum.GetNames<AttemptFailure>(), JsonNamingPolicy.KebabCaseLower.ConvertName);
 
     /// <summary>The field that turns any item into the removal of its gun.</summary>
     public static ReadOnlySpan<byte> Removed => "\"removed\":true"u8;
@@ -75,11 +79,13 @@ internal static class ReliabilityJson
         [
             .. json.GetProperty("intervals"u8).EnumerateArray().Select(interval => new GunInterval
             {
-                StartMs = TimeOf(interval, "start"u8), State = (Availability)IndexOf(States, interval, "state"u8), ErrorCodes = { ErrorCodesOf(interval) },
+                StartMs = TimeOf(interval, "start"u8), State = (Availability)IndexOf(States, interval, "state"u8),
+                ErrorCodes = { ErrorCodesOf(interval) },
                 IsOnline = Has(interval, "online"u8),
             }),
         ];
-        return new AvailabilityItem(TextOf(json, "charger"u8), TextOf(json, "gunNo"u8), TimeOf(json, "asOf"u8), json.GetProperty("sequence"u8).GetInt64(),
+        return new AvailabilityItem(
+            TextOf(json, "charger"u8), TextOf(json, "gunNo"u8), TimeOf(json, "asOf"u8), json.GetProperty("sequence"u8).GetInt64(),
             intervals, Has(json, "stable"u8), Has(json, "removed"u8));
     }
 
@@ -99,9 +105,11 @@ internal static class ReliabilityJson
 
     private static string TextOf(JsonElement json, ReadOnlySpan<byte> name) => json.GetProperty(name).GetString()!;
 
-    private static long TimeOf(JsonElement json, ReadOnlySpan<byte> name) => json.GetProperty(name).GetDateTimeOffset().ToUnixTimeMilliseconds();
+    private static long TimeOf(JsonElement json, ReadOnlySpan<byte> name) =>
+        json.GetProperty(name).GetDateTimeOffset().ToUnixTimeMilliseconds();
 
-    private static int IndexOf(string[] names, JsonElement json, ReadOnlySpan<byte> name) => Math.Max(0, Array.IndexOf(names, TextOf(json, name)));
+    private static int IndexOf(string[] names, JsonElement json, ReadOnlySpan<byte> name) =>
+        Math.Max(0, Array.IndexOf(names, TextOf(json, name)));
 
     private static IEnumerable<string> ErrorCodesOf(JsonElement json) =>
         json.TryGetProperty("errorCodes"u8, out var codes) ? codes.EnumerateArray().Select(code => code.GetString()!) : [];

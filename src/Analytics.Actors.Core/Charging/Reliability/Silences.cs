@@ -24,7 +24,8 @@ internal static class Silences
     {
         var isOpen = silence.UntilMs == 0;
         var limitMs = silence.LimitMs;
-        if (isOpen && !silence.IsOffline && source.MayBeSilent(clockMs, clockMs + limitMs)) return new ChargerSilence(silence) { DueMs = clockMs + RecheckMs };
+        if (isOpen && !silence.IsOffline && source.MayBeSilent(clockMs, clockMs + limitMs))
+            return new ChargerSilence(silence) { DueMs = clockMs + RecheckMs };
 
         var untilMs = isOpen ? clockMs : silence.UntilMs;
         var judged = new ChargerSilence { FromMs = silence.FromMs, UntilMs = silence.UntilMs, LimitMs = limitMs };
@@ -50,7 +51,8 @@ internal static class Silences
         }
 
         // An open silence is judged again and again, because its source may fall silent or resume.
-        if (isOpen) judged.DueMs = judged.IsOffline || activeFromMs == untilMs ? clockMs + Math.Max(limitMs, MinuteMs) : activeFromMs + limitMs + 1;
+        if (isOpen) judged.DueMs = judged.IsOffline || activeFromMs == untilMs
+            ? clockMs + Math.Max(limitMs, MinuteMs) : activeFromMs + limitMs + 1;
         else if (!isFinal) judged.DueMs = untilMs;
         return judged;
     }

@@ -4,13 +4,14 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Core.Charging.Reliability;
 
 /// <summary>A time without OCPP messages in a source.</summary>
-/// <param name="IsSilence">True if the gap is too long for the heartbeats of the chargers that were online, or if its records were skipped.</param>
+/// <param name="IsSilence">True if the gap is too long for the heartbeats of the chargers that were online, or if its records were
+/// skipped.</param>
 /// <param name="IsFinal">False if records that the shard has not read yet may lie in the gap.</param>
 internal readonly record struct ActivityGap(long FromMs, long UntilMs, bool IsSilence, bool IsFinal);
 
 /// <summary>
-/// Tracks when a source had OCPP messages, to tell a silent charger from a silent backend. It uses only record timestamps, so an outage of the cluster
-/// leaves no trace in it.
+/// Tracks when a source had OCPP messages, to tell a silent charger from a silent backend. It uses only record timestamps, so an outage of
+/// the cluster leaves no trace in it.
 /// </summary>
 /// <remarks>Invariant: the gaps do not depend on the order in which the partitions are read.</remarks>
 internal sealed class SourceActivity(SourceActivityState state)
@@ -32,7 +33,9 @@ internal sealed class SourceActivity(SourceActivityState state)
         return null;
     }
 
-    /// <summary>Begins a range of offsets. <see cref="PartitionActivity.NextOffset"/> of the result is the first offset that is new.</summary>
+    /// <summary>
+    /// Begins a range of offsets. <see cref="PartitionActivity.NextOffset"/> of the result is the first offset that is new.
+    /// </summary>
     public PartitionActivity Begin(int partition, int incarnation, long fromOffset)
     {
         if (Find(partition) is not { } known)
@@ -72,8 +75,10 @@ internal sealed class SourceActivity(SourceActivityState state)
     {
         var gaps = state.Gaps.Where(Overlaps).Select(gap => Judge(gap, Math.Min(gap.UntilMs, untilMs) <= clockMs));
         var skipped = state.Skipped.Where(Overlaps).Select(gap => new ActivityGap(gap.FromMs, gap.UntilMs, IsSilence: true, IsFinal: true));
-        if (untilMs - state.NewestMs > GapMinMs) gaps = gaps.Append(Judge(new SourceGap { FromMs = state.NewestMs, UntilMs = untilMs }, untilMs <= clockMs));
-        return gaps.Concat(skipped).Select(gap => gap with { FromMs = Math.Max(gap.FromMs, fromMs), UntilMs = Math.Min(gap.UntilMs, untilMs) })
+        if (untilMs - state.NewestMs > GapMinMs)
+            gaps = gaps.Append(Judge(new SourceGap { FromMs = state.NewestMs, UntilMs = untilMs }, untilMs <= clockMs));
+        return gaps.Concat(skipped)
+            .Select(gap => gap with { FromMs = Math.Max(gap.FromMs, fromMs), UntilMs = Math.Min(gap.UntilMs, untilMs) })
             .OrderBy(gap => gap.FromMs);
 
         bool Overlaps(SourceGap gap) => gap.FromMs < untilMs && gap.UntilMs > fromMs;
@@ -82,9 +87,12 @@ internal sealed class SourceActivity(SourceActivityState state)
     /// <summary>True if the source has had no message for so long that it counts as silent.</summary>
     public bool IsSilentAt(long clockMs) => clockMs > state.NewestMs + GapMinMs && clockMs - state.NewestMs > LimitAt(state.NewestMs);
 
-    /// <summary>True if several chargers have missed a message since the newest record, and the source will count as silent by a given time.</summary>
+    /// <summary>
+    /// True if several chargers have missed a message since the newest record, and the source will count as silent by a given time.
+    /// </summary>
     public bool MayBeSilent(long clockMs, long byMs) => !IsSilentAt(clockMs) && IsSilentAt(byMs)
-        && OnlineAt(state.NewestMs).Count(witness => witness.LimitMs() > state.NewestMs - witness.LastMs && witness.LimitMs() < clockMs - witness.LastMs) > 1;
+        && OnlineAt(state.NewestMs)
+            .Count(witness => witness.LimitMs() > state.NewestMs - witness.LastMs && witness.LimitMs() < clockMs - witness.LastMs) > 1;
 
     /// <summary>Judges the gaps that no unread record can change, and drops the usual ones.</summary>
     /// <param name="found">Receives each gap that is a silence, once.</param>
@@ -115,7 +123,8 @@ internal sealed class SourceActivity(SourceActivityState state)
     }
 
     private ActivityGap Judge(SourceGap gap, bool isFinal) =>
-        new(gap.FromMs, gap.UntilMs, gap.UntilMs - gap.FromMs > (gap.LimitMs > 0 ? gap.LimitMs : LimitAt(gap.FromMs)), isFinal || gap.LimitMs > 0);
+        new(gap.FromMs, gap.UntilMs, gap.UntilMs - gap.FromMs > (gap.LimitMs > 0 ? gap.LimitMs : LimitAt(gap.FromMs)),
+            isFinal || gap.LimitMs > 0);
 
     private long LimitAt(long fromMs) => Witnesses.CommonLimitMs(OnlineAt(fromMs));
 
@@ -164,7 +173,8 @@ internal sealed class SourceActivity(SourceActivityState state)
         if (state.Gaps.Count <= UnjudgedMax + SilencesMax) return;
 
         // One partition is far ahead of another. The shortest gaps are the least likely to contain a silence.
-        List<SourceGap> kept = [.. state.Gaps.OrderBy(gap => gap.LimitMs == 0).ThenBy(gap => gap.FromMs - gap.UntilMs).Take(UnjudgedMax / 2)];
+        List<SourceGap> kept =
+            [.. state.Gaps.OrderBy(gap => gap.LimitMs == 0).ThenBy(gap => gap.FromMs - gap.UntilMs).Take(UnjudgedMax / 2)];
         state.Gaps.Clear();
         state.Gaps.AddRange(kept.OrderBy(gap => gap.FromMs));
     }

@@ -4,8 +4,8 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Charging.Reliability;
 
 /// <summary>
-/// Keeps a sample of the chargers of one partition, with their heartbeat intervals. It prefers chargers that send often. The sample depends only on the
-/// records of the partition, so all shards have the same one.
+/// Keeps a sample of the chargers of one partition, with their heartbeat intervals. It prefers chargers that send often. The sample depends
+/// only on the records of the partition, so all shards have the same one.
 /// </summary>
 internal static class Witnesses
 {
@@ -41,14 +41,18 @@ internal static class Witnesses
     /// <summary>The longest usual time between two messages of the witness, or <see cref="long.MaxValue"/> if it is unknown.</summary>
     public static long LimitMs(this Witness witness)
     {
-        var intervalMs = witness is { HasHeartbeats: true, Cadence.IntervalMs: 0 } ? witness.Cadence.DistanceMs : witness.Cadence.IntervalMs;
+        var intervalMs = witness is { HasHeartbeats: true, Cadence.IntervalMs: 0 }
+            ? witness.Cadence.DistanceMs : witness.Cadence.IntervalMs;
         return intervalMs == 0 ? long.MaxValue : intervalMs + Math.Max(intervalMs / 10, SourceActivity.GapMinMs);
     }
 
     /// <summary>True if the witness sent its last message before a time, and had not fallen silent by then.</summary>
-    public static bool WasOnlineAt(this Witness witness, long timeMs) => witness.LastMs <= timeMs && (timeMs - witness.LastMs) / 2 < witness.LimitMs();
+    public static bool WasOnlineAt(this Witness witness, long timeMs) =>
+        witness.LastMs <= timeMs && (timeMs - witness.LastMs) / 2 < witness.LimitMs();
 
-    /// <summary>The time after which <see cref="Needed"/> of these chargers have missed a message, or <see cref="long.MaxValue"/>.</summary>
+    /// <summary>
+    /// The time after which <see cref="Needed"/> of these chargers have missed a message, or <see cref="long.MaxValue"/>.
+    /// </summary>
     public static long CommonLimitMs(IEnumerable<Witness> witnesses) =>
         witnesses.OrderBy(LimitMs).DistinctBy(witness => witness.Charger).ElementAtOrDefault(Needed - 1)?.LimitMs() ?? long.MaxValue;
 

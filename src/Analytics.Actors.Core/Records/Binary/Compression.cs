@@ -10,7 +10,8 @@ using ZstdSharp.Unsafe;
 namespace Analytics.Actors.Core.Records.Binary;
 
 /// <summary>
-/// Detects and decompresses record values that the producing application compressed itself. Kafka's batch compression is handled by the Kafka client.
+/// Detects and decompresses record values that the producing application compressed itself. Kafka's batch compression is handled by the
+/// Kafka client.
 /// </summary>
 internal static class Compression
 {
@@ -71,7 +72,8 @@ internal static class Compression
         }
     }
 
-    // Detects a raw Snappy block, as most libraries write it. The block has the uncompressed length, and then a literal that begins like JSON.
+    // Detects a raw Snappy block, as most libraries write it. The block has the uncompressed length, and then a literal that begins like
+    // JSON.
     private static bool IsBlock(ReadOnlySpan<byte> value)
     {
         var tag = value.IndexOfAnyInRange((byte)0, (byte)0x7F) + 1;
@@ -81,7 +83,8 @@ internal static class Compression
         if (tag + 1 + lengthBytes >= value.Length || !Unwrapping.BeginsJson(value[(tag + 1 + lengthBytes)..])) return false;
         try
         {
-            return Snappy.GetUncompressedLength(value) is var length && (length >= AmbiguousLengthMax || Snappy.Decompress(value, new byte[length]) == length);
+            return Snappy.GetUncompressedLength(value) is var length
+                && (length >= AmbiguousLengthMax || Snappy.Decompress(value, new byte[length]) == length);
         }
         catch (Exception broken) when (RecordFault.IsDeterministic(broken))
         {
@@ -111,7 +114,8 @@ internal static class Compression
         var declared = Snappy.GetUncompressedLength(block);
         if (declared > bytesMax) return null;
         if (declared < 0 || declared > (long)block.Length * SnappyRatioMax)
-            throw new InvalidDataException($"A block of {block.Length} bytes declares an impossible uncompressed size of {declared} bytes.");
+            throw new InvalidDataException(
+                $"A block of {block.Length} bytes declares an impossible uncompressed size of {declared} bytes.");
         return Snappy.DecompressToArray(block);
     }
 
@@ -123,7 +127,8 @@ internal static class Compression
         {
             var length = frames.Length < HeaderBytes ? int.MaxValue : (int)(BinaryPrimitives.ReadUInt32LittleEndian(frames) >> 8);
             if (length > frames.Length - HeaderBytes) throw new InvalidDataException("The last chunk is truncated.");
-            if (frames[0] == Compressed && (uint)Snappy.GetUncompressedLength(frames.Slice(HeaderBytes, length)[ChecksumBytes..]) > SnappyChunkMax)
+            if (frames[0] == Compressed
+                && (uint)Snappy.GetUncompressedLength(frames.Slice(HeaderBytes, length)[ChecksumBytes..]) > SnappyChunkMax)
                 throw new InvalidDataException($"A chunk declares more than {SnappyChunkMax} bytes.");
             frames = frames[(HeaderBytes + length)..];
         }
@@ -135,7 +140,8 @@ internal static class Compression
         while (blocks.Length > 0)
         {
             var length = blocks.Length < sizeof(int) ? -1 : BinaryPrimitives.ReadInt32BigEndian(blocks);
-            if (length <= 0 || length > blocks.Length - sizeof(int)) throw new InvalidDataException("A block does not have its declared length.");
+            if (length <= 0 || length > blocks.Length - sizeof(int))
+                throw new InvalidDataException("A block does not have its declared length.");
             if (DecompressBlock(blocks.Slice(sizeof(int), length), bytesMax - (int)decompressed.Length) is not { } block) return null;
             decompressed.Write(block);
             blocks = blocks[(sizeof(int) + length)..];

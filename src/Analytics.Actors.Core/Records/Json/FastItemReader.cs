@@ -5,9 +5,9 @@ using Analytics.Actors.Core.Pipeline;
 namespace Analytics.Actors.Core.Records.Json;
 
 /// <summary>
-/// The fast path for a record that is a single object and its own only item. One pass validates the JSON, reads the station id and locates the fields
-/// of interest. Anything unusual falls back to the general path. Both paths give the same result when the fast path succeeds. The instance is reused
-/// for the next record.
+/// The fast path for a record that is a single object and its own only item. One pass validates the JSON, reads the station id and locates
+/// the fields of interest. Anything unusual falls back to the general path. Both paths give the same result when the fast path succeeds.
+/// The instance is reused for the next record.
 /// </summary>
 internal sealed class FastItemReader
 {
@@ -32,7 +32,8 @@ internal sealed class FastItemReader
         allowsZeroId = topic.AllowsZeroId;
         isLocated = flat is not null;
         found = new JsonSlice[locator.SlotCount];
-        var all = envelope.Roles.Select(role => role.Name).Concat((flat ?? []).Select(field => field.Name)).DistinctBy(Convert.ToHexString).ToList();
+        var all = envelope.Roles.Select(role => role.Name).Concat((flat ?? []).Select(field => field.Name))
+            .DistinctBy(Convert.ToHexString).ToList();
         uses = [.. all.Select(name => UseOf(name, envelope, flat ?? []))];
         names = new FieldNameCache([.. all.Select((name, index) => (name, index))]);
     }
@@ -45,13 +46,16 @@ internal sealed class FastItemReader
         item = default;
         var json = record.Span;
         if (!isUsable || (!TryWalkDense(json) && !TryWalk(json))) return false;
-        if (!station.IsPresent || !Utf8.IsValid(json) || StationIds.ReadStation(station.Of(json), station.Kind, allowsZeroId, out id) is not null) return false;
+        if (!station.IsPresent || !Utf8.IsValid(json)
+            || StationIds.ReadStation(station.Of(json), station.Kind, allowsZeroId, out id) is not null) return false;
         if (!StationIds.IsInCase(id, idCase)) return false;
         item = record;
         return true;
     }
 
-    /// <summary>Returns the field positions if the span is the record that was read last. An equal copy of the bytes does not match.</summary>
+    /// <summary>
+    /// Returns the field positions if the span is the record that was read last. An equal copy of the bytes does not match.
+    /// </summary>
     public bool TryLocate(ReadOnlySpan<byte> json, Span<JsonSlice> slices)
     {
         if (!isLocated || json.IsEmpty || item.Span != json) return false;

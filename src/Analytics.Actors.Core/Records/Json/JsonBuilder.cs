@@ -6,8 +6,11 @@ using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Core.Records.Json;
 
-/// <summary>Builds JSON from values that are already serialized. The builder inserts commas, and the caller must balance the brackets.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "ToArray returns the buffer. The buffer of an abandoned builder is garbage collected.")]
+/// <summary>
+/// Builds JSON from values that are already serialized. The builder inserts commas, and the caller must balance the brackets.
+/// </summary>
+[SuppressMessage("Design", "CA1001",
+    Justification = "ToArray returns the buffer. The buffer of an abandoned builder is garbage collected.")]
 internal sealed class JsonBuilder
 {
     private readonly PooledBuffer buffer = new();

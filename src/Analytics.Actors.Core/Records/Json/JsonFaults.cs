@@ -3,7 +3,9 @@ using System.Text.Unicode;
 
 namespace Analytics.Actors.Core.Records.Json;
 
-/// <summary>Describes malformed JSON and wrong envelopes for dead letters: what was expected, what was found, and the bytes around the error.</summary>
+/// <summary>
+/// Describes malformed JSON and wrong envelopes for dead letters: what was expected, what was found, and the bytes around the error.
+/// </summary>
 internal static class JsonFaults
 {
     private const int ContextBytes = 24, FieldsShownMax = 8;
@@ -61,7 +63,8 @@ internal static class JsonFaults
             found = fields.Count == 0 ? "an empty object" : $"an object with {string.Join(", ", fields)}";
         }
 
-        return new Rejection("wrong-envelope", $"The topic expects {expected}, but the record is {found}. It begins with: {JsonText.Display(json)}");
+        return new Rejection(
+            "wrong-envelope", $"The topic expects {expected}, but the record is {found}. It begins with: {JsonText.Display(json)}");
     }
 
     // The reader reports its position only as line and column, so the place is derived from the last token that it accepted.

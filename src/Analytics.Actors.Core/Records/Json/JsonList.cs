@@ -42,7 +42,9 @@ internal static class JsonList
         return commas > 0 || !list[1..^1].Trim(" \t\r\n"u8).IsEmpty ? commas + 1 : 0;
     }
 
-    /// <summary>Returns the positions of the elements in <paramref name="list"/>. Throws <see cref="JsonException"/> if the JSON is not a list.</summary>
+    /// <summary>
+    /// Returns the positions of the elements in <paramref name="list"/>. Throws <see cref="JsonException"/> if the JSON is not a list.
+    /// </summary>
     public static List<JsonSlice> Elements(ReadOnlySpan<byte> list)
     {
         var elements = new List<JsonSlice>();

@@ -9,8 +9,9 @@ using Analytics.Actors.Core.Records.Lenient;
 namespace Analytics.Actors.Core.Records.Json;
 
 /// <summary>
-/// Caches the field names seen at one position in a topic's records, with the slots of the fields that are read. Consecutive records usually have the
-/// same fields in the same order, so a lookup takes one comparison and a duplicate check takes one bit. The cache never affects the result.
+/// Caches the field names seen at one position in a topic's records, with the slots of the fields that are read. Consecutive records
+/// usually have the same fields in the same order, so a lookup takes one comparison and a duplicate check takes one bit. The cache never
+/// affects the result.
 /// </summary>
 /// <param name="wanted">The slot of each field that is read.</param>
 internal sealed class FieldNameCache((byte[] Name, int Slot)[] wanted)
@@ -19,7 +20,8 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] wanted)
     public const int NoSlot = -1;
 
     /// <summary>
-    /// The base of the slots of fields that match a wanted name only in another spelling. Such a field gets this value minus the wanted field's slot.
+    /// The base of the slots of fields that match a wanted name only in another spelling. Such a field gets this value minus the wanted
+    /// field's slot.
     /// </summary>
     public const int VariantBase = -4;
 
@@ -28,7 +30,9 @@ internal sealed class FieldNameCache((byte[] Name, int Slot)[] wanted)
 
     private int misses;
 
-    /// <summary>The current table. Threads may share it, because a published table is immutable, and either of two concurrent updates is valid.</summary>
+    /// <summary>
+    /// The current table. Threads may share it, because a published table is immutable, and either of two concurrent updates is valid.
+    /// </summary>
     public FieldNameTable Table { get; private set; } = FieldNameTable.Empty;
 
     /// <summary>Adds a name that the table lacks. Returns the new table, or null if the name cannot be cached.</summary>
@@ -106,7 +110,9 @@ internal sealed class FieldNameTable
         return false;
     }
 
-    /// <summary>Returns the length of the name, including its quotes and the colon, if the name is at this position. Otherwise returns 0.</summary>
+    /// <summary>
+    /// Returns the length of the name, including its quotes and the colon, if the name is at this position. Otherwise returns 0.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public int Match(int number, ReadOnlySpan<byte> json, int at)
     {
@@ -114,12 +120,16 @@ internal sealed class FieldNameTable
         if ((uint)number >= (uint)known.Length) return 0;
         ref readonly var entry = ref known[number];
         var spelling = entry.Spelling;
-        if (spelling.Length > Vector256<byte>.Count || at > json.Length - Vector256<byte>.Count) return json[at..].StartsWith(spelling) ? spelling.Length : 0;
-        var equal = Vector256.Equals(Vector256.LoadUnsafe(ref MemoryMarshal.GetReference(json), (nuint)at), entry.Head).ExtractMostSignificantBits();
+        if (spelling.Length > Vector256<byte>.Count || at > json.Length - Vector256<byte>.Count)
+            return json[at..].StartsWith(spelling) ? spelling.Length : 0;
+        var equal = Vector256.Equals(Vector256.LoadUnsafe(ref MemoryMarshal.GetReference(json), (nuint)at), entry.Head)
+            .ExtractMostSignificantBits();
         return (equal | entry.PaddingMask) == uint.MaxValue ? spelling.Length : 0;
     }
 
-    /// <summary>Returns the number of the name at this position, or -1 if the name is unknown. The length includes the quotes and the colon.</summary>
+    /// <summary>
+    /// Returns the number of the name at this position, or -1 if the name is unknown. The length includes the quotes and the colon.
+    /// </summary>
     public int FindAt(ReadOnlySpan<byte> json, int at, out int length)
     {
         length = 0;
@@ -191,7 +201,8 @@ internal ref struct FieldScanner
     private int expected;
     private bool isBegun;
 
-    // All field names of the object so far. The set is created at the first name that cannot be cached, and replaces the table from then on.
+    // All field names of the object so far. The set is created at the first name that cannot be cached, and replaces the table from then
+    // on.
     private HashSet<string>? uncachedNames;
 
     /// <param name="at">The position of the object's opening brace.</param>
@@ -204,7 +215,8 @@ internal ref struct FieldScanner
     }
 
     /// <summary>
-    /// The position of the current field's value. The caller must advance it past the value. At the end, it is the position after the object.
+    /// The position of the current field's value. The caller must advance it past the value. At the end, it is the position after the
+    /// object.
     /// </summary>
     public int At { get; set; }
 
@@ -271,7 +283,9 @@ internal ref struct FieldScanner
         return End;
     }
 
-    /// <summary>Returns the number of a name and adds the name to the table if necessary. Returns -1 if the name cannot be cached.</summary>
+    /// <summary>
+    /// Returns the number of a name and adds the name to the table if necessary. Returns -1 if the name cannot be cached.
+    /// </summary>
     private int Find(ReadOnlySpan<byte> quoted)
     {
         if (uncachedNames is not null) return -1;
@@ -288,7 +302,8 @@ internal ref struct FieldScanner
         {
             uncachedNames = [];
             for (var number = 0; number < table.Count; number++)
-                if (((number < 64 ? seen : seenAbove) & (1ul << number)) != 0) uncachedNames.Add(Encoding.UTF8.GetString(table.Name(number)));
+                if (((number < 64 ? seen : seenAbove) & (1ul << number)) != 0)
+                    uncachedNames.Add(Encoding.UTF8.GetString(table.Name(number)));
             table = FieldNameTable.Empty;
         }
 

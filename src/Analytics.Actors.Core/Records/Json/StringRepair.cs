@@ -5,8 +5,8 @@ using System.Text.Unicode;
 namespace Analytics.Actors.Core.Records.Json;
 
 /// <summary>
-/// Repairs strings in JSON that was built by concatenation: raw line breaks, stray backslashes, truncated characters, and Python-style single quotes.
-/// Unrecoverable characters become U+FFFD.
+/// Repairs strings in JSON that was built by concatenation: raw line breaks, stray backslashes, truncated characters, and Python-style
+/// single quotes. Unrecoverable characters become U+FFFD.
 /// </summary>
 internal static class StringRepair
 {
@@ -33,7 +33,9 @@ internal static class StringRepair
         return [.. repaired];
     }
 
-    /// <summary>Creates the rejection for text that is not UTF-8. The detail names the probable encoding if the bytes suggest one.</summary>
+    /// <summary>
+    /// Creates the rejection for text that is not UTF-8. The detail names the probable encoding if the bytes suggest one.
+    /// </summary>
     public static Rejection InvalidUtf8(string what, ReadOnlySpan<byte> text)
     {
         var areEven = text.ContainsAnyInRange((byte)0x80, (byte)0xFF);
@@ -47,7 +49,8 @@ internal static class StringRepair
             rest = rest[length..];
         }
 
-        // In GBK, common Chinese characters are pairs of high bytes. In windows-1252, an accented letter is a single high byte between ASCII bytes.
+        // In GBK, common Chinese characters are pairs of high bytes. In windows-1252, an accented letter is a single high byte between
+        // ASCII bytes.
         var encoding = text.Count((byte)0) > text.Length / 4 ? "truncated UTF-16" : areEven ? "GBK" : areSingle ? "windows-1252" : null;
         return new Rejection("invalid-utf8",
             $"{what} is not valid UTF-8{(encoding is null ? "" : $" (probably {encoding})")}. Configure the producer to write UTF-8.");
@@ -90,12 +93,14 @@ internal static class StringRepair
 
     private static void AddUnit(List<byte> to, int unit) => to.AddRange(Encoding.ASCII.GetBytes($"\\u{unit:x4}"));
 
-    // A string that was truncated to a byte limit may end inside its last character. If the rest of the string is ASCII, assume another encoding instead.
+    // A string that was truncated to a byte limit may end inside its last character. If the rest of the string is ASCII, assume another
+    // encoding instead.
     private static ReadOnlySpan<byte> WithoutCutCharacter(ReadOnlySpan<byte> text, out bool isCut)
     {
         var start = text.Length - 1;
         while (start > text.Length - 3 && start > 0 && (text[start] & 0xC0) == 0x80) start--;
-        isCut = start > 0 && !Ascii.IsValid(text[..start]) && Rune.DecodeFromUtf8(text[start..], out _, out _) == System.Buffers.OperationStatus.NeedMoreData;
+        isCut = start > 0 && !Ascii.IsValid(text[..start])
+            && Rune.DecodeFromUtf8(text[start..], out _, out _) == System.Buffers.OperationStatus.NeedMoreData;
         return isCut ? text[..start] : text;
     }
 }

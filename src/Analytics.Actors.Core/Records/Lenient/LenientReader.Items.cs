@@ -4,8 +4,9 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Records.Lenient;
 
 /// <summary>
-/// Recovers the items of a list in which one item is malformed. Only that item is rejected if its end is certain. The end is the start of the next
-/// item, or the item's closing bracket, provided that the rest of the record then parses. Otherwise the rest of the list is rejected with the item.
+/// Recovers the items of a list in which one item is malformed. Only that item is rejected if its end is certain. The end is the start of
+/// the next item, or the item's closing bracket, provided that the rest of the record then parses. Otherwise the rest of the list is
+/// rejected with the item.
 /// </summary>
 internal ref partial struct LenientReader
 {
@@ -80,7 +81,9 @@ internal ref partial struct LenientReader
         return isTruncated ? json.Length : at + 1;
     }
 
-    /// <summary>Reads consecutive values as items, as sent by producers that buffer JSON Lines. A malformed value ends at the end of its line.</summary>
+    /// <summary>
+    /// Reads consecutive values as items, as sent by producers that buffer JSON Lines. A malformed value ends at the end of its line.
+    /// </summary>
     private int Values(int at, ValueSchema list)
     {
         var items = new LenientItems(list.Rank ?? 0, source);
@@ -114,7 +117,8 @@ internal ref partial struct LenientReader
         }
     }
 
-    private readonly Rejection ItemFault(int start) => JsonFaults.NotJson("item", json[start..], faultAt - start, fault.Length > 0 ? fault : "an object");
+    private readonly Rejection ItemFault(int start) =>
+        JsonFaults.NotJson("item", json[start..], faultAt - start, fault.Length > 0 ? fault : "an object");
 
     /// <summary>Records an item. An unusable item is replaced by a placeholder, so that the other items can still be separated.</summary>
     private void Add(LenientItems items, int start, int end, int editCount, Rejection? rejection)

@@ -9,9 +9,10 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Records.Lenient;
 
 /// <summary>
-/// Repairs common defects in JSON, guided by a schema. NaN becomes null, "3,5" becomes a number where a number is expected, a string that contains
-/// JSON is unwrapped where an object or a list is expected, and field names match in any letter case. Valid parts stay byte for byte the same. An
-/// ambiguous value stays unchanged or fails the parse. This reader is a fallback, and valid records do not pass through it.
+/// Repairs common defects in JSON, guided by a schema. NaN becomes null, "3,5" becomes a number where a number is expected, a string that
+/// contains JSON is unwrapped where an object or a list is expected, and field names match in any letter case. Valid parts stay byte for
+/// byte the same. An ambiguous value stays unchanged or fails the parse. This reader is a fallback, and valid records do not pass through
+/// it.
 /// </summary>
 internal ref partial struct LenientReader
 {
@@ -55,9 +56,12 @@ internal ref partial struct LenientReader
         json = source.Span;
     }
 
-    private static readonly Rejection TooDeep = new("too-deep", $"The record exceeds the maximum nesting depth of {RecordSplitter.DepthMax} levels.");
+    private static readonly Rejection TooDeep = new(
+        "too-deep", $"The record exceeds the maximum nesting depth of {RecordSplitter.DepthMax} levels.");
 
-    /// <summary>Returns the repaired JSON, or the same memory if no repair is needed. Returns null if the text is unrepairable or unusable.</summary>
+    /// <summary>
+    /// Returns the repaired JSON, or the same memory if no repair is needed. Returns null if the text is unrepairable or unusable.
+    /// </summary>
     public static ReadOnlyMemory<byte>? Read(ReadOnlyMemory<byte> text, ValueSchema schema)
     {
         var repaired = Read(text, schema, out _, out var flaw);
@@ -140,7 +144,8 @@ internal ref partial struct LenientReader
                 return Skip(at, isStrict: true);
             case (byte)'{' when schema.Kind == FieldType.List && JsonScanner.At(json, JsonScanner.SkipSpace(json, at + 1)) != '}':
                 return WrapInList(at, schema, levels);
-            case (byte)'{' when schema.Kind is FieldType.Number or FieldType.Text or FieldType.Boolean && Typed(at, schema, levels) is var typed and >= 0:
+            case (byte)'{' when schema.Kind is FieldType.Number or FieldType.Text or FieldType.Boolean
+                && Typed(at, schema, levels) is var typed and >= 0:
                 return typed;
             case (byte)'{':
                 return Object(at, schema.Kind == FieldType.Object ? schema : ValueSchema.Any, levels - 1);
@@ -168,13 +173,16 @@ internal ref partial struct LenientReader
         return end;
     }
 
-    /// <summary>Converts a list of objects, one per gun, to an object of lists if the schema expects a list with one value per gun in every field.</summary>
+    /// <summary>
+    /// Converts a list of objects, one per gun, to an object of lists if the schema expects a list with one value per gun in every field.
+    /// </summary>
     private int Transposed(int at, ValueSchema schema, int levels)
     {
         var end = JsonScanner.SkipValue(json, at, levels);
         if (end < 0 || schema.Fields.Count == 0 || schema.Fields.Any(field => field.Value.Kind != FieldType.List)) return Failed;
         var list = JsonElement.Parse(json[at..end]);
-        if (list.GetArrayLength() < 2 || Transposed(list) is not { } lists || new LenientReader(lists).ReadAll(schema) is not { } repaired) return Failed;
+        if (list.GetArrayLength() < 2 || Transposed(list) is not { } lists || new LenientReader(lists).ReadAll(schema) is not { } repaired)
+            return Failed;
         edits.Add((at, end, repaired.ToArray()));
         return end;
     }
@@ -233,7 +241,8 @@ internal ref partial struct LenientReader
     {
         var end = JsonScanner.SkipValue(json, at, 0);
         if (end >= 0 && IsDelimiter(end))
-            return schema.Kind == FieldType.List && schema.Element.Kind != FieldType.Object && json[at] is >= (byte)'0' and <= (byte)'9' or (byte)'-'
+            return schema.Kind == FieldType.List && schema.Element.Kind != FieldType.Object
+                && json[at] is >= (byte)'0' and <= (byte)'9' or (byte)'-'
                 ? WrapInList(at, schema, levels)
                 : end;
         for (end = at; !IsDelimiter(end); end++)
@@ -246,7 +255,8 @@ internal ref partial struct LenientReader
     }
 
     private readonly bool IsDelimiter(int at) =>
-        (uint)at >= (uint)json.Length || json[at] is (byte)',' or (byte)']' or (byte)'}' or (byte)' ' or (byte)'\n' or (byte)'\r' or (byte)'\t';
+        (uint)at >= (uint)json.Length
+            || json[at] is (byte)',' or (byte)']' or (byte)'}' or (byte)' ' or (byte)'\n' or (byte)'\r' or (byte)'\t';
 
     /// <summary>Unwraps a value from an object that names its type. Returns -1 if the object is not such a wrapper.</summary>
     private int Typed(int at, ValueSchema schema, int levels)
@@ -287,7 +297,8 @@ internal ref partial struct LenientReader
             case FieldType.Number:
                 return LenientNumber.Read(text);
             case FieldType.Boolean:
-                return Ascii.EqualsIgnoreCase(text, "true"u8) ? "true"u8.ToArray() : Ascii.EqualsIgnoreCase(text, "false"u8) ? "false"u8.ToArray() : null;
+                return Ascii.EqualsIgnoreCase(text, "true"u8) ? "true"u8.ToArray() : Ascii.EqualsIgnoreCase(text, "false"u8)
+                    ? "false"u8.ToArray() : null;
         }
 
         if (text[0] is (byte)'{' or (byte)'[' or (byte)'"')
@@ -302,7 +313,8 @@ internal ref partial struct LenientReader
         }
 
         // Wrap a single string where a list is expected, unless it contains separators and may itself be a list.
-        if (schema.Kind != FieldType.List || schema.Element.Kind == FieldType.Object || Encoding.UTF8.GetString(text).AsSpan().ContainsAny(Separators))
+        if (schema.Kind != FieldType.List || schema.Element.Kind == FieldType.Object
+            || Encoding.UTF8.GetString(text).AsSpan().ContainsAny(Separators))
             return null;
         var element = schema.Element.Kind is FieldType.Any or FieldType.Text ? quoted : Coerce(quoted, schema.Element, levels);
         return element.IsEmpty ? null : [(byte)'[', .. element, (byte)']'];
@@ -401,7 +413,9 @@ internal ref partial struct LenientReader
     // Python prints strings in single quotes.
     private readonly bool IsQuote(int at) => JsonScanner.At(json, at) is (byte)'"' or (byte)'\'';
 
-    /// <summary>Returns the position after the string that starts here, even if its content is invalid. Returns -1 if it is not closed.</summary>
+    /// <summary>
+    /// Returns the position after the string that starts here, even if its content is invalid. Returns -1 if it is not closed.
+    /// </summary>
     private readonly int TextEnd(int at)
     {
         var quote = json[at];
@@ -415,7 +429,9 @@ internal ref partial struct LenientReader
         return Failed;
     }
 
-    /// <summary>Skips a value by matching brackets only. Returns the position of the next comma, the enclosing bracket or the end of the input.</summary>
+    /// <summary>
+    /// Skips a value by matching brackets only. Returns the position of the next comma, the enclosing bracket or the end of the input.
+    /// </summary>
     /// <param name="isStrict">True to return the position directly after the value's own closing bracket, if it has one.</param>
     private int Skip(int at, bool isStrict)
     {

@@ -7,14 +7,15 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Records.Timestamps;
 
 /// <summary>
-/// Parses payload timestamps in every unambiguous format: text (see <see cref="TimeText"/>), Unix time in seconds, milliseconds, microseconds or
-/// nanoseconds, dates as integers (yyyyMMdd, yyyyMMddHHmmss), and Java-style lists of year, month, day, hour, minute and second. Ambiguous values are
-/// rejected. The methods never throw.
+/// Parses payload timestamps in every unambiguous format: text (see <see cref="TimeText"/>), Unix time in seconds, milliseconds,
+/// microseconds or nanoseconds, dates as integers (yyyyMMdd, yyyyMMddHHmmss), and Java-style lists of year, month, day, hour, minute and
+/// second. Ambiguous values are rejected. The methods never throw.
 /// </summary>
 internal static class EventTime
 {
     /// <summary>A description of the accepted formats for messages.</summary>
-    public const string Form = "yyyy-MM-dd HH:mm:ss, ISO 8601, yyyyMMddHHmmss, or Unix time in seconds, milliseconds, microseconds or nanoseconds";
+    public const string Form =
+        "yyyy-MM-dd HH:mm:ss, ISO 8601, yyyyMMddHHmmss, or Unix time in seconds, milliseconds, microseconds or nanoseconds";
 
     private static readonly long CalendarFromMs = (DateTime.MinValue - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
     private static readonly long CalendarToMs = (DateTime.MaxValue - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
@@ -36,7 +37,9 @@ internal static class EventTime
         return isTime;
     }
 
-    /// <summary>Reads a JSON value as a time without applying a time zone. Also returns false for a placeholder that means no time.</summary>
+    /// <summary>
+    /// Reads a JSON value as a time without applying a time zone. Also returns false for a placeholder that means no time.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> json, out ParsedTime time)
     {
         if (TryReadAny(json, out time) && time.Ms >= ValidFromMs) return true;
@@ -44,13 +47,15 @@ internal static class EventTime
         return false;
     }
 
-    /// <summary>Reads a time from a list whose other dates resolve ambiguous forms such as <c>04/11/2025</c>. See <see cref="IsDayFirst"/>.</summary>
+    /// <summary>
+    /// Reads a time from a list whose other dates resolve ambiguous forms such as <c>04/11/2025</c>. See <see cref="IsDayFirst"/>.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> json, bool? isDayFirst, out ParsedTime time) =>
         TryRead(json, out time) || (isDayFirst is not null && !json.IsEmpty && json[0] == '"' && TryReadText(json, isDayFirst, out time));
 
     /// <summary>
-    /// Determines whether the day precedes the month in the dates that <see cref="TryRead(ReadOnlySpan{byte}, out ParsedTime)"/> cannot read. Dates with a
-    /// day above 12 decide. Returns null if there is no such date, or if the dates contradict each other.
+    /// Determines whether the day precedes the month in the dates that <see cref="TryRead(ReadOnlySpan{byte}, out ParsedTime)"/> cannot
+    /// read. Dates with a day above 12 decide. Returns null if there is no such date, or if the dates contradict each other.
     /// </summary>
     public static bool? IsDayFirst(IEnumerable<byte[]> values)
     {
@@ -67,13 +72,14 @@ internal static class EventTime
     }
 
     /// <summary>
-    /// Returns true if the value is a placeholder for a missing time: null, an empty string, 0 or less, MySQL's zero date, or the start of a clock or
-    /// calendar (the years 1, 1900 and 1970).
+    /// Returns true if the value is a placeholder for a missing time: null, an empty string, 0 or less, MySQL's zero date, or the start of
+    /// a clock or calendar (the years 1, 1900 and 1970).
     /// </summary>
     public static bool IsNone(ReadOnlySpan<byte> json)
     {
         json = TypedValue.Of(json);
-        if (json.IsEmpty || JsonText.IsNull(json) || json.SequenceEqual("0"u8) || json[0] == '-' || (TryReadAny(json, out var time) && time.Ms < ValidFromMs))
+        if (json.IsEmpty || JsonText.IsNull(json) || json.SequenceEqual("0"u8) || json[0] == '-'
+            || (TryReadAny(json, out var time) && time.Ms < ValidFromMs))
             return true;
         if (json[0] != '"' || json.Length > TimeText.LengthMax) return false;
         var text = LenientText.Trim(json[1..^1]);
@@ -147,8 +153,10 @@ internal static class EventTime
         var second = TwoDigits(json, 18);
         if ((century | year | month | day | hour | minute | second) < 0) return false;
         year += century * 100;
-        if (year == 0 || month is < 1 or > 12 || day < 1 || day > DateTime.DaysInMonth(year, month) || hour > 23 || minute > 59 || second > 59) return false;
-        var ms = (new DateTime(year, month, day, hour, minute, second, DateTimeKind.Utc) - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
+        if (year == 0 || month is < 1 or > 12 || day < 1 || day > DateTime.DaysInMonth(year, month) || hour > 23 || minute > 59
+            || second > 59) return false;
+        var ms = (new DateTime(
+            year, month, day, hour, minute, second, DateTimeKind.Utc) - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMillisecond;
         time = new ParsedTime(ms, false, withT);
         return true;
     }
@@ -167,7 +175,8 @@ internal static class EventTime
         try
         {
             var reader = new Utf8JsonReader(json);
-            if (!reader.Read() || reader.TokenType != JsonTokenType.String || (reader.ValueIsEscaped && JsonText.HasLoneSurrogate(reader.ValueSpan)))
+            if (!reader.Read() || reader.TokenType != JsonTokenType.String
+                || (reader.ValueIsEscaped && JsonText.HasLoneSurrogate(reader.ValueSpan)))
                 return false;
             Span<char> text = stackalloc char[TimeText.LengthMax];
             return TimeText.TryRead(text[..reader.CopyString(text)], isDayFirst, out time);
@@ -191,7 +200,8 @@ internal static class EventTime
             reader.Read();
             while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
             {
-                if (count == parts.Length || reader.TokenType != JsonTokenType.Number || !reader.TryGetInt32(out parts[count++])) return false;
+                if (count == parts.Length || reader.TokenType != JsonTokenType.Number || !reader.TryGetInt32(out parts[count++]))
+                    return false;
             }
         }
         catch (JsonException)

@@ -75,7 +75,8 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
     /// <summary>Queues the items for other actors for the next checkpoint.</summary>
     public void Send() => messages.Send();
 
-    public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) => delivery.Reject(topic, reason, item, origin);
+    public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) =>
+        delivery.Reject(topic, reason, item, origin);
 
     void IDeviceOutput.Raise(ShardEvent raised) => outputs.Raise(raised);
 
@@ -88,7 +89,8 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
     void IDeviceOutput.Emit(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin)
     {
         if (settings.DivertsViewItems && topic.View is not null)
-            outputs.Raise(new ViewItemDiverted(outputs.Shard, Actor.Id, topic, item.ToArray(), origin.TimestampMs, emitting?.FinalUntilMs ?? 0));
+            outputs.Raise(
+                new ViewItemDiverted(outputs.Shard, Actor.Id, topic, item.ToArray(), origin.TimestampMs, emitting?.FinalUntilMs ?? 0));
         else if (topic.Lookup is null) delivery.AddCopy(topic, item, origin);
         else Route(topic, item, origin);
     }

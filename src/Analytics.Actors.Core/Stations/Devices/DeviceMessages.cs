@@ -8,8 +8,8 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Stations.Devices;
 
 /// <summary>
-/// Collects the items that a device sends to stations or to other devices. The items of one record for one station form one station event, so that each
-/// module is called once. A message may go to the sending shard itself.
+/// Collects the items that a device sends to stations or to other devices. The items of one record for one station form one station event,
+/// so that each module is called once. A message may go to the sending shard itself.
 /// </summary>
 internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs outputs)
 {
@@ -28,9 +28,11 @@ internal sealed class DeviceMessages(ShardSettings settings, ShardOutputs output
         {
             open = (new RecordEvents
             {
-                Topic = origin.Source.Topic, Incarnation = origin.Source.Incarnation, Partition = origin.Source.Partition, Offset = origin.Offset,
+                Topic = origin.Source.Topic, Incarnation = origin.Source.Incarnation, Partition = origin.Source.Partition,
+                Offset = origin.Offset,
                 TimestampMs = origin.TimestampMs, PreviousOffset = -1, Rules = settings.ConfigurationVersion, FromDevice = true,
-                Warm = origin.IsWarm, TraceParent = traceParent ?? "", Events = { new RecordEvent { Station = station, Index = origin.Index } },
+                Warm = origin.IsWarm, TraceParent = traceParent ?? "",
+                Events = { new RecordEvent { Station = station, Index = origin.Index } },
             }, ofRecord, 0);
             pending.Add(open.Record);
         }

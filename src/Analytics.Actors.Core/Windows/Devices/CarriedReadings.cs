@@ -8,10 +8,13 @@ using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Devices;
 
-/// <summary>Tracks the reading of a counter from which another station can continue. It judges readings as <see cref="Aggregator"/> does.</summary>
+/// <summary>
+/// Tracks the reading of a counter from which another station can continue. It judges readings as <see cref="Aggregator"/> does.
+/// </summary>
 internal static class CarriedReadings
 {
-    public static void Add(CarriedSeriesState carried, SampleLayout layout, int column, CarriedItemState sample, ReadOnlySpan<byte> json, SamplePhase phase)
+    public static void Add(
+        CarriedSeriesState carried, SampleLayout layout, int column, CarriedItemState sample, ReadOnlySpan<byte> json, SamplePhase phase)
     {
         if (sample.TimeMs < carried.Newest?.TimeMs || !HasNumber(json, layout.Columns[column])) return;
         if (json[0] == '[')
@@ -32,7 +35,8 @@ internal static class CarriedReadings
 
         if (IsPlausible())
         {
-            if (phase != SamplePhase.Start && reading.TimeMs > carried.Newest!.TimeMs) carried.PeakRate = Math.Max(carried.PeakRate, Rate());
+            if (phase != SamplePhase.Start && reading.TimeMs > carried.Newest!.TimeMs)
+                carried.PeakRate = Math.Max(carried.PeakRate, Rate());
         }
         else if (!isFinal && carried.Newest?.TimeMs < reading.TimeMs)
         {
@@ -50,7 +54,8 @@ internal static class CarriedReadings
     }
 
     /// <summary>True for a list, and for a number that the column accepts.</summary>
-    public static bool HasNumber(ReadOnlySpan<byte> json, SampleColumn column) => json is [(byte)'[', ..] || !double.IsNaN(NumberOf(json, column));
+    public static bool HasNumber(ReadOnlySpan<byte> json, SampleColumn column) =>
+        json is [(byte)'[', ..] || !double.IsNaN(NumberOf(json, column));
 
     public static JsonSlice Find(SampleLayout layout, CarriedItemState sample, int slot)
     {

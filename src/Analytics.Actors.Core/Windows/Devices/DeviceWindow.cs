@@ -14,7 +14,8 @@ internal readonly record struct ItemOrigin(SourcePartition Source, long Offset, 
 
     public HeldItem Hold(string topic, ReadOnlySpan<byte> item, long nowMs) => new()
     {
-        Topic = topic, Item = ByteString.CopyFrom(item), Source = Source.Topic, Incarnation = Source.Incarnation, Partition = Source.Partition,
+        Topic = topic, Item = ByteString.CopyFrom(item), Source = Source.Topic, Incarnation = Source.Incarnation,
+        Partition = Source.Partition,
         Offset = Offset, Index = Index, TimestampMs = TimestampMs, HeldMs = nowMs, Warm = IsWarm,
     };
 }
@@ -27,7 +28,9 @@ internal interface IDeviceOutput
 
     ShardId Shard { get; }
 
-    /// <summary>True if the items go to an offline observer. Items then also have their exact times, because local times can be ambiguous.</summary>
+    /// <summary>
+    /// True if the items go to an offline observer. Items then also have their exact times, because local times can be ambiguous.
+    /// </summary>
     bool IsDiverted => false;
 
     /// <summary>Returns the declaration with this name, or null if the pipeline no longer has it.</summary>
@@ -47,7 +50,9 @@ internal interface IDeviceOutput
     /// <summary>Returns the observer that the protocol has created for the source of a device window.</summary>
     ISourceObserver ObserverOf(TopicConfiguration protocol);
 
-    /// <summary>Returns the record timestamp up to which the shard has applied all records of that source, or <see cref="long.MinValue"/>.</summary>
+    /// <summary>
+    /// Returns the record timestamp up to which the shard has applied all records of that source, or <see cref="long.MinValue"/>.
+    /// </summary>
     long SourceClockMs(TopicConfiguration protocol);
 }
 

@@ -53,7 +53,8 @@ internal sealed class DeviceWindows(WindowContexts contexts)
 
     /// <summary>Forwards an item of a declaration to the device's station, or holds it. Returns the window of the lookup.</summary>
     public DeviceWindow Route(
-        TopicConfiguration lookup, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin, IDeviceOutput output, long nowMs)
+        TopicConfiguration lookup, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin,
+        IDeviceOutput output, long nowMs)
     {
         var window = (LookupWindow)Of(lookup);
         window.Route(topic, item, origin, output, nowMs);

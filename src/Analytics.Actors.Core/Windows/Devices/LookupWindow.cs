@@ -11,12 +11,12 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Windows.Devices;
 
 /// <summary>
-/// The entry of one device in a lookup, and the items that wait for it. An item goes to the station that the device belonged to at the timestamp of
-/// its record, or else to the next station that it was assigned to.
+/// The entry of one device in a lookup, and the items that wait for it. An item goes to the station that the device belonged to at the
+/// timestamp of its record, or else to the next station that it was assigned to.
 /// </summary>
-/// <remarks>Invariant: every item is forwarded, held or rejected, and only one of these. An assignment without a station is a removal. A removal with an
-/// owner comes from the tombstone of a list, and removes only an entry of that list. It arrives by message, so it can precede or follow any other record
-/// of the list.</remarks>
+/// <remarks>Invariant: every item is forwarded, held or rejected, and only one of these. An assignment without a station is a removal. A
+/// removal with an owner comes from the tombstone of a list, and removes only an entry of that list. It arrives by message, so it can
+/// precede or follow any other record of the list.</remarks>
 /// <seealso cref="LookupItems"/>
 internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context)
 {
@@ -33,7 +33,8 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
     public override bool IsEmpty => state.Assignments.Count + state.Held.Count + state.Routes.Count + state.Listed.Count == 0;
 
     public override long DueMs => state.Held is not [var oldest, ..] ? DueTimes.Never
-        : Math.Min(oldest.HeldMs + Lookup.HoldMs, Lookup.Entries is null ? DueTimes.Never : Math.Max(checkedMs, oldest.HeldMs) + TableCheckMs);
+        : Math.Min(oldest.HeldMs + Lookup.HoldMs,
+            Lookup.Entries is null ? DueTimes.Never : Math.Max(checkedMs, oldest.HeldMs) + TableCheckMs);
 
     public int HeldCount => state.Held.Count;
 
@@ -119,18 +120,21 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
 
     public override byte[] Save() => new WindowState { Lookup = state }.ToByteArray();
 
-    // Records with the same key are in order, even if the clock of their producer goes back. A replayed dead letter keeps its place in the history.
+    // Records with the same key are in order, even if the clock of their producer goes back. A replayed dead letter keeps its place in the
+    // history.
     private long StartOf(string key, in ItemOrigin origin, string device)
     {
         if (key.Length == 0 || origin.Source.Topic != Topic.SourceName) return origin.TimestampMs;
-        var previous = state.Assignments.LastOrDefault(known => known.Station.Length > 0 ? known.Owner == key : known.Owner.Length == 0 && key == device);
+        var previous = state.Assignments.LastOrDefault(
+            known => known.Station.Length > 0 ? known.Owner == key : known.Owner.Length == 0 && key == device);
         return Math.Max(origin.TimestampMs, previous?.FromMs ?? long.MinValue);
     }
 
     private void Assign(string station, string owner, long fromMs)
     {
         var assignments = state.Assignments;
-        // The tombstone of a list precedes entries with the same timestamp, because producers delete and re-create a record in quick succession.
+        // The tombstone of a list precedes entries with the same timestamp, because producers delete and re-create a record in quick
+        // succession.
         var latestBeforeMs = station.Length == 0 && owner.Length > 0 ? fromMs - 1 : fromMs;
         var index = assignments.Count;
         while (index > 0 && assignments[index - 1].FromMs > latestBeforeMs) index--;
@@ -222,7 +226,8 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         byte[] value = [.. JsonBuilder.Quote(device)];
         if (found.IsPresent) return WithValue(item, found, value);
         var names = topic.StationPaths[0].Split('.');
-        for (var index = names.Length - 1; index > 0; index--) value = [(byte)'{', .. JsonBuilder.Quote(names[index]), (byte)':', .. value, (byte)'}'];
+        for (var index = names.Length - 1; index > 0; index--)
+            value = [(byte)'{', .. JsonBuilder.Quote(names[index]), (byte)':', .. value, (byte)'}'];
         return WithField([.. JsonBuilder.Quote(names[0]), (byte)':', .. value], item);
     }
 
@@ -232,12 +237,15 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
         state.Held.RemoveAt(0);
         heldBytes -= held.Item.Length;
         IsDirty = true;
-        var detail = $"Lookup \"{Lookup.Name}\" has no entry for device \"{output.Device}\". {why}. Add the entry, then replay this dead letter.";
+        var detail =
+            $"Lookup \"{Lookup.Name}\" has no entry for device \"{output.Device}\". {why}. Add the entry, then replay this dead letter.";
         output.Reject(held.Topic, new Rejection("unknown-device", detail), held.Item.Memory, ItemOrigin.Of(held));
     }
 }
 
-/// <summary>Writes and reads the items that a <see cref="LookupWindow"/> receives. An empty item is a tombstone of the device's id.</summary>
+/// <summary>
+/// Writes and reads the items that a <see cref="LookupWindow"/> receives. An empty item is a tombstone of the device's id.
+/// </summary>
 internal static class LookupItems
 {
     /// <summary>Assigns the device to a station, or removes its entry if the station is empty.</summary>

@@ -11,8 +11,9 @@ using Google.Protobuf.Collections;
 namespace Analytics.Actors.Core.Windows.Devices;
 
 /// <summary>
-/// Divides the samples of a device between its stations by event time. When the device moves, a counter is divided at its newest plausible reading, and
-/// all other series at the newest sample of the key. Each interval therefore counts at exactly one station, also if samples arrive late.
+/// Divides the samples of a device between its stations by event time. When the device moves, a counter is divided at its newest plausible
+/// reading, and all other series at the newest sample of the key. Each interval therefore counts at exactly one station, also if samples
+/// arrive late.
 /// </summary>
 internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfiguration topic, ItemOrigin origin, IDeviceOutput output)
 {
@@ -35,7 +36,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
     {
         var found = JsonSlice.Buffer(stackalloc JsonSlice[32], layout.Locator.SlotCount);
         layout.Locator.TryLocate(item, found);
-        var timeMs = layout.TimeSlot >= 0 && found[layout.TimeSlot].HasValue && EventTime.TryRead(found[layout.TimeSlot].Of(item), clock, out var ownMs)
+        var timeMs = layout.TimeSlot >= 0 && found[layout.TimeSlot].HasValue
+            && EventTime.TryRead(found[layout.TimeSlot].Of(item), clock, out var ownMs)
             ? ownMs : origin.TimestampMs;
         // A time far in the future would tie all later samples to the present station.
         if (timeMs - origin.TimestampMs > 3_600_000) timeMs = origin.TimestampMs;
@@ -46,7 +48,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
         for (var index = route.Suspended.Count - 1; index >= 0; index--)
             if (timeMs >= route.Suspended[index].UntilMs) Resume(route, route.Suspended[index]);
         var sample = new CarriedItemState { Item = ByteString.CopyFrom(item), TimestampMs = origin.TimestampMs, TimeMs = timeMs };
-        if (layout.TracksTransactions && CarriedReadings.NumberOf(found[layout.ColumnSlots[0]].Of(item), layout.Columns[0]) == SampleLayout.Withdrawn)
+        if (layout.TracksTransactions
+            && CarriedReadings.NumberOf(found[layout.ColumnSlots[0]].Of(item), layout.Columns[0]) == SampleLayout.Withdrawn)
         {
             Withdraw(route, sample);
             return;
@@ -62,7 +65,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
 
         Deliver(route, sample, found);
 
-        var phase = layout.TracksTransactions && found[layout.PhaseSlot].Of(item) is [var digit] ? (SamplePhase)(digit - '0') : SamplePhase.None;
+        var phase = layout.TracksTransactions && found[layout.PhaseSlot].Of(item) is [var digit]
+            ? (SamplePhase)(digit - '0') : SamplePhase.None;
         for (var column = 0; column < layout.Columns.Length; column++)
         {
             if (CarriedOf(route, column) is not { } carried) continue;
@@ -71,7 +75,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
             var value = slice.IsPresent ? slice.Of(item) : definition.Default;
             if (definition.Kind == SeriesKind.Counter) CarriedReadings.Add(carried, layout, column, sample, value, phase);
             else if (phase == SamplePhase.Stop && isNewest) carried.Newest = null;
-            else if (definition.Kind == SeriesKind.State ? !value.IsEmpty && !JsonText.IsNull(value) : CarriedReadings.HasNumber(value, definition))
+            else if (definition.Kind == SeriesKind.State
+                ? !value.IsEmpty && !JsonText.IsNull(value) : CarriedReadings.HasNumber(value, definition))
                 AddLevel(carried, column, sample);
         }
     }
@@ -82,7 +87,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
         var last = route.Steps[^1];
         if (!layout.HasState || route.Suspended.Any(step => step.Station == last.Station)) return;
         timeMs = Math.Max(timeMs, last.UntilMs + 1);
-        Append(route.Suspended, new RouteStepState { Station = last.Station, FromMs = long.MinValue, UntilMs = timeMs, TimestampMs = timeMs });
+        Append(route.Suspended,
+            new RouteStepState { Station = last.Station, FromMs = long.MinValue, UntilMs = timeMs, TimestampMs = timeMs });
         Send(last.Station, new Handover(HandoverKind.Suspend), At(new CarriedItemState { Item = route.NewestItem }, timeMs, [], timeMs));
     }
 
@@ -91,7 +97,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
     {
         var dividedMs = CarriedOf(route, 0)!.Steps.LastOrDefault()?.UntilMs;
         var first = route.Steps.FirstOrDefault(step => sample.TimeMs <= step.UntilMs) ?? route.Steps[^1];
-        var stations = sample.TimeMs <= dividedMs ? [first.Station] : route.Steps.SkipWhile(step => !ReferenceEquals(step, first)).Select(step => step.Station);
+        var stations = sample.TimeMs <= dividedMs
+            ? [first.Station] : route.Steps.SkipWhile(step => !ReferenceEquals(step, first)).Select(step => step.Station);
         foreach (var station in stations.Distinct()) output.Forward(station, topic, sample.Item.Span, origin);
     }
 
@@ -154,7 +161,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
     {
         var old = route.Steps[^1];
         var newest = new CarriedItemState { Item = route.NewestItem, TimestampMs = route.NewestTimestampMs, TimeMs = old.UntilMs };
-        var time = layout.TimeSlot < 0 ? ByteString.Empty : ByteString.CopyFrom(CarriedReadings.Find(layout, newest, layout.TimeSlot).Of(newest.Item.Span));
+        var time = layout.TimeSlot < 0
+            ? ByteString.Empty : ByteString.CopyFrom(CarriedReadings.Find(layout, newest, layout.TimeSlot).Of(newest.Item.Span));
         Send(old.Station, new Handover(HandoverKind.End), newest);
         for (var column = 0; column < layout.Columns.Length; column++)
         {
@@ -179,7 +187,8 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
     {
         step.FromMs = level.TimeMs;
         var ageMs = step.UntilMs - level.TimeMs;
-        if (layout.Columns[column].Kind == SeriesKind.Gauge && !layout.Aggregations.Any(used => used.Column == column && ageMs <= used.Sampling.MaxGapMs))
+        if (layout.Columns[column].Kind == SeriesKind.Gauge
+            && !layout.Aggregations.Any(used => used.Column == column && ageMs <= used.Sampling.MaxGapMs))
             return;
         var handover = new Handover(ageMs == 0 ? HandoverKind.Begin : HandoverKind.Hold, Handover.BitOf(column));
         Send(step.Station, handover, ageMs == 0 ? level : At(level, step.UntilMs, step.Time.Span, step.TimestampMs));
@@ -216,12 +225,14 @@ internal readonly struct SeriesRoutes(IList<SeriesRouteState> routes, TopicConfi
     }
 
     private void Send(string station, Handover handover, CarriedItemState sample) =>
-        output.Forward(station, topic, DeviceWindow.WithField(handover.ToField(), sample.Item.Span), origin with { TimestampMs = sample.TimestampMs });
+        output.Forward(
+            station, topic, DeviceWindow.WithField(handover.ToField(), sample.Item.Span), origin with { TimestampMs = sample.TimestampMs });
 
     // Returns null for an amount, which does not carry over in time.
     private CarriedSeriesState? CarriedOf(SeriesRouteState route, int column)
     {
-        if (layout.Columns[column] is not { Kind: SeriesKind.Counter or SeriesKind.Gauge or SeriesKind.State, Signature: var signature }) return null;
+        if (layout.Columns[column] is not { Kind: SeriesKind.Counter or SeriesKind.Gauge or SeriesKind.State, Signature: var signature })
+            return null;
         // Columns that differ only in their limits have the same signature.
         var rank = 0;
         for (var before = 0; before < column; before++) rank += layout.Columns[before].Signature == signature ? 1 : 0;

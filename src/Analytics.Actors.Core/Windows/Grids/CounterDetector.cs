@@ -3,8 +3,9 @@ using Analytics.Actors.Core.Windows.Validation;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// Detects a series without a <c>kind</c> that is probably a cumulative counter. Power also rises for hours, so rising is not enough: a series must rise
-/// for most of a day without a drop, or creep upwards from a high level as a meter reading does. The detector allocates nothing and is not persisted.
+/// Detects a series without a <c>kind</c> that is probably a cumulative counter. Power also rises for hours, so rising is not enough: a
+/// series must rise for most of a day without a drop, or creep upwards from a high level as a meter reading does. The detector allocates
+/// nothing and is not persisted.
 /// </summary>
 internal struct CounterDetector
 {
@@ -14,7 +15,8 @@ internal struct CounterDetector
     // A series creeps if it is above this level and grows by at most this share per step.
     private const double HighLevel = 1_000, SmallStep = 0.01;
 
-    // The number of creeping steps that identify a counter: periods or records for a series that is named like energy, records for another series.
+    // The number of creeping steps that identify a counter: periods or records for a series that is named like energy, records for another
+    // series.
     private const int EnergyPeriods = 3, EnergyRecords = 6, UnknownRecords = 24;
 
     // Counts across records, because a short window or a long period keeps too few of the samples.
@@ -74,7 +76,8 @@ internal struct CounterDetector
             if (value == later) continue;
             rises++;
             creeps &= Creeps(value, later);
-            if ((creeps && rises >= EnergyPeriods) || (rises >= LongRunRises && (grid.Count - 1 - row) * grid.PeriodMs >= LongRunMs)) return true;
+            if ((creeps && rises >= EnergyPeriods) || (rises >= LongRunRises && (grid.Count - 1 - row) * grid.PeriodMs >= LongRunMs))
+                return true;
             later = value;
         }
 
@@ -88,7 +91,8 @@ internal struct CounterDetector
         return column.IsMissing(index) && rows > 1 ? column[index - column.Width] : column[index];
     }
 
-    private static bool Creeps(double earlier, double later) => earlier >= HighLevel && later > earlier && later - earlier <= earlier * SmallStep;
+    private static bool Creeps(double earlier, double later) =>
+        earlier >= HighLevel && later > earlier && later - earlier <= earlier * SmallStep;
 
     private static GridColumn? ColumnOf(GridColumns grid, int series) =>
         series < grid.Keyed.Length ? grid.Keyed[series] : grid.Single[series - grid.Keyed.Length];

@@ -19,10 +19,12 @@ internal static class ExtraSamples
             var timeMs = rows.Rows[i].LocalMs;
             var stepMs = timeMs - beforeMs;
             beforeMs = timeMs;
-            // A producer that aggregates may update the running period at arbitrary times, so only a regular interval indicates samples there.
+            // A producer that aggregates may update the running period at arbitrary times, so only a regular interval indicates samples
+            // there.
             var isExtra = hints.AreAggregates
                 ? stepMs < periodMs && stepMs >= MinuteMs && periodMs % stepMs == 0 && timeMs % stepMs == 0
-                : SharesPeriodWithRecord(rows, i, periodMs) || (held is not null && held.Axis == context.Axis && SharesPeriodWithGrid(rows, i, held));
+                : SharesPeriodWithRecord(rows, i, periodMs)
+                    || (held is not null && held.Axis == context.Axis && SharesPeriodWithGrid(rows, i, held));
             if (!isExtra) continue;
             ref var warnings = ref context.Times.Warn();
             warnings.Finer++;

@@ -7,27 +7,31 @@ using Analytics.Actors.Core.Records.Timestamps;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// Suggests configuration fixes for warnings and dead letters: the topic's <c>keys</c> if guns of several cabinets share numbers, and its <c>time</c>
-/// if rows lack the configured time field.
+/// Suggests configuration fixes for warnings and dead letters: the topic's <c>keys</c> if guns of several cabinets share numbers, and its
+/// <c>time</c> if rows lack the configured time field.
 /// </summary>
 internal static class GridAdvice
 {
     private const int ItemsMax = 32;
 
-    /// <summary>Suggests a <c>keys</c> setting that distinguishes the keys of these rows by another field, or reports that no field does.</summary>
+    /// <summary>
+    /// Suggests a <c>keys</c> setting that distinguishes the keys of these rows by another field, or reports that no field does.
+    /// </summary>
     public static string Advise(WindowPlan plan, ReadOnlySpan<ReadOnlyMemory<byte>> items)
     {
         var keys = plan.Topic.Grid!.Keys!;
         var rows = new List<JsonElement>();
         foreach (var item in items[..Math.Min(items.Length, ItemsMax)])
             if (Parse(item) is { ValueKind: JsonValueKind.Object } row) rows.Add(row);
-        string[] known = [.. plan.Topic.StationPaths, plan.Topic.TimeField ?? "", keys, .. plan.Series.Concat(plan.RowSeries).Select(series => series.Source)];
+        string[] known =
+            [.. plan.Topic.StationPaths, plan.Topic.TimeField ?? "", keys, .. plan.Series.Concat(plan.RowSeries).Select(series => series.Source)];
         var around = keys.Contains('.', StringComparison.Ordinal) ? keys[..(keys.LastIndexOf('.') + 1)] : "";
         var part = new[] { "", around }.Distinct()
             .SelectMany(path => rows.SelectMany(row => FieldNames(At(row, path))).Select(name => path + name).Distinct()).Except(known)
             .OrderBy(path => At(rows[0], path) is { ValueKind: JsonValueKind.Number }).FirstOrDefault(Distinguishes);
         return part is null ? "No other field distinguishes these keys, so the producer must make them unique"
-            : part.Contains("hour", StringComparison.OrdinalIgnoreCase) ? $"The field {part} is part of the time. Send the full timestamp in one field"
+            : part.Contains("hour", StringComparison.OrdinalIgnoreCase)
+            ? $"The field {part} is part of the time. Send the full timestamp in one field"
             : $"Set \"keys\": [\"{part}\", \"{keys}\"] to distinguish the keys";
 
         // A cabinet id repeats across keys, which rules out measurements.
@@ -40,10 +44,12 @@ internal static class GridAdvice
                 if (At(row, keys) is not { ValueKind: JsonValueKind.Array } list || At(row, path) is not { } value) return false;
                 var names = list.EnumerateArray().ToList();
                 var each = value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().ToList() : null;
-                if (value.ValueKind is JsonValueKind.Object or JsonValueKind.Null || (each is not null && each.Count != names.Count)) return false;
+                if (value.ValueKind is JsonValueKind.Object or JsonValueKind.Null || (each is not null && each.Count != names.Count))
+                    return false;
                 parts.AddRange((each ?? [value]).Select(one => one.ToString()));
                 for (var i = 0; i < names.Count; i++)
-                    if (!seen.Add(($"{At(row, plan.Topic.TimeField ?? "")}", (each?[i] ?? value).ToString(), names[i].ToString()))) return false;
+                    if (!seen.Add(($"{At(row, plan.Topic.TimeField ?? "")}", (each?[i] ?? value).ToString(), names[i].ToString())))
+                        return false;
             }
 
             return parts.Count == 2 || parts.Distinct().Count() * 2 <= parts.Count;

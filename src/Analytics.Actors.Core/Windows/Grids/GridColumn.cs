@@ -7,8 +7,8 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// The immutable numbers of one grid series, in row-major order with <see cref="Width"/> values per row. NaN marks a missing value. If all numbers
-/// are short decimals, the column stores them as 4-byte integers with a common scale, which convert back to bit-identical doubles.
+/// The immutable numbers of one grid series, in row-major order with <see cref="Width"/> values per row. NaN marks a missing value. If all
+/// numbers are short decimals, the column stores them as 4-byte integers with a common scale, which convert back to bit-identical doubles.
 /// </summary>
 internal sealed class GridColumn
 {
@@ -39,7 +39,8 @@ internal sealed class GridColumn
 
     public int Length => integers?.Length ?? doubles!.Length;
 
-    public long SizeBytes => (integers?.Length ?? 0) * (long)sizeof(int) + (doubles?.Length ?? 0) * (long)sizeof(double) + (Exact?.Count ?? 0) * 64L;
+    public long SizeBytes =>
+        (integers?.Length ?? 0) * (long)sizeof(int) + (doubles?.Length ?? 0) * (long)sizeof(double) + (Exact?.Count ?? 0) * 64L;
 
     public double this[int index] => doubles is not null ? doubles[index] : Decode(integers![index], GridNumber.PowerOf(decimals));
 
@@ -55,7 +56,8 @@ internal sealed class GridColumn
     /// <summary>Creates a column from a copy of parsed numbers.</summary>
     public static GridColumn Of(ReadOnlySpan<GridNumber> numbers, int width, Dictionary<int, byte[]>? exact)
     {
-        if (exact is not { Count: > 0 } && TryScale(numbers) is (var integers, var decimals)) return new GridColumn(integers, decimals, null, width, null);
+        if (exact is not { Count: > 0 } && TryScale(numbers) is (var integers, var decimals))
+            return new GridColumn(integers, decimals, null, width, null);
         var values = new double[numbers.Length];
         for (var i = 0; i < values.Length; i++) values[i] = numbers[i].Value;
         return Of(values, width, exact);
@@ -66,8 +68,8 @@ internal sealed class GridColumn
     /// <summary>Combines the rows of two columns into a new column. Returns null if the numbers must be merged one by one.</summary>
     /// <param name="held">The existing column. Null means that all of its values are missing.</param>
     /// <param name="incoming">The incoming column. Null means that all of its values are missing.</param>
-    /// <param name="from">For each row: a row index in <paramref name="held"/>, the bitwise complement of a row index in <paramref name="incoming"/>, or
-    /// <see cref="NoRow"/>.</param>
+    /// <param name="from">For each row: a row index in <paramref name="held"/>, the bitwise complement of a row index in
+    /// <paramref name="incoming"/>, or <see cref="NoRow"/>.</param>
     public static GridColumn? Spliced(GridColumn? held, GridColumn? incoming, ReadOnlySpan<int> from, int width)
     {
         if (held?.Exact is not null || incoming?.Exact is not null) return null;
@@ -77,7 +79,8 @@ internal sealed class GridColumn
             Array.Fill(values, double.NaN);
             for (var row = 0; row < from.Length; row++)
                 if (from[row] != NoRow)
-                    (from[row] < 0 ? incoming : held)?.CopyTo((from[row] < 0 ? ~from[row] : from[row]) * width, values.AsSpan(row * width, width));
+                    (from[row] < 0 ? incoming : held)?.CopyTo(
+                        (from[row] < 0 ? ~from[row] : from[row]) * width, values.AsSpan(row * width, width));
             return Of(values, width, null);
         }
 
@@ -88,7 +91,8 @@ internal sealed class GridColumn
         {
             // Consecutive rows are copied together.
             var isIncoming = from[row] < 0;
-            for (next = row + 1; next < from.Length && from[row] != NoRow && from[next] == from[next - 1] + (isIncoming ? -1 : 1); next++) { }
+            for (next = row + 1; next < from.Length && from[row] != NoRow
+                && from[next] == from[next - 1] + (isIncoming ? -1 : 1); next++) { }
             var to = integers.AsSpan(row * width, (next - row) * width);
             var source = isIncoming ? ofIncoming : ofHeld;
             if (from[row] == NoRow || source.Length == 0) to.Fill(Missing);
@@ -128,7 +132,8 @@ internal sealed class GridColumn
     }
 
     /// <summary>True if all values are missing.</summary>
-    public bool IsEmpty => integers is not null ? integers.AsSpan().IndexOfAnyExcept(Missing) < 0 : Array.TrueForAll(doubles!, double.IsNaN);
+    public bool IsEmpty =>
+        integers is not null ? integers.AsSpan().IndexOfAnyExcept(Missing) < 0 : Array.TrueForAll(doubles!, double.IsNaN);
 
     /// <summary>Returns true if the strategy would fill at least one missing value.</summary>
     public bool IsFilledBy(FillStrategy strategy) => strategy != FillStrategy.Missing && HasMissing();
@@ -151,7 +156,8 @@ internal sealed class GridColumn
             ref readonly var number = ref numbers[i];
             var isSame = number.Decimals == decimals ? number.Integer == held[i]
                 : number.Decimals < 0 ? held[i] == Missing && number.IsMissing
-                : number.Decimals < decimals && held[i] != Missing && number.Integer * (long)GridNumber.PowerOf(decimals - number.Decimals) == held[i];
+                : number.Decimals < decimals && held[i] != Missing
+                    && number.Integer * (long)GridNumber.PowerOf(decimals - number.Decimals) == held[i];
             if (!isSame) return false;
         }
 
@@ -162,7 +168,8 @@ internal sealed class GridColumn
     public bool ValueEquals(GridColumn other)
     {
         if (Width != other.Width || Length != other.Length || Exact is not null || other.Exact is not null) return false;
-        if (integers is not null && other.integers is not null && decimals == other.decimals) return integers.AsSpan().SequenceEqual(other.integers);
+        if (integers is not null && other.integers is not null && decimals == other.decimals)
+            return integers.AsSpan().SequenceEqual(other.integers);
         for (var i = 0; i < Length; i++)
             if (!this[i].Equals(other[i])) return false;
         return true;
@@ -192,7 +199,9 @@ internal sealed class GridColumn
             if (from[missing] == Missing) values[missing] = double.NaN;
     }
 
-    /// <summary>Returns the column as doubles, with missing values filled by the strategy. Stored doubles are not copied if nothing is filled.</summary>
+    /// <summary>
+    /// Returns the column as doubles, with missing values filled by the strategy. Stored doubles are not copied if nothing is filled.
+    /// </summary>
     public FilledColumn Filled(FillStrategy strategy)
     {
         var fills = IsFilledBy(strategy);
@@ -209,8 +218,8 @@ internal sealed class GridColumn
     public bool IsDecimal => integers is not null;
 
     /// <summary>
-    /// Writes a column of decimals as a JSON list, in the format of <see cref="JsonText.FormatNumber"/> but without converting them to doubles. Each row of
-    /// a keyed series is a nested list.
+    /// Writes a column of decimals as a JSON list, in the format of <see cref="JsonText.FormatNumber"/> but without converting them to
+    /// doubles. Each row of a keyed series is a nested list.
     /// </summary>
     /// <param name="filled">The replacements for missing values, or null to write them as null.</param>
     public void WriteDecimals(int rows, bool keyed, FilledColumn? filled, IBufferWriter<byte> destination)
@@ -230,7 +239,8 @@ internal sealed class GridColumn
                 if (json.Length - at < Capacity) Next(destination, ref json, ref at);
                 var from = list * width + i;
                 var count = Math.Min(Numbers, width - i);
-                at += text.Write(integers.AsSpan(from, count), Missing, filled is null ? default : filled.Values.AsSpan(from, count), json[at..]);
+                at += text.Write(
+                    integers.AsSpan(from, count), Missing, filled is null ? default : filled.Values.AsSpan(from, count), json[at..]);
             }
 
             // The closing bracket overwrites the comma after the last number.

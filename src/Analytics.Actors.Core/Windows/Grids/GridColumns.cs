@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// The content of a grid window: rows placed on consecutive periods that end at the newest row. The data is stored in contiguous columns, oldest
-/// period first. The grid is immutable, so a window and the inputs built from it can share it.
+/// The content of a grid window: rows placed on consecutive periods that end at the newest row. The data is stored in contiguous columns,
+/// oldest period first. The grid is immutable, so a window and the inputs built from it can share it.
 /// </summary>
 internal sealed record GridColumns
 {
@@ -26,15 +26,19 @@ internal sealed record GridColumns
     /// <summary>The keys as JSON text, in order of first appearance.</summary>
     public required byte[][] Keys { get; init; }
 
-    /// <summary>The axis time of each period's row, or <see cref="NoRow"/>. Null if every period has a row with exactly the period's time.</summary>
+    /// <summary>
+    /// The axis time of each period's row, or <see cref="NoRow"/>. Null if every period has a row with exactly the period's time.
+    /// </summary>
     public required long[]? RowTimes { get; init; }
 
-    /// <summary>The timestamp of the records that provided the rows, in Unix milliseconds. Applies only if <see cref="Ranks"/> is null.</summary>
+    /// <summary>
+    /// The timestamp of the records that provided the rows, in Unix milliseconds. Applies only if <see cref="Ranks"/> is null.
+    /// </summary>
     public long RecordMs { get; init; }
 
     /// <summary>
-    /// The rank of each period, or for each period the rank of every key followed by the rank of the station-level series. Null if <see cref="RecordMs"/>
-    /// determines all ranks.
+    /// The rank of each period, or for each period the rank of every key followed by the rank of the station-level series. Null if
+    /// <see cref="RecordMs"/> determines all ranks.
     /// </summary>
     public long[]? Ranks { get; init; }
 
@@ -76,9 +80,11 @@ internal sealed record GridColumns
         : Ranks[row * (Keys.Length + 1) + slot];
 
     /// <summary>
-    /// Places rows on a grid, or returns null if there are none. If a period has several rows, the newest wins and the others supply its missing values.
+    /// Places rows on a grid, or returns null if there are none. If a period has several rows, the newest wins and the others supply its
+    /// missing values.
     /// </summary>
-    /// <param name="isWhole">True to include all periods of the window. False to include only those from the oldest to the newest row.</param>
+    /// <param name="isWhole">True to include all periods of the window. False to include only those from the oldest to the newest
+    /// row.</param>
     public static GridColumns? Place(TopicConfiguration topic, GridRows rows, PeriodAxis axis, bool isWhole = true)
     {
         if (rows.Rows.IsEmpty) return null;
@@ -100,14 +106,15 @@ internal sealed record GridColumns
         return new GridColumns
         {
             OldestRowMs = oldest, RecordMs = recordMs, Ranks = ranks, HasEarly = places.HasEarly,
-            Axis = axis, EndLocalMs = places.EndLocalMs, AlignNewest = topic.Align == GridAlignment.Newest, WithT = newest.WithT, Count = places.Newest.Length,
+            Axis = axis, EndLocalMs = places.EndLocalMs, AlignNewest = topic.Align == GridAlignment.Newest, WithT = newest.WithT,
+            Count = places.Newest.Length,
             Keys = keys, RowTimes = Times(rows, places, axis.PeriodMs), Keyed = keyed, Single = single,
         };
     }
 
     /// <summary>
-    /// Copies the rows whose time <paramref name="keep"/> accepts, so that they can be placed again on an axis. A key without a number in any kept row is
-    /// dropped.
+    /// Copies the rows whose time <paramref name="keep"/> accepts, so that they can be placed again on an axis. A key without a number in
+    /// any kept row is dropped.
     /// </summary>
     public void CopyRows(GridRows rows, PeriodAxis axis, Func<long, bool>? keep = null)
     {
@@ -157,7 +164,9 @@ internal sealed record GridColumns
         }
     }
 
-    /// <summary>Returns the grid without the rows in a time range, for a merge. Returns null if one of those rows comes from a later record.</summary>
+    /// <summary>
+    /// Returns the grid without the rows in a time range, for a merge. Returns null if one of those rows comes from a later record.
+    /// </summary>
     public GridColumns? Without(long fromMs, long untilMs, long recordMs)
     {
         long[]? times = null;
@@ -202,8 +211,8 @@ internal sealed record GridColumns
     }
 
     /// <summary>
-    /// Returns the grid without the station-level series that start later or end earlier than the gun series. Filling those periods would contradict
-    /// the guns' values.
+    /// Returns the grid without the station-level series that start later or end earlier than the gun series. Filling those periods would
+    /// contradict the guns' values.
     /// </summary>
     public GridColumns WithoutPartialSeries()
     {
@@ -244,7 +253,9 @@ internal sealed record GridColumns
         return true;
     }
 
-    /// <summary>Returns a copy of the row times, or null if every row has exactly its period's time and the times need not be stored.</summary>
+    /// <summary>
+    /// Returns a copy of the row times, or null if every row has exactly its period's time and the times need not be stored.
+    /// </summary>
     public static long[]? IrregularTimes(ReadOnlySpan<long> rowTimes, long endLocalMs, long periodMs)
     {
         for (var row = 0; row < rowTimes.Length; row++)
@@ -262,7 +273,8 @@ internal sealed record GridColumns
         var all = rows;
         var newest = places.Newest;
         var isUsual = true;
-        for (var row = 0; row < newest.Length && isUsual; row++) isUsual = TimeOf(row) == places.EndLocalMs - (newest.Length - 1 - row) * period;
+        for (var row = 0; row < newest.Length && isUsual; row++)
+            isUsual = TimeOf(row) == places.EndLocalMs - (newest.Length - 1 - row) * period;
         return isUsual ? null : [.. Enumerable.Range(0, newest.Length).Select(TimeOf)];
 
         long TimeOf(int row) => newest[row] < 0 ? NoRow : all.Rows[newest[row]].LocalMs;
@@ -344,7 +356,8 @@ internal sealed record GridColumns
     }
 
     private static void PutRow(
-        GridRows rows, in GridRows.Row row, int series, int[] columnOfKey, Span<GridNumber> values, int first, ref Dictionary<int, byte[]>? exact)
+        GridRows rows, in GridRows.Row row, int series, int[] columnOfKey, Span<GridNumber> values, int first,
+        ref Dictionary<int, byte[]>? exact)
     {
         var start = row.Start + series * row.Keys.Length;
         for (var i = 0; i < row.Keys.Length; i++) Put(rows, start + i, values, columnOfKey[row.Keys[i]], first, ref exact);
@@ -381,7 +394,7 @@ internal sealed record GridColumns
 }
 
 /// <summary>
-/// Whether rows label their period by its start or by its end. Labelling by the end is either detected (a time of 24:00) or declared. The numeric
-/// values are persisted in the window state.
+/// Whether rows label their period by its start or by its end. Labelling by the end is either detected (a time of 24:00) or declared. The
+/// numeric values are persisted in the window state.
 /// </summary>
 internal enum PeriodEnds { Unnamed = 0, Seen = 1, Declared = 2 }

@@ -7,8 +7,9 @@ using Analytics.Actors.Core.Records.Timestamps;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// Exposes a grid as input fields: the times, the keys and the series. Doubles and JSON are computed on demand and cached weakly, so calls that run
-/// at about the same time share them. Thread-safe. Decimal columns are written directly as JSON, which is cheaper than caching the text.
+/// Exposes a grid as input fields: the times, the keys and the series. Doubles and JSON are computed on demand and cached weakly, so calls
+/// that run at about the same time share them. Thread-safe. Decimal columns are written directly as JSON, which is cheaper than caching the
+/// text.
 /// </summary>
 internal sealed class GridFragment : InputFragment
 {
@@ -105,7 +106,8 @@ internal sealed class GridFragment : InputFragment
     }
 
     internal override MeasuredSeries? FindMeasured(string name) =>
-        new(grid.Axis, grid.EndLocalMs, grid.Count, Array.IndexOf(names, name) is var index && index > Math.Max(0, keysAt) ? Column(index) : null);
+        new(grid.Axis, grid.EndLocalMs, grid.Count,
+            Array.IndexOf(names, name) is var index && index > Math.Max(0, keysAt) ? Column(index) : null);
 
     /// <summary>Nests all fields in one object with the given name. Returns this fragment if the name is null.</summary>
     public InputFragment NestUnder(string? name) => name is null ? this : new NestedGridFragment(name, this);
@@ -183,7 +185,8 @@ internal sealed class GridFragment : InputFragment
     private void Write(int index, IBufferWriter<byte> destination)
     {
         if (index == 0) WriteTimes(destination);
-        else Column(index).WriteDecimals(grid.Count, index < FirstSingle, Column(index).IsFilledBy(fill) ? Filled(index) : null, destination);
+        else Column(index)
+            .WriteDecimals(grid.Count, index < FirstSingle, Column(index).IsFilledBy(fill) ? Filled(index) : null, destination);
     }
 
     private void WriteTimes(IBufferWriter<byte> destination)

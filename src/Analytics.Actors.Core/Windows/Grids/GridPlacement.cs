@@ -6,13 +6,14 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// Assigns rows to the periods of a grid that ends at the newest row. A row belongs to the period that contains its time. The exception is a slightly
-/// slow clock: a row stamped seconds before the hour moves to the next period if its neighbours are stamped on the hour and that period has no other
-/// row.
+/// Assigns rows to the periods of a grid that ends at the newest row. A row belongs to the period that contains its time. The exception is
+/// a slightly slow clock: a row stamped seconds before the hour moves to the next period if its neighbours are stamped on the hour and that
+/// period has no other row.
 /// </summary>
 internal readonly struct GridPlacement
 {
-    // A row is early if it precedes the next period by less than 1/60 of a period. A per-minute sample therefore never moves to the next hour.
+    // A row is early if it precedes the next period by less than 1/60 of a period. A per-minute sample therefore never moves to the next
+    // hour.
     private const long EarlyDivisor = 60;
 
     private GridPlacement(long endLocalMs, int[] newest, List<(int Row, int Place)>? others)
@@ -40,7 +41,8 @@ internal readonly struct GridPlacement
     public static GridPlacement Of(GridRows rows, TopicConfiguration topic, long period, int window, bool isWhole)
     {
         var all = rows.Rows;
-        // With alignment to the newest row, a period extends back from its end. Otherwise a row belongs to the period that contains its time.
+        // With alignment to the newest row, a period extends back from its end. Otherwise a row belongs to the period that contains its
+        // time.
         var isByNewest = topic.Align == GridAlignment.Newest;
         var step = isByNewest ? MinuteMs : period;
         var starts = all.Length <= 1024 ? stackalloc long[all.Length] : new long[all.Length];
@@ -86,7 +88,9 @@ internal readonly struct GridPlacement
         return new GridPlacement(end, newest, others) { HasEarly = hasEarly };
     }
 
-    /// <summary>Returns the time range of the periods that the rows span. A period is excluded if its only row is an early first row.</summary>
+    /// <summary>
+    /// Returns the time range of the periods that the rows span. A period is excluded if its only row is an early first row.
+    /// </summary>
     public static (long FromMs, long UntilMs) SpanOf(long firstMs, long lastMs, TopicConfiguration topic, long period) =>
         topic.Align == GridAlignment.Newest ? (firstMs - period + MinuteMs, lastMs)
             : (LocalClock.Floor(firstMs + period / EarlyDivisor, period), LocalClock.Floor(lastMs, period) + period - 1);

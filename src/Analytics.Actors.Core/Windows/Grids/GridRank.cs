@@ -1,8 +1,8 @@
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// Orders conflicting writes to one cell of a merged grid. The row's event time decides first, then the record timestamp, and then the position in
-/// the log. A rank packs both times into one number, relative to the cell's period.
+/// Orders conflicting writes to one cell of a merged grid. The row's event time decides first, then the record timestamp, and then the
+/// position in the log. A rank packs both times into one number, relative to the cell's period.
 /// </summary>
 internal static class GridRank
 {

@@ -7,14 +7,17 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// The fast path for parsing grid rows. It remembers the byte layout of the previous row. If the bytes between the values are identical in the next
-/// row, that row has the same fields in the same order, and only its values need parsing. Any other row falls back to the general parser.
+/// The fast path for parsing grid rows. It remembers the byte layout of the previous row. If the bytes between the values are identical in
+/// the next row, that row has the same fields in the same order, and only its values need parsing. Any other row falls back to the general
+/// parser.
 /// </summary>
 internal sealed class GridRowLayout(WindowPlan plan)
 {
     private enum Kind { Time, Numbers, Number }
 
-    /// <summary>One value of a row. The bytes from <paramref name="Start"/> to <paramref name="End"/> of the remembered row precede the value.</summary>
+    /// <summary>
+    /// One value of a row. The bytes from <paramref name="Start"/> to <paramref name="End"/> of the remembered row precede the value.
+    /// </summary>
     /// <param name="Order">The index among the plan's series, with keyed series before row series. -1 for the time.</param>
     /// <param name="Length">The length of the value in the remembered row.</param>
     private readonly record struct Piece(Kind Kind, int Order, int Start, int End, int Length);
@@ -70,8 +73,8 @@ internal sealed class GridRowLayout(WindowPlan plan)
     }
 
     /// <summary>
-    /// Reads a row's numbers into <paramref name="rows"/>. Returns false if the row needs the general parser. The caller must then discard the added
-    /// numbers.
+    /// Reads a row's numbers into <paramref name="rows"/>. Returns false if the row needs the general parser. The caller must then discard
+    /// the added numbers.
     /// </summary>
     public bool TryRead(ReadOnlySpan<byte> item, int keyCount, GridRows rows, out ParsedTime written)
     {
@@ -87,8 +90,8 @@ internal sealed class GridRowLayout(WindowPlan plan)
             at += before.Length;
             if (piece.Kind == Kind.Time)
             {
-                // The time must be a string without escapes and of the same length as in the remembered row. The remembered time may have been a one-digit
-                // number.
+                // The time must be a string without escapes and of the same length as in the remembered row. The remembered time may have
+                // been a one-digit number.
                 if (piece.Length < 2 || item.Length - at < piece.Length) return false;
                 var time = item.Slice(at, piece.Length);
                 if (time[0] != '"' || time[^1] != '"' || time[1..^1].IndexOfAny((byte)'"', (byte)'\\') >= 0) return false;

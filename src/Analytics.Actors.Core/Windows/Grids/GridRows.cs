@@ -14,8 +14,8 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// A buffer of parsed rows that are about to be placed on a grid. Each row has a time, keys and consecutive numbers: one per key for each keyed
-/// series, then one for each row series. NaN marks a missing value. The instance is reused for the next station event.
+/// A buffer of parsed rows that are about to be placed on a grid. Each row has a time, keys and consecutive numbers: one per key for each
+/// keyed series, then one for each row series. NaN marks a missing value. The instance is reused for the next station event.
 /// </summary>
 internal sealed class GridRows(WindowPlan plan)
 {
@@ -50,7 +50,9 @@ internal sealed class GridRows(WindowPlan plan)
     /// <summary>True if any parsed row has a key list, even an empty one.</summary>
     public bool HasKeyLists { get; private set; }
 
-    /// <summary>True if a record of the topic has held several rows for one station. The record timestamp then cannot serve as the row time.</summary>
+    /// <summary>
+    /// True if a record of the topic has held several rows for one station. The record timestamp then cannot serve as the row time.
+    /// </summary>
     public bool HasSeenMultiRow { get; set; }
 
     /// <summary>True if any row labels its period by the end, with the time 24:00.</summary>
@@ -168,7 +170,9 @@ internal sealed class GridRows(WindowPlan plan)
 
     public bool HasNumber(int row) => HasNumber(NumbersOf(rows[row]));
 
-    /// <summary>Returns true if the row has a number for the key at this index. The index after the last key selects the row series.</summary>
+    /// <summary>
+    /// Returns true if the row has a number for the key at this index. The index after the last key selects the row series.
+    /// </summary>
     public bool HasNumber(int row, int key)
     {
         var numbersOf = NumbersOf(rows[row]);
@@ -208,7 +212,8 @@ internal sealed class GridRows(WindowPlan plan)
     {
         var start = numberCount;
         var keys = lastKeys;
-        if (layout.TryRead(item, lastKeys.Length, this, out var written) && (layout.HasKeys || plan.KeysSlot < 0 || HasNumber(Numbers[start..])))
+        if (layout.TryRead(item, lastKeys.Length, this, out var written)
+            && (layout.HasKeys || plan.KeysSlot < 0 || HasNumber(Numbers[start..])))
         {
             if (!layout.HasKeys) keys = [];
         }
@@ -233,7 +238,9 @@ internal sealed class GridRows(WindowPlan plan)
         return null;
     }
 
-    /// <summary>Removes the rows without keys and values, which stations send while their guns do not report. Returns the number of removed rows.</summary>
+    /// <summary>
+    /// Removes the rows without keys and values, which stations send while their guns do not report. Returns the number of removed rows.
+    /// </summary>
     public int RemoveEmpty()
     {
         if (!HasKeyLists) return 0;
@@ -312,11 +319,13 @@ internal sealed class GridRows(WindowPlan plan)
     }
 
     // A row has one number per key for each keyed series, then one number per row series.
-    private ReadOnlySpan<GridNumber> NumbersOf(in Row row) => Numbers.Slice(row.Start, plan.Series.Length * row.Keys.Length + plan.RowSeries.Length);
+    private ReadOnlySpan<GridNumber> NumbersOf(in Row row) =>
+        Numbers.Slice(row.Start, plan.Series.Length * row.Keys.Length + plan.RowSeries.Length);
 
     // The window ends at its newest row, so a row in the far future would evict all other rows.
     private static Rejection TooFarAhead(long timeMs) =>
-        new("time-ahead", $"The row's timestamp {RecordTimestamp.Format(timeMs)} is too far in the future. To accept it, increase the topic's \"maxAhead\".");
+        new("time-ahead",
+            $"The row's timestamp {RecordTimestamp.Format(timeMs)} is too far in the future. To accept it, increase the topic's \"maxAhead\".");
 
     [SkipLocalsInit]
     private Rejection? ReadAny(ReadOnlySpan<byte> item, out ParsedTime written, out int[] keys)
@@ -325,7 +334,8 @@ internal sealed class GridRows(WindowPlan plan)
         keys = [];
         layout.Reset();
         var kind = ItemValidator.Kind(item);
-        if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"The row is {JsonText.KindName(kind)}, but an object is expected.");
+        if (kind != JsonTokenType.StartObject)
+            return new Rejection("item-not-object", $"The row is {JsonText.KindName(kind)}, but an object is expected.");
         var found = JsonSlice.Buffer(stackalloc JsonSlice[64], plan.Locator.SlotCount);
         if (!plan.Locator.TryLocate(item, found)) return ItemValidator.NotJson;
 
@@ -396,7 +406,8 @@ internal sealed class GridRows(WindowPlan plan)
         {
             if (JsonList.Elements(list).Exists(key => !key.HasValue)) return new Rejection("wrong-type", $"The list {path} contains null.");
             if (JoinKeys(item, found, list) is not { } joined)
-                return new Rejection("wrong-type", $"A list in {string.Join(", ", plan.Topic.Grid.KeyParts)} does not have the same length as {path}.");
+                return new Rejection(
+                    "wrong-type", $"A list in {string.Join(", ", plan.Topic.Grid.KeyParts)} does not have the same length as {path}.");
             list = joined;
         }
 
@@ -433,7 +444,8 @@ internal sealed class GridRows(WindowPlan plan)
                 continue;
             }
 
-            if (slice.Kind != JsonTokenType.StartArray) return WindowPlan.WrongSeriesType(series.Source, slice.Kind, FieldType.List, slice.Of(item));
+            if (slice.Kind != JsonTokenType.StartArray)
+                return WindowPlan.WrongSeriesType(series.Source, slice.Kind, FieldType.List, slice.Of(item));
             var reader = new Utf8JsonReader(slice.Of(item));
             reader.Read();
             var count = 0;

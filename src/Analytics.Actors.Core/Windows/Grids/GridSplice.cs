@@ -3,14 +3,18 @@ using System.Runtime.CompilerServices;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// The fast path for merging rows into a grid, when each period can be taken whole from either the window or the new rows. This covers appending an
-/// hour and resending a week. Merges that need individual numbers fall back to <see cref="GridColumns.Place"/>, which gives the same result.
+/// The fast path for merging rows into a grid, when each period can be taken whole from either the window or the new rows. This covers
+/// appending an hour and resending a week. Merges that need individual numbers fall back to <see cref="GridColumns.Place"/>, which gives
+/// the same result.
 /// </summary>
 internal static class GridSplice
 {
     private const int RowsOnStack = 1_024;
 
-    /// <summary>Merges the update into the window. Returns the same window if the update has nothing newer, or null if the rows must be placed again.</summary>
+    /// <summary>
+    /// Merges the update into the window. Returns the same window if the update has nothing newer, or null if the rows must be placed
+    /// again.
+    /// </summary>
     [SkipLocalsInit]
     public static GridColumns? Join(GridColumns held, GridColumns update)
     {
@@ -34,7 +38,8 @@ internal static class GridSplice
             if (place != GridColumn.NoRow)
             {
                 var isNewer = update.RankOf(row, 0) >= held.RankOf(place, 0);
-                if (!(isNewer ? isUpdateFull || Covers(update, row, held, place) : isHeldFull || Covers(held, place, update, row))) return null;
+                if (!(isNewer ? isUpdateFull || Covers(update, row, held, place) : isHeldFull || Covers(held, place, update, row)))
+                    return null;
                 if (!isNewer) continue;
             }
 

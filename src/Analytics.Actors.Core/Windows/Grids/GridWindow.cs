@@ -9,9 +9,9 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// A window of rows on a regular grid of periods that ends at the newest row. A station event updates only its own periods. In mode <c>replace</c>,
-/// it also clears everything between its first and last row. Missing values are filled only when the grid is shaped, so a change of the fill strategy
-/// takes effect immediately. An event without a usable row changes nothing.
+/// A window of rows on a regular grid of periods that ends at the newest row. A station event updates only its own periods. In mode
+/// <c>replace</c>, it also clears everything between its first and last row. Missing values are filled only when the grid is shaped, so a
+/// change of the fill strategy takes effect immediately. An event without a usable row changes nothing.
 /// </summary>
 internal sealed class GridWindow : TopicWindow
 {
@@ -111,7 +111,8 @@ internal sealed class GridWindow : TopicWindow
             grid = next;
         }
 
-        if (times.HasWarnings && times.Warn() is { SameKey: > 0 }) times.Warn().SameKeyHint = Context.KeysAdvice[0] ??= GridAdvice.Advise(Plan, items);
+        if (times.HasWarnings && times.Warn() is { SameKey: > 0 })
+            times.Warn().SameKeyHint = Context.KeysAdvice[0] ??= GridAdvice.Advise(Plan, items);
 
         if (changed)
         {
@@ -122,8 +123,10 @@ internal sealed class GridWindow : TopicWindow
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
-    private WindowChange TooManyKeys(ReadOnlySpan<ReadOnlyMemory<byte>> items, int count) => new(false, RecordFault.RejectAll(items, new Rejection(
-        "too-many-keys", $"The window would hold {count} values of {Topic.Grid!.Keys}. The limit for this topic's window and series is {Plan.KeysMax}.")));
+    private WindowChange TooManyKeys(ReadOnlySpan<ReadOnlyMemory<byte>> items, int count) =>
+        new(false, RecordFault.RejectAll(items, new Rejection(
+        "too-many-keys",
+        $"The window would hold {count} values of {Topic.Grid!.Keys}. The limit for this topic's window and series is {Plan.KeysMax}.")));
 
     public override bool Expire(long nowMs)
     {
@@ -289,8 +292,9 @@ internal sealed class GridWindow : TopicWindow
         return grid!.Without(grid.Axis.Of(axis.UtcMs(from)), grid.Axis.Of(axis.UtcMs(until)), rows.Rows[0].RecordMs);
     }
 
-    // Warns if a new row has about a thousand times the previous maximum, which suggests another unit. A station without history is compared with
-    // the other stations. Their maximum may be low, so this comparison applies only to values that hardly any station reaches.
+    // Warns if a new row has about a thousand times the previous maximum, which suggests another unit. A station without history is
+    // compared with the other stations. Their maximum may be low, so this comparison applies only to values that hardly any station
+    // reaches.
     private void WarnUnitJump(GridRows rows, GridColumns? held)
     {
         var before = new double[Plan.Series.Length + Plan.RowSeries.Length];
@@ -311,13 +315,15 @@ internal sealed class GridWindow : TopicWindow
                 if (column is not null && largest > column.Largest(held!.Count - 1, 1) * JumpFrom)
                     before[series] = Math.Max(before[series], column.Largest(0, held.Count));
                 (string How, double Than)? jump = IsJump(largest, before[series]) ? ("earlier values reached", before[series])
-                    : held is null && before[series] == 0 && largest >= HugeKw && IsJump(largest, others[series]) ? ("other stations reached", others[series])
+                    : held is null && before[series] == 0 && largest >= HugeKw && IsJump(largest, others[series])
+                    ? ("other stations reached", others[series])
                     : null;
                 if (jump is var (how, than))
                 {
                     ref var warnings = ref Context.Times.Warn();
                     warnings.OtherUnit++;
-                    warnings.UnitHint = string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{largest:0.###}, but {how} at most {than:0.###}");
+                    warnings.UnitHint = string.Create(
+                        System.Globalization.CultureInfo.InvariantCulture, $"{largest:0.###}, but {how} at most {than:0.###}");
                     return;
                 }
 
@@ -330,8 +336,8 @@ internal sealed class GridWindow : TopicWindow
     }
 
     /// <summary>
-    /// Describes a series that has no number in the newest period although another series has one, and the value that replaces it. Also describes a
-    /// key list that no row has. Null if nothing is missing.
+    /// Describes a series that has no number in the newest period although another series has one, and the value that replaces it. Also
+    /// describes a key list that no row has. Null if nothing is missing.
     /// </summary>
     public override string? MissingSeries
     {
@@ -354,12 +360,13 @@ internal sealed class GridWindow : TopicWindow
     }
 
     /// <summary>
-    /// Warns about a missing series once for all stations, because some platforms never send it. A grid without keys causes no warning, because some
-    /// platforms report an idle station that way.
+    /// Warns about a missing series once for all stations, because some platforms never send it. A grid without keys causes no warning,
+    /// because some platforms report an idle station that way.
     /// </summary>
     private void WarnMissingSeries()
     {
-        if (grid is { Keys.Length: > 0 } && MissingSeries is { } lacking && Context.ReportedMissing.Add(lacking)) Context.Times.Warn().MissingSeries = lacking;
+        if (grid is { Keys.Length: > 0 } && MissingSeries is { } lacking && Context.ReportedMissing.Add(lacking))
+            Context.Times.Warn().MissingSeries = lacking;
     }
 
     // Power far above the capacity of the station's grid connection is probably in another unit.
@@ -377,7 +384,8 @@ internal sealed class GridWindow : TopicWindow
             if (power < capacity * Factor) return;
             ref var warnings = ref Context.Times.Warn();
             warnings.OtherUnit++;
-            warnings.UnitHint = string.Create(CultureInfo.InvariantCulture, $"{power:0.###}, but {WindowPlan.Capacity} is {capacity:0.###}");
+            warnings.UnitHint = string.Create(
+                CultureInfo.InvariantCulture, $"{power:0.###}, but {WindowPlan.Capacity} is {capacity:0.###}");
             return;
         }
     }
@@ -397,18 +405,22 @@ internal sealed class GridWindow : TopicWindow
         ref var warnings = ref Context.Times.Warn();
         warnings.Repeated += rows.Repeated;
         warnings.RepeatedMs = placed.Axis.LocalMs(rows.RepeatedMs);
-        // Known causes: daylight saving time ends early on a Sunday, each cabinet sends its own hourly row, or a meter repeats an hour and skips the next.
+        // Known causes: daylight saving time ends early on a Sunday, each cabinet sends its own hourly row, or a meter repeats an hour and
+        // skips the next.
         var shown = DateTime.UnixEpoch.AddMilliseconds(warnings.RepeatedMs);
         var behind = placed.Count - (placed.EndLocalMs - LocalClock.Floor(rows.RepeatedMs, placed.PeriodMs)) / placed.PeriodMs;
         warnings.RepeatedHint = Plan.TimeSlot < 0 ? Context.KeysAdvice[1] ??= AdviseTime(items)
             : placed.Axis.Clock.IsFixed && shown is { DayOfWeek: DayOfWeek.Sunday, Hour: < 4 }
             ? "If daylight saving time ended at that time, set \"timeZone\" to an IANA time zone"
-            : rows.Repeated > 1 && rows.Repeated * 2 >= rows.Rows.Length && Plan.KeysSlot >= 0 ? Context.KeysAdvice[1] ??= GridAdvice.Advise(Plan, items)
-            : behind >= 0 && behind < placed.Count && !placed.HasRow((int)behind) ? "The next period has no row, so one of these rows may belong to it"
+            : rows.Repeated > 1 && rows.Repeated * 2 >= rows.Rows.Length && Plan.KeysSlot >= 0
+            ? Context.KeysAdvice[1] ??= GridAdvice.Advise(Plan, items)
+            : behind >= 0 && behind < placed.Count && !placed.HasRow((int)behind)
+            ? "The next period has no row, so one of these rows may belong to it"
             : null;
     }
 
-    private string AdviseTime(ReadOnlySpan<ReadOnlyMemory<byte>> items) => "With \"time\": \"record\", all rows of a record have the same timestamp. "
+    private string AdviseTime(ReadOnlySpan<ReadOnlyMemory<byte>> items) =>
+        "With \"time\": \"record\", all rows of a record have the same timestamp. "
         + (GridAdvice.FindTime(Plan, items[0].Span, items[^1].Span) is { } field
             ? $"Set \"time\": \"{field}\" to use the timestamp of each row"
             : "Each row must have its own timestamp field");

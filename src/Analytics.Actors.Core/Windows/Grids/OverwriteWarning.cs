@@ -8,19 +8,23 @@ using Analytics.Actors.Core.Windows.Validation;
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// Warns once per topic and shard when a record in mode <c>replace</c>, <c>append</c> or <c>device</c> erases data that mode <c>merge</c> would keep.
+/// Warns once per topic and shard when a record in mode <c>replace</c>, <c>append</c> or <c>device</c> erases data that mode <c>merge</c>
+/// would keep.
 /// </summary>
 internal sealed class OverwriteWarning(WindowContext context)
 {
-    // Comparing every record with the window would cost more than applying it. After the first records, only a sample and the likely cases are compared.
+    // Comparing every record with the window would cost more than applying it. After the first records, only a sample and the likely cases
+    // are compared.
     private const int ComparedFirst = 1_000, ComparedEvery = 64;
     private const int NamesShownMax = 5;
 
     // A window of several entries keeps the older entries, and mode merge is not available for it.
-    private bool isDone = context.Topic is not { Mode: UpdateMode.Replace or UpdateMode.Append or UpdateMode.Device, IsSpanContent: false, OutputOf: null }
+    private bool isDone =
+        context.Topic is not { Mode: UpdateMode.Replace or UpdateMode.Append or UpdateMode.Device, IsSpanContent: false, OutputOf: null }
         || (context.Topic.Shape == ShapeKind.Grid ? context.Topic.Mode != UpdateMode.Replace : context.Topic.Window > 1);
 
-    // The quoted path of the key list, or empty if the topic has none. A nested path matches no field, so its keys always get the full comparison.
+    // The quoted path of the key list, or empty if the topic has none. A nested path matches no field, so its keys always get the full
+    // comparison.
     private readonly byte[] keysName = context.Topic.Aligned is { } aligned ? JsonBuilder.Quote(aligned.Keys) : [];
 
     private long seen;
@@ -56,7 +60,8 @@ internal sealed class OverwriteWarning(WindowContext context)
 
         for (var series = 0; series < older.Single.Length && !isDone; series++)
         {
-            if (older.Single[series] is { } column && HasErased(column, 0, newer.Single[series], 0)) Warn($"values of {context.Plan.RowSeries[series].Source}");
+            if (older.Single[series] is { } column && HasErased(column, 0, newer.Single[series], 0))
+                Warn($"values of {context.Plan.RowSeries[series].Source}");
         }
 
         // Periods that have left the window do not count.
@@ -92,7 +97,8 @@ internal sealed class OverwriteWarning(WindowContext context)
         for (var members = new ItemFields(older); members.MoveNext();)
         {
             var name = NameOf(members);
-            if (members.HasValue && !present.Contains(name) && read.Contains(name) && !IsDispensable(name) && !(hasOwnDivision && read.IsTariffPosition(name)))
+            if (members.HasValue && !present.Contains(name) && read.Contains(name) && !IsDispensable(name)
+                && !(hasOwnDivision && read.IsTariffPosition(name)))
                 erased.Add(JsonText.Display(members.Name[1..^1]));
         }
 
@@ -132,5 +138,6 @@ internal sealed class OverwriteWarning(WindowContext context)
 
     private static string NameOf(in ItemFields member) => Encoding.UTF8.GetString(JsonText.Unescape(member.Name)).Trim();
 
-    private static string List(List<string> names) => string.Join(", ", names.Take(NamesShownMax)) + (names.Count > NamesShownMax ? ", ..." : "");
+    private static string List(List<string> names) =>
+        string.Join(", ", names.Take(NamesShownMax)) + (names.Count > NamesShownMax ? ", ..." : "");
 }

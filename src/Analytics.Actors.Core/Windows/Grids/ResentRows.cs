@@ -1,15 +1,18 @@
 namespace Analytics.Actors.Core.Windows.Grids;
 
 /// <summary>
-/// An optimization for producers that resend a long history, such as the last week every hour. Rows that the window already holds are not placed
-/// again, and only their rank is updated. The remaining rows are merged as usual.
+/// An optimization for producers that resend a long history, such as the last week every hour. Rows that the window already holds are not
+/// placed again, and only their rank is updated. The remaining rows are merged as usual.
 /// </summary>
 internal static class ResentRows
 {
-    /// <summary>Removes the rows whose numbers the window already holds, and returns the window with the updated ranks of those rows.</summary>
+    /// <summary>
+    /// Removes the rows whose numbers the window already holds, and returns the window with the updated ranks of those rows.
+    /// </summary>
     public static GridColumns Deduplicate(GridColumns held, GridRows rows)
     {
-        if (held.AlignNewest || held.RowTimes is not null || held.Ranks?.Length > held.Count || !AreRegular(rows, held.PeriodMs)) return held;
+        if (held.AlignNewest || held.RowTimes is not null || held.Ranks?.Length > held.Count || !AreRegular(rows, held.PeriodMs))
+            return held;
         var all = rows.Rows;
         var count = held.Count;
         var recordMs = all[0].RecordMs;

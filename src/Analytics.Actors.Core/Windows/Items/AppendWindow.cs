@@ -11,9 +11,9 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Items;
 
 /// <summary>
-/// A window that keeps copies of the newest items in arrival order. The items are parsed only when the window is shaped, so an item that is evicted
-/// before then costs one copy. In mode <c>replace</c>, a station event replaces all earlier items. Items with an event time are ordered by that time,
-/// and never evict a newer item. In mode <c>merge</c>, an item stays until newer items supersede all of its values.
+/// A window that keeps copies of the newest items in arrival order. The items are parsed only when the window is shaped, so an item that is
+/// evicted before then costs one copy. In mode <c>replace</c>, a station event replaces all earlier items. Items with an event time are
+/// ordered by that time, and never evict a newer item. In mode <c>merge</c>, an item stays until newer items supersede all of its values.
 /// </summary>
 internal sealed class AppendWindow : TopicWindow
 {
@@ -130,8 +130,8 @@ internal sealed class AppendWindow : TopicWindow
         state.Close(EntriesState.EntriesFieldNumber, mark);
     }
 
-    // An item that becomes a module input needs an array of its own, and so does the window's next checkpoint. Both are immutable, so one array
-    // serves both. The item is the last field of the saved state.
+    // An item that becomes a module input needs an array of its own, and so does the window's next checkpoint. Both are immutable, so one
+    // array serves both. The item is the last field of the saved state.
     private Entry AsSavedState(long timeMs, ReadOnlySpan<byte> item)
     {
         var state = Context.Writer;
@@ -157,7 +157,8 @@ internal sealed class AppendWindow : TopicWindow
     {
         if (count == 0) return null;
         var item = Entries[^1].Item.Span;
-        return locator.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
+        return locator.First(item) is { Kind: JsonTokenType.String } found
+            ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
     }
 
     protected override InputFragment? ShapeCore()

@@ -5,9 +5,9 @@ using Analytics.Actors.Core.Windows.Validation;
 namespace Analytics.Actors.Core.Windows.Items;
 
 /// <summary>
-/// Merges partial updates field by field, at every level of nesting. The newest value that is not null takes precedence. An object is merged with the
-/// older objects of the same field, back to the newest value that is not an object. Lists and large objects are replaced whole.
-/// The instance is reused.
+/// Merges partial updates field by field, at every level of nesting. The newest value that is not null takes precedence. An object is
+/// merged with the older objects of the same field, back to the newest value that is not an object. Lists and large objects are replaced
+/// whole. The instance is reused.
 /// </summary>
 internal sealed class ItemMerger(WindowPlan plan)
 {
@@ -34,7 +34,9 @@ internal sealed class ItemMerger(WindowPlan plan)
         return true;
     }
 
-    /// <summary>Adds an update for the next call of <see cref="CoverTogether"/> or <see cref="Merge"/>. Add the oldest update first.</summary>
+    /// <summary>
+    /// Adds an update for the next call of <see cref="CoverTogether"/> or <see cref="Merge"/>. Add the oldest update first.
+    /// </summary>
     public void Add(ReadOnlyMemory<byte> item) => stack.Add((item, stack.Count));
 
     /// <summary>True if the older object contributes nothing to a merge that includes all added updates.</summary>
@@ -72,7 +74,8 @@ internal sealed class ItemMerger(WindowPlan plan)
         for (var fields = new ItemFields(older); fields.MoveNext();)
         {
             if (!fields.HasValue) continue;
-            var isCovered = PushObjects(fields.Name, from, end) || (IsMergeable(fields.Value) && stack.Count > end && IsCovered(fields.Value, end));
+            var isCovered = PushObjects(fields.Name, from, end)
+                || (IsMergeable(fields.Value) && stack.Count > end && IsCovered(fields.Value, end));
             stack.RemoveRange(end, stack.Count - end);
             if (!isCovered) return false;
         }
@@ -89,7 +92,8 @@ internal sealed class ItemMerger(WindowPlan plan)
             var (item, update) = stack[i];
             for (var fields = new ItemFields(item.Span); fields.MoveNext();)
             {
-                if ((update < positionsFrom && TariffPositions.NumberOf(plan, fields.Name) > 0) || IsSuperseded(fields, i, from, end)) continue;
+                if ((update < positionsFrom && TariffPositions.NumberOf(plan, fields.Name) > 0) || IsSuperseded(fields, i, from, end))
+                    continue;
                 json.Name(fields.Name);
                 if (IsMergeable(fields.Value)) PushObjects(fields.Name, from, i);
                 if (stack.Count == end)

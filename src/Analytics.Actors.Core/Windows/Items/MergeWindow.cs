@@ -12,9 +12,10 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Items;
 
 /// <summary>
-/// A window that holds the current state of a station, or of each of its devices. The newest item takes precedence. In mode <c>merge</c>, older items
-/// provide the fields that it lacks. Each device expires separately. A tariff takes effect at its own start time, so a tariff that is announced early
-/// waits in the window. Items are ordered by event time and then by log position, so a late item never replaces a newer one.
+/// A window that holds the current state of a station, or of each of its devices. The newest item takes precedence. In mode <c>merge</c>,
+/// older items provide the fields that it lacks. Each device expires separately. A tariff takes effect at its own start time, so a tariff
+/// that is announced early waits in the window. Items are ordered by event time and then by log position, so a late item never replaces a
+/// newer one.
 /// </summary>
 internal sealed class MergeWindow : TopicWindow
 {
@@ -64,7 +65,8 @@ internal sealed class MergeWindow : TopicWindow
 
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
-        // A single item is fully read before the window changes. Otherwise the updates are saved for a rollback, and their arrays are not reused.
+        // A single item is fully read before the window changes. Otherwise the updates are saved for a rollback, and their arrays are not
+        // reused.
         if (items.Length == 1) return ApplyItems(items, recordTimeMs, nowMs);
         foreach (ref var update in held.AsSpan()) update = update with { Entry = update.Entry with { IsShared = true } };
         Update[] before = [.. held];
@@ -82,7 +84,8 @@ internal sealed class MergeWindow : TopicWindow
     // Finding the device of an item reads the device code in the held items.
     internal override void PrefetchData()
     {
-        foreach (ref readonly var update in held.AsSpan(0, Math.Min(held.Length, PrefetchedMax))) Core.Prefetch.Object(update.Entry.Array, 2 * 64);
+        foreach (ref readonly var update in held.AsSpan(0, Math.Min(held.Length, PrefetchedMax)))
+            Core.Prefetch.Object(update.Entry.Array, 2 * 64);
     }
 
     private WindowChange ApplyItems(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
@@ -122,14 +125,17 @@ internal sealed class MergeWindow : TopicWindow
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
-    /// <summary>Drops all updates of each device that has been idle for longer than the TTL. Also detects when another tariff takes effect.</summary>
+    /// <summary>
+    /// Drops all updates of each device that has been idle for longer than the TTL. Also detects when another tariff takes effect.
+    /// </summary>
     public override bool Expire(long nowMs)
     {
         var before = asOfMs;
         asOfMs = Math.Max(asOfMs, nowMs);
         foreach (ref readonly var update in HasValidity ? held.AsSpan() : [])
         {
-            if (update.HasStartedAt(before) == update.HasStartedAt(asOfMs) && update.HasEndedAt(before) == update.HasEndedAt(asOfMs)) continue;
+            if (update.HasStartedAt(before) == update.HasStartedAt(asOfMs) && update.HasEndedAt(before) == update.HasEndedAt(asOfMs))
+                continue;
             MarkChanged();
             break;
         }
@@ -161,7 +167,8 @@ internal sealed class MergeWindow : TopicWindow
     {
         if (held.Length == 0 || HasDevices) return null;
         var item = Merged(held, asOfMs).AsSpan();
-        return locator.First(item) is { Kind: JsonTokenType.String } found ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
+        return locator.First(item) is { Kind: JsonTokenType.String } found
+            ? Encoding.UTF8.GetString(JsonText.Unescape(found.Of(item))) : null;
     }
 
     private protected override void Save(StateWriter state)
@@ -266,7 +273,8 @@ internal sealed class MergeWindow : TopicWindow
     private bool Covers(in Update newer, in Update older) =>
         Outlasts(newer, older) && (Topic.Mode != UpdateMode.Merge || ItemMerger.Covers(newer.Item, older.Item));
 
-    private bool Outlasts(in Update newer, in Update older) => newer.HasStartedAt(Math.Max(asOfMs, older.FromMs)) && newer.UntilMs >= older.UntilMs;
+    private bool Outlasts(in Update newer, in Update older) =>
+        newer.HasStartedAt(Math.Max(asOfMs, older.FromMs)) && newer.UntilMs >= older.UntilMs;
 
     private bool IsCovered(List<Update> group, int index)
     {
@@ -292,8 +300,8 @@ internal sealed class MergeWindow : TopicWindow
         group[0] = oldest[1] with { Entry = new Entry(oldest[1].FromMs, item, item.Length, true), Code = code };
     }
 
-    // Merges the updates that have started by this time into one item. Updates that have ended have lower precedence. Returns an empty array if none has
-    // started.
+    // Merges the updates that have started by this time into one item. Updates that have ended have lower precedence. Returns an empty
+    // array if none has started.
     private byte[] Merged(ReadOnlySpan<Update> updates, long timeMs)
     {
         if (updates.Length == 1) return updates[0].HasStartedAt(timeMs) ? updates[0].Item.ToArray() : [];
@@ -307,7 +315,8 @@ internal sealed class MergeWindow : TopicWindow
         // Positions of one division of the day must not be mixed with those of another.
         var wholeDay = Topic.Tariff is null ? -1 : started.FindLastIndex(update => TariffPositions.Of(Plan, update.Item).IsWholeDay);
         var dropsPositions = wholeDay > 0
-            && started.Take(wholeDay).Max(older => TariffPositions.Of(Plan, older.Item).Highest) > TariffPositions.Of(Plan, started[wholeDay].Item).Highest;
+            && started.Take(wholeDay)
+                .Max(older => TariffPositions.Of(Plan, older.Item).Highest) > TariffPositions.Of(Plan, started[wholeDay].Item).Highest;
         foreach (var update in started) Context.Merger.Add(update.Entry.Item);
         return Context.Merger.Merge(dropsPositions ? wholeDay : 0);
     }
@@ -336,6 +345,7 @@ internal sealed class MergeWindow : TopicWindow
         return (Read(Plan.FromSlot, item) ?? long.MinValue, Read(Plan.UntilSlot, item) ?? long.MaxValue);
 
         long? Read(int slot, ReadOnlySpan<byte> json) =>
-            slot >= 0 && found[slot].HasValue && EventTime.TryRead(found[slot].Of(json), Context.Times.Clock, out var timeMs) ? timeMs : null;
+            slot >= 0 && found[slot].HasValue && EventTime.TryRead(found[slot].Of(json), Context.Times.Clock, out var timeMs)
+                ? timeMs : null;
     }
 }

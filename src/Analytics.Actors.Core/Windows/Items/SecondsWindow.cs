@@ -14,12 +14,14 @@ namespace Analytics.Actors.Core.Windows.Items;
 /// <param name="Joined">The distinct seconds that received items, in ascending order. Some of them may have closed too.</param>
 /// <param name="Late">The number of items that joined a later second because their own second was already delivered.</param>
 /// <param name="Rejected">The unusable items. Their indexes are relative to the station event.</param>
-internal readonly record struct SecondsChange(SmallList<ClosedSlot> Closed, SmallList<long> Joined, int Late, IReadOnlyList<RejectedItem> Rejected);
+internal readonly record struct SecondsChange(
+    SmallList<ClosedSlot> Closed, SmallList<long> Joined, int Late, IReadOnlyList<RejectedItem> Rejected);
 
 /// <summary>
-/// A window that groups charging orders by the second of their event time. One second is open at a time. It closes when an order of a later second
-/// arrives, or after one second of inactivity. Every order is delivered in exactly one closed second. An order for an older, undelivered second forms
-/// its own second, which closes immediately. An order for a delivered second is counted as late and joins the next second that closes.
+/// A window that groups charging orders by the second of their event time. One second is open at a time. It closes when an order of a later
+/// second arrives, or after one second of inactivity. Every order is delivered in exactly one closed second. An order for an older,
+/// undelivered second forms its own second, which closes immediately. An order for a delivered second is counted as late and joins the next
+/// second that closes.
 /// </summary>
 internal sealed class SecondsWindow : TopicWindow
 {
@@ -71,11 +73,13 @@ internal sealed class SecondsWindow : TopicWindow
     /// <summary>Adds the items of a station event, oldest second first. All items are read before the window changes.</summary>
     /// <param name="items">One JSON value per item. The window copies the bytes that it keeps.</param>
     /// <param name="recordTimeMs">The record timestamp in Unix milliseconds, which is the event time of items that have none.</param>
-    /// <param name="nowMs">The current time in Unix milliseconds. Future event times are clamped to it, so that they do not block later orders.</param>
+    /// <param name="nowMs">The current time in Unix milliseconds. Future event times are clamped to it, so that they do not block later
+    /// orders.</param>
     /// <param name="delivers">True if the caller needs the orders of the seconds that close.</param>
     /// <param name="isWarm">The items are from a warm record.</param>
     [SkipLocalsInit]
-    public SecondsChange Add(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs, bool delivers = true, bool isWarm = false)
+    public SecondsChange Add(
+        ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs, bool delivers = true, bool isWarm = false)
     {
         List<RejectedItem>? rejected = null;
         Context.Times.Begin(recordTimeMs, nowMs);
@@ -116,7 +120,8 @@ internal sealed class SecondsWindow : TopicWindow
             while (to < items.Length && SecondOf(times[order is null ? to : order[to]]) == number) to++;
             if (number != SecondOf(None))
             {
-                var run = new ItemGroup(items, times, order is null ? default : order.AsSpan(from, to - from), from, to) { IsWarm = isWarm };
+                var run = new ItemGroup(
+                    items, times, order is null ? default : order.AsSpan(from, to - from), from, to) { IsWarm = isWarm };
                 var isLate = number <= lastDelivered;
                 if (isLate && !isWarm) late += to - from;
                 // A late order joins the next second. History must not reach a module that way, as if it were a new order.
@@ -203,7 +208,8 @@ internal sealed class SecondsWindow : TopicWindow
         return new WindowChange(true, change.Rejected) { Closed = change.Closed, LastSlot = change.Joined[^1], LateCount = change.Late };
     }
 
-    protected override InputFragment? ShapeCore() => closed.IsEmpty ? null : delivered ??= new OrdersFragment(Context.FieldNames, closed.Orders.Share());
+    protected override InputFragment? ShapeCore() =>
+        closed.IsEmpty ? null : delivered ??= new OrdersFragment(Context.FieldNames, closed.Orders.Share());
 
     private byte[] SelectFields(ReadOnlyMemory<byte> order)
     {
@@ -299,7 +305,8 @@ internal sealed class SecondsWindow : TopicWindow
 
     /// <summary>The items of a record that belong to one second.</summary>
     /// <param name="order">The indexes of the items. Empty if the items form a contiguous range.</param>
-    private readonly ref struct ItemGroup(ReadOnlySpan<ReadOnlyMemory<byte>> items, ReadOnlySpan<long> times, ReadOnlySpan<int> order, int from, int to)
+    private readonly ref struct ItemGroup(
+        ReadOnlySpan<ReadOnlyMemory<byte>> items, ReadOnlySpan<long> times, ReadOnlySpan<int> order, int from, int to)
     {
         private readonly ReadOnlySpan<ReadOnlyMemory<byte>> items = items;
         private readonly ReadOnlySpan<long> times = times;

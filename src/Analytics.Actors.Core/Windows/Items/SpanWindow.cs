@@ -10,12 +10,12 @@ using Analytics.Actors.Core.Windows.Validation;
 namespace Analytics.Actors.Core.Windows.Items;
 
 /// <summary>
-/// Collects the entries of one topic into spans, the tumbling event-time windows for which a module is called. Each station has its own watermark,
-/// which is the time of its newest entry and advances with processing time while the station is idle. Spans therefore close correctly for a station
-/// that lags and for history that is read again.
+/// Collects the entries of one topic into spans, the tumbling event-time windows for which a module is called. Each station has its own
+/// watermark, which is the time of its newest entry and advances with processing time while the station is idle. Spans therefore close
+/// correctly for a station that lags and for history that is read again.
 /// </summary>
-/// <remarks>A span never reopens after its module call. A late entry is either kept for a correction or rejected. Spans never overlap, and all topics
-/// of the module use the same spans. A span keeps its original length when the configured length changes.</remarks>
+/// <remarks>A span never reopens after its module call. A late entry is either kept for a correction or rejected. Spans never overlap, and
+/// all topics of the module use the same spans. A span keeps its original length when the configured length changes.</remarks>
 internal sealed class SpanWindow : TopicWindow
 {
     /// <summary>How long a late entry waits for further late entries, in milliseconds, so that one correction covers them all.</summary>
@@ -56,7 +56,9 @@ internal sealed class SpanWindow : TopicWindow
         ? new DueSpan(span.StartMs, span.EndMs, correctionDueMs)
         : null;
 
-    /// <summary>Returns when the watermark reaches this time if no entry arrives, or <see cref="long.MinValue"/> if an entry has reached it.</summary>
+    /// <summary>
+    /// Returns when the watermark reaches this time if no entry arrives, or <see cref="long.MinValue"/> if an entry has reached it.
+    /// </summary>
     public long ReachesAtMs(long timeMs) => timeMs <= newestMs ? long.MinValue : arrivedMs + WindowTimer.IdleDelayMs + (timeMs - newestMs);
 
     /// <summary>True if the span has an entry that is not from a warm record. The module is called only for such spans.</summary>
@@ -79,7 +81,9 @@ internal sealed class SpanWindow : TopicWindow
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs) =>
         ReceiveCore(new WindowEvent(items, recordTimeMs), nowMs);
 
-    /// <summary>Rejects only late entries, because the topic's own window reports invalid items. The triggers come from <see cref="SpanSet"/>.</summary>
+    /// <summary>
+    /// Rejects only late entries, because the topic's own window reports invalid items. The triggers come from <see cref="SpanSet"/>.
+    /// </summary>
     protected override WindowChange ReceiveCore(in WindowEvent input, long nowMs)
     {
         var items = input.Items;
@@ -96,7 +100,8 @@ internal sealed class SpanWindow : TopicWindow
             }
             catch (Exception cause)
             {
-                reason = RecordFault.Of($"add the item to the event-time window of module {PipelineRules.ParseSpanName(Topic.Name).Module}", cause);
+                reason = RecordFault.Of(
+                    $"add the item to the event-time window of module {PipelineRules.ParseSpanName(Topic.Name).Module}", cause);
             }
 
             if (reason is { } why) (rejected ??= []).Add(new RejectedItem(i, why, items[i]));
@@ -233,8 +238,8 @@ internal sealed class SpanWindow : TopicWindow
         return null;
     }
 
-    // Opens the span for a time, with the bounds that the module's other topics use, or else with the part of the period that adjacent spans leave free.
-    // Returns null if the span has closed and cannot be corrected.
+    // Opens the span for a time, with the bounds that the module's other topics use, or else with the part of the period that adjacent
+    // spans leave free. Returns null if the span has closed and cannot be corrected.
     private Bucket? Open(long timeMs, NamedItems<TopicWindow> siblings)
     {
         var startMs = Context.Times.Clock.StartOfPeriod(timeMs, Configuration.LengthMs);
@@ -263,7 +268,8 @@ internal sealed class SpanWindow : TopicWindow
 
         if (timeMs >= untilMs) return Add(Math.Max(startMs, untilMs), endMs);
         // The span had no entries when it closed. It closed no later than the next closed span, so it takes that span's closing time.
-        return nextClosed is null || timeMs < fromMs ? null : Add(Math.Max(startMs, fromMs), Math.Min(endMs, untilMs), default, nextClosed.ClosedMs);
+        return nextClosed is null || timeMs < fromMs
+            ? null : Add(Math.Max(startMs, fromMs), Math.Min(endMs, untilMs), default, nextClosed.ClosedMs);
     }
 
     private void Evict(Bucket span)
@@ -276,7 +282,8 @@ internal sealed class SpanWindow : TopicWindow
     {
         Context.SpanEntries.Times.Clock = Context.Times.Clock;
         var span = new Bucket(startMs, endMs,
-            state.IsEmpty ? TopicWindows.Create(Context.SpanEntries) : TopicWindows.Load(Context.SpanEntries, state)) { ClosedMs = closedMs };
+            state.IsEmpty
+                ? TopicWindows.Create(Context.SpanEntries) : TopicWindows.Load(Context.SpanEntries, state)) { ClosedMs = closedMs };
         var place = spans.Count;
         while (place > 0 && spans[place - 1].StartMs > startMs) place--;
         spans.Insert(place, span);

@@ -7,8 +7,8 @@ namespace Analytics.Actors.Core.Windows.Samples;
 internal enum CounterAnomaly { Glitch = 0, Reset = 1, Jump = 2, Stale = 3 }
 
 /// <summary>
-/// Computes one <see cref="Aggregation"/> of one key from its samples in time order. The result depends only on that sequence, and so not on the
-/// order in which the samples arrived.
+/// Computes one <see cref="Aggregation"/> of one key from its samples in time order. The result depends only on that sequence, and so not
+/// on the order in which the samples arrived.
 /// </summary>
 internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
 {
@@ -90,7 +90,8 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         var isOutdated = !double.IsNaN(previous) && timeMs < (double.IsNaN(suspect) ? previousMs : suspectMs);
         if (!double.IsNaN(value) && !isIdle && !isOutdated)
         {
-            if (Kind == SeriesKind.Delta) AddDelta(timeMs, value, definition.LengthColumn < 0 ? 0 : values[definition.LengthColumn], periods);
+            if (Kind == SeriesKind.Delta)
+                AddDelta(timeMs, value, definition.LengthColumn < 0 ? 0 : values[definition.LengthColumn], periods);
             else if (Kind == SeriesKind.Counter) AddReading(timeMs, value, sample.Phase == SamplePhase.Start, periods);
             else AddLevel(timeMs, value, periods);
         }
@@ -150,7 +151,8 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     };
 
     /// <summary>Moves the cells to the periods of another time zone.</summary>
-    public void Rebase(in Periods from, in Periods to) => cells = new PeriodCells(to.NearestTo(from.StartOf(cells.First)), [.. cells.Values]);
+    public void Rebase(in Periods from, in Periods to) =>
+        cells = new PeriodCells(to.NearestTo(from.StartOf(cells.First)), [.. cells.Values]);
 
     public AggregationState Save(in Periods periods) => new()
     {
@@ -171,10 +173,12 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         beforeReset = state.BeforeReset;
         coveredMs = state.CoveredMs;
         anomalies = state.Anomalies.Count == 0 ? [] : [.. state.Anomalies, state.StaleSteps];
-        if (state.Unchanged > 0 || state.StepMs != 0) steps = new CounterSteps(state.Unchanged, state.StepMs, state.Step, state.IsolatedSteps);
+        if (state.Unchanged > 0 || state.StepMs != 0)
+            steps = new CounterSteps(state.Unchanged, state.StepMs, state.Step, state.IsolatedSteps);
     }
 
-    private long FirstChangeable(long timeMs, in Periods periods) => periods.IndexOf((double.IsNaN(previous) ? timeMs : Math.Min(timeMs, previousMs)) - 1);
+    private long FirstChangeable(long timeMs, in Periods periods) =>
+        periods.IndexOf((double.IsNaN(previous) ? timeMs : Math.Min(timeMs, previousMs)) - 1);
 
     private void AddDelta(long timeMs, double amount, double lengthMs, in Periods periods)
     {
@@ -201,7 +205,8 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
 
         ConfirmSuspect(periods);
         // A register that was zero for several readings and then returns to its level has not been reset.
-        if (previous == 0 && reading >= beforeReset && RateOf(reading, timeMs - previousMs) > 10 * peakRate && peakRate > 0) previous = beforeReset;
+        if (previous == 0 && reading >= beforeReset && RateOf(reading, timeMs - previousMs) > 10 * peakRate && peakRate > 0)
+            previous = beforeReset;
         if (reading > 0) beforeReset = double.NaN;
 
         if (IsPlausible(previousMs, previous, timeMs, reading))
@@ -221,13 +226,15 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         previous = reading;
     }
 
-    // After a reset, the new reading is growth from zero if the counter has grown about that fast before. Otherwise another meter was installed.
+    // After a reset, the new reading is growth from zero if the counter has grown about that fast before. Otherwise another meter was
+    // installed.
     private void ConfirmSuspect(in Periods periods)
     {
         if (double.IsNaN(suspect)) return;
         var isReset = suspect < previous;
         Count(isReset ? CounterAnomaly.Reset : CounterAnomaly.Jump);
-        var isFromZero = suspect > 0 && suspect < previous / 2 && RateOf(suspect, suspectMs - previousMs) <= Math.Min(definition.RateMax, 2 * peakRate);
+        var isFromZero = suspect > 0 && suspect < previous / 2
+            && RateOf(suspect, suspectMs - previousMs) <= Math.Min(definition.RateMax, 2 * peakRate);
         Grow(previousMs, suspectMs, isFromZero ? suspect : 0, periods);
         beforeReset = isReset ? previous : double.NaN;
         previousMs = suspectMs;
@@ -235,7 +242,8 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         suspect = double.NaN;
     }
 
-    private bool IsPlausible(long fromMs, double from, long toMs, double to) => to >= from && RateOf(to - from, toMs - fromMs) <= definition.RateMax;
+    private bool IsPlausible(long fromMs, double from, long toMs, double to) =>
+        to >= from && RateOf(to - from, toMs - fromMs) <= definition.RateMax;
 
     // The floor keeps the resolution of a meter from looking like a jump between two close readings.
     private double RateOf(double increase, long ms) => increase * HourMs / Math.Max(ms, layout.TracksTransactions ? 60_000 : 1_000);
@@ -253,7 +261,8 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     {
         if (periods.Last < long.MaxValue) untilMs = Math.Min(untilMs, periods.StartOf(periods.Last + 1));
         if (untilMs <= fromMs) return;
-        for (var period = Math.Max(periods.IndexOf(fromMs), periods.First); periods.StartOf(period) is var startMs && startMs < untilMs; period++)
+        for (var period = Math.Max(periods.IndexOf(fromMs), periods.First); periods.StartOf(period) is var startMs
+            && startMs < untilMs; period++)
         {
             var ms = Math.Min(untilMs, periods.StartOf(period + 1)) - Math.Max(fromMs, startMs);
             if (ms > 0) Combine(period, level, ms, periods);

@@ -2,7 +2,9 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Windows.Samples;
 
-/// <summary>Numbers the periods of an axis, and limits computations to the periods from <paramref name="First"/> to <paramref name="Last"/>.</summary>
+/// <summary>
+/// Numbers the periods of an axis, and limits computations to the periods from <paramref name="First"/> to <paramref name="Last"/>.
+/// </summary>
 internal readonly record struct Periods(PeriodAxis Axis, long First = long.MinValue, long Last = long.MaxValue)
 {
     public long IndexOf(long utcMs)
@@ -50,7 +52,8 @@ internal struct PeriodCells(long first, double[] values)
     }
 
     /// <summary>Copies the cells from a period on.</summary>
-    public readonly PeriodCells From(long period) => new(Math.Max(first, period), values[(int)Math.Clamp(period - first, 0, values.Length)..]);
+    public readonly PeriodCells From(long period) =>
+        new(Math.Max(first, period), values[(int)Math.Clamp(period - first, 0, values.Length)..]);
 
     /// <summary>Returns the cell of a period for writing.</summary>
     /// <param name="keptFrom">Cells before this period are dropped when the range has to grow.</param>
@@ -63,7 +66,8 @@ internal struct PeriodCells(long first, double[] values)
     private void Grow(long period, long keptFrom)
     {
         var isUnused = values.Length == 0 || first + values.Length <= keptFrom;
-        var (from, until) = isUnused ? (period, period + 1) : (Math.Min(Math.Max(first, keptFrom), period), Math.Max(first + values.Length, period + 1));
+        var (from, until) = isUnused
+            ? (period, period + 1) : (Math.Min(Math.Max(first, keptFrom), period), Math.Max(first + values.Length, period + 1));
         var spare = 1 + (until - from) / 32;
         if (!isUnused && period < first) from = Math.Max(keptFrom, from - spare);
         else until += spare;

@@ -1,8 +1,8 @@
 namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>
-/// The recent samples of one key, sorted and compressed in chunks. A sample in order is appended to the last chunk. Any other sample rewrites one
-/// chunk, so the cost of a sample does not depend on the number of samples.
+/// The recent samples of one key, sorted and compressed in chunks. A sample in order is appended to the last chunk. Any other sample
+/// rewrites one chunk, so the cost of a sample does not depend on the number of samples.
 /// </summary>
 internal sealed class SampleChunks(SampleBuffers buffers)
 {
@@ -23,7 +23,9 @@ internal sealed class SampleChunks(SampleBuffers buffers)
 
     public int SampleCount { get; private set; }
 
-    /// <summary>A stored sample that the caller has marked. It becomes null when that sample is dropped, or when a sample up to it changes.</summary>
+    /// <summary>
+    /// A stored sample that the caller has marked. It becomes null when that sample is dropped, or when a sample up to it changes.
+    /// </summary>
     public Sample? UnchangedThrough { get; set; }
 
     public long SizeBytes => chunks.Sum(chunk => chunk.Bytes.Length + 80L);
@@ -177,7 +179,9 @@ internal sealed class SampleBuffers
     public SampleList Decoded { get; }
     public byte[] Encoded { get; }
 
-    /// <summary>The latest time that a sample describes: its own time, or the end of its span or of the span that it has replaced.</summary>
+    /// <summary>
+    /// The latest time that a sample describes: its own time, or the end of its span or of the span that it has replaced.
+    /// </summary>
     public long ReachOf(in Sample sample, ReadOnlySpan<double> values)
     {
         var reachMs = sample.TimeMs + sample.InheritedSeconds * 1_000L;

@@ -4,17 +4,18 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>
-/// Encodes and decodes a sequence of samples without loss. Each sample is stored as its difference from the previous one, so a regular meter reading
-/// takes two bytes. The format is persisted.
+/// Encodes and decodes a sequence of samples without loss. Each sample is stored as its difference from the previous one, so a regular
+/// meter reading takes two bytes. The format is persisted.
 /// </summary>
 /// <remarks>
-/// A sample begins with a header byte: the phase (3 bits), the form of the time (2 bits), and flags for an id, for absent values and for values that
-/// are stored in full. A value is an integer with a number of decimals, or else a raw double. If a value has
-/// changed at a steady pace, as a counter does, only the deviation from that pace is stored.
+/// A sample begins with a header byte: the phase (3 bits), the form of the time (2 bits), and flags for an id, for absent values and for
+/// values that are stored in full. A value is an integer with a number of decimals, or else a raw double. If a value has changed at a
+/// steady pace, as a counter does, only the deviation from that pace is stored.
 /// </remarks>
 internal sealed class SampleCodec(int width)
 {
-    private const int PhaseMask = 7, SameStep = 0, StepInSeconds = 8, StepInMs = 16, StepMask = 24, HasId = 32, HasAbsent = 64, HasFull = 128;
+    private const int PhaseMask = 7, SameStep = 0, StepInSeconds = 8, StepInMs = 16, StepMask = 24, HasId = 32, HasAbsent = 64,
+        HasFull = 128;
     private const int DecimalsMax = 9, RawDouble = 15;
 
     // Takes the place of the phase if an inherited length follows the id. A sample with an id has no phase.
@@ -63,7 +64,8 @@ internal sealed class SampleCodec(int width)
         if ((header & HasAbsent) != 0)
         {
             bytes.Slice(at, (width + 7) / 8).Clear();
-            for (var column = 0; column < width; column++) bytes[at + column / 8] |= (byte)(double.IsNaN(values[column]) ? 1 << column % 8 : 0);
+            for (var column = 0; column < width; column++)
+                bytes[at + column / 8] |= (byte)(double.IsNaN(values[column]) ? 1 << column % 8 : 0);
             at += (width + 7) / 8;
         }
 
@@ -84,7 +86,8 @@ internal sealed class SampleCodec(int width)
             var id = BinaryPrimitives.ReadInt64LittleEndian(bytes[at..]);
             at += sizeof(long);
             sample = sample with { Id = id, VersionMs = timeMs + ReadSigned(bytes, ref at) };
-            if ((header & PhaseMask) == Inherits) sample = sample with { Phase = SamplePhase.None, InheritedSeconds = (int)ReadSigned(bytes, ref at) };
+            if ((header & PhaseMask) == Inherits)
+                sample = sample with { Phase = SamplePhase.None, InheritedSeconds = (int)ReadSigned(bytes, ref at) };
         }
 
         var absent = (header & HasAbsent) == 0 ? [] : bytes.Slice(at, (width + 7) / 8);
@@ -163,7 +166,8 @@ internal sealed class SampleCodec(int width)
         public ColumnState Next(long integer)
         {
             var change = integer - Integer;
-            return new ColumnState(integer, Decimals, change, 2 * Math.Abs(change - Change) < Math.Abs(change) ? integer + change : integer);
+            return new ColumnState(
+                integer, Decimals, change, 2 * Math.Abs(change - Change) < Math.Abs(change) ? integer + change : integer);
         }
     }
 }

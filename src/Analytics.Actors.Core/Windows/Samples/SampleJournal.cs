@@ -3,8 +3,9 @@ using System.Text;
 namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>
-/// The samples that a window has accepted since its last snapshot, so that a checkpoint need not rewrite the window. The journal has several levels,
-/// each stored in its own row. A full level is appended to the next one, and a new snapshot replaces all levels when the last one is full.
+/// The samples that a window has accepted since its last snapshot, so that a checkpoint need not rewrite the window. The journal has
+/// several levels, each stored in its own row. A full level is appended to the next one, and a new snapshot replaces all levels when the
+/// last one is full.
 /// </summary>
 internal sealed class SampleJournal
 {
@@ -82,7 +83,9 @@ internal sealed class SampleJournal
         return changed;
     }
 
-    /// <summary>Restores the levels, and returns the key of each entry, oldest first. The samples of the entries are appended to the list.</summary>
+    /// <summary>
+    /// Restores the levels, and returns the key of each entry, oldest first. The samples of the entries are appended to the list.
+    /// </summary>
     public List<string> Restore(long epochMs, IEnumerable<byte[]> stored, SampleCodec codec, SampleList into)
     {
         NeedsSnapshot = false;

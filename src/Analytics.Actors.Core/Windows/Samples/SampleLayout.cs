@@ -6,13 +6,15 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>One stored value of a sample. Series that read the same field in the same way share a column.</summary>
-/// <param name="IsSpanLength">True if the column holds the length of a delta's span in milliseconds, and <paramref name="Path"/> is its end.</param>
+/// <param name="IsSpanLength">True if the column holds the length of a delta's span in milliseconds, and <paramref name="Path"/> is its
+/// end.</param>
 internal sealed record SampleColumn(string Signature, string Path, FieldSelection Series, bool IsKeyed, bool IsSpanLength)
 {
     public SeriesKind Kind { get; } = Series.Sampling?.Kind ?? SeriesKind.Value;
 
     /// <summary>The <c>max</c> of a counter limits its rate, so it does not apply to readings.</summary>
-    public NumberRules? Numbers { get; } = Series is { Sampling.Kind: SeriesKind.Counter, Numbers: { } rules } ? rules with { Max = null } : Series.Numbers;
+    public NumberRules? Numbers { get; } = Series is { Sampling.Kind: SeriesKind.Counter, Numbers: { } rules }
+        ? rules with { Max = null } : Series.Numbers;
 
     public byte[][] States { get; } = [.. (Series.Sampling?.States ?? []).Select(Encoding.UTF8.GetBytes)];
     public byte[]? Default { get; } = Series.Default is null ? null : Encoding.UTF8.GetBytes(Series.Default);
@@ -23,7 +25,9 @@ internal sealed record SampleColumn(string Signature, string Path, FieldSelectio
 /// <param name="RateMax">The highest plausible increase of a counter per hour.</param>
 internal sealed record Aggregation(string Signature, int Column, int LengthColumn, SeriesSampling Sampling, bool IsKeyed, double RateMax)
 {
-    /// <summary>True for a delta among the row series. Its amounts are stored with the key of their item, and summed over all keys.</summary>
+    /// <summary>
+    /// True for a delta among the row series. Its amounts are stored with the key of their item, and summed over all keys.
+    /// </summary>
     public bool IsRowTotal => !IsKeyed && Sampling.Kind == SeriesKind.Delta;
 }
 
@@ -88,7 +92,9 @@ internal sealed class SampleLayout
     /// <summary>The columns with the amounts of a <see cref="SessionSeries"/>.</summary>
     public int[] SessionColumns { get; }
 
-    /// <summary>How far beyond its end a sample describes time. It is 0 for totals, whose sample on a boundary says nothing about the next period.</summary>
+    /// <summary>
+    /// How far beyond its end a sample describes time. It is 0 for totals, whose sample on a boundary says nothing about the next period.
+    /// </summary>
     public long HoldMs { get; }
 
     /// <summary>True if the samples have a <see cref="SamplePhase"/>.</summary>
@@ -126,7 +132,8 @@ internal sealed class SampleLayout
             var signature = FormattableString.Invariant(
                 $"{isKeyed} {series.Source} {sampling.Kind} {series.Numbers?.Scale ?? 1} {string.Join('|', sampling.States)}");
             var column = ColumnOf(new SampleColumn(signature, series.Source, series, isKeyed, false));
-            var length = sampling.Until is { } until ? ColumnOf(new SampleColumn($"{isKeyed} {until} length", until, series, isKeyed, true)) : -1;
+            var length = sampling.Until is { } until
+                ? ColumnOf(new SampleColumn($"{isKeyed} {until} length", until, series, isKeyed, true)) : -1;
             var rateMax = series.Numbers?.Max ?? double.MaxValue;
             var added = new Aggregation($"{signature} {sampling.Aggregate} {sampling.Until}", column, length, sampling, isKeyed, rateMax);
             var index = aggregations.FindIndex(known => known.Signature == added.Signature && known.Sampling.MaxGapMs == sampling.MaxGapMs
@@ -141,7 +148,8 @@ internal sealed class SampleLayout
     private int ColumnOf(SampleColumn column)
     {
         var index = columns.FindIndex(known => known.Signature == column.Signature
-            && (column.IsSpanLength || (known.Numbers?.ToString() == column.Numbers?.ToString() && known.Series.Default == column.Series.Default)));
+            && (column.IsSpanLength
+                || (known.Numbers?.ToString() == column.Numbers?.ToString() && known.Series.Default == column.Series.Default)));
         if (index < 0) columns.Add(column);
         return index < 0 ? columns.Count - 1 : index;
     }

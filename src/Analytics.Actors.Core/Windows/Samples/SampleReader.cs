@@ -15,8 +15,8 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>
-/// Reads the samples of one item: one for each key, and one for the row series. A key and its values may be single values or lists of the same length.
-/// The instance is reused, so its results are valid until the next item.
+/// Reads the samples of one item: one for each key, and one for the row series. A key and its values may be single values or lists of the
+/// same length. The instance is reused, so its results are valid until the next item.
 /// </summary>
 internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator times)
 {
@@ -104,7 +104,8 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
 
         return lacksKey ? new Rejection("no-values", $"The item has values but no {topic.Grid!.Keys}.")
             : hasField ? null
-            : new Rejection("no-values", $"The item has none of the expected fields: {string.Join(", ", layout.Columns.Select(c => c.Path).Distinct())}.");
+            : new Rejection("no-values",
+                $"The item has none of the expected fields: {string.Join(", ", layout.Columns.Select(c => c.Path).Distinct())}.");
     }
 
     // A time that is too far ahead is replaced by the record timestamp, which is the same for every attempt to process the record.
@@ -157,8 +158,10 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         {
             if (ElementOf(item, slot, index, keyCount, isShared: true, out var part) is { } wrongLength) return wrongLength;
             var text = LenientText.Trim(TextOf(part.Of(item)));
-            if (part.Kind is not (JsonTokenType.String or JsonTokenType.Number) || text.IsEmpty || text.Length > 256 || length + text.Length >= KeyBytesMax)
-                return new Rejection("wrong-type", $"The key {JsonText.Display(part.Of(item))} must be a string or an integer of 1 to 256 bytes.");
+            if (part.Kind is not (JsonTokenType.String or JsonTokenType.Number) || text.IsEmpty || text.Length > 256
+                || length + text.Length >= KeyBytesMax)
+                return new Rejection(
+                    "wrong-type", $"The key {JsonText.Display(part.Of(item))} must be a string or an integer of 1 to 256 bytes.");
             if (length > 0) keyBytes[length++] = (byte)'/';
             if (part.Kind == JsonTokenType.Number && text.EndsWith(".0"u8)) text = text[..^2];
             text.CopyTo(keyBytes.AsSpan(length));
@@ -182,7 +185,8 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
             var isOwn = column.IsKeyed ? index >= 0 : index == (column.Kind == SeriesKind.Delta && keyCount > 0 ? 0 : -1);
             if (!isOwn || !handover.Includes(at)) continue;
             var slice = found[layout.ColumnSlots[at]];
-            if (column.IsKeyed && ElementOf(item, layout.ColumnSlots[at], index, keyCount, column.IsSpanLength, out slice) is { } wrongLength)
+            if (column.IsKeyed
+                && ElementOf(item, layout.ColumnSlots[at], index, keyCount, column.IsSpanLength, out slice) is { } wrongLength)
                 return wrongLength;
             var json = slice.IsPresent ? slice.Of(item) : column.IsSpanLength ? [] : column.Default;
             if (json.IsEmpty || JsonText.IsNull(json)) continue;
@@ -218,7 +222,8 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         var untilMs = firstMs >= timeMs ? firstMs : secondMs;
         lengthMs = untilMs - timeMs;
         var problem = untilMs < timeMs
-            ? replacedTime is null ? "before the time of the item" : $"before the record's timestamp. That timestamp is the start, because {replacedTime}"
+            ? replacedTime is null
+            ? "before the time of the item" : $"before the record's timestamp. That timestamp is the start, because {replacedTime}"
             : times.IsAhead(untilMs) ? "more than \"maxAhead\" in the future. Increase \"maxAhead\" to accept planned ends" : null;
         return problem is null ? null : new Rejection("bad-time", $"{column.Path} is {JsonText.Display(json)}, which is {problem}.");
     }
@@ -229,7 +234,8 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         value = double.NaN;
         if (column.Kind == SeriesKind.State)
         {
-            if (kind is JsonTokenType.StartArray or JsonTokenType.StartObject) return WindowPlan.WrongType(column.Path, kind, FieldType.Text, json);
+            if (kind is JsonTokenType.StartArray or JsonTokenType.StartObject)
+                return WindowPlan.WrongType(column.Path, kind, FieldType.Text, json);
             value = 0;
             foreach (var state in column.States)
                 if (Ascii.EqualsIgnoreCase(state, LenientText.Trim(TextOf(json))) || TextOf(json).SequenceEqual(state)) value = 1;

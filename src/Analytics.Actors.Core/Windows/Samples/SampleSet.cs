@@ -16,8 +16,8 @@ internal sealed class SampleSet(SampleBuffers buffers)
     public int Count { get; private set; }
 
     /// <summary>
-    /// Gives a sample the reach of the stored version of its id, if that is later. A version that shortens or cancels a span is then not late, and is
-    /// kept as long as a repeat of the replaced version can arrive.
+    /// Gives a sample the reach of the stored version of its id, if that is later. A version that shortens or cancels a span is then not
+    /// late, and is kept as long as a repeat of the replaced version can arrive.
     /// </summary>
     public Sample Inherit(in Sample sample, ReadOnlySpan<double> values) =>
         sample.Id != 0 && byId is not null && byId.TryGetValue(sample.Id, out var known) && known.ReachMs > buffers.ReachOf(sample, values)
@@ -59,7 +59,8 @@ internal sealed class SampleSet(SampleBuffers buffers)
 
     public SampleSnapshot Save(long epochMs, in Periods periods)
     {
-        var snapshot = new SampleSnapshot { EpochMs = epochMs, Columns = { ColumnSignatures }, Aggregations = { AggregationSignatures(periods) } };
+        var snapshot =
+            new SampleSnapshot { EpochMs = epochMs, Columns = { ColumnSignatures }, Aggregations = { AggregationSignatures(periods) } };
         foreach (var track in Tracks.Values) snapshot.Tracks.Add(track.Save(periods));
         return snapshot;
     }
@@ -104,7 +105,8 @@ internal sealed class SampleSet(SampleBuffers buffers)
     {
         var suffix = FormattableString.Invariant($" {periods.Axis.PeriodMs}");
         return Array.ConvertAll(buffers.Layout.Aggregations, aggregation =>
-            aggregation.Signature + suffix + (aggregation.Sampling.Aggregate == Pipeline.SeriesAggregate.Mean ? $" {buffers.Layout.CountsGapsAsZero}" : ""));
+            aggregation.Signature + suffix
+                + (aggregation.Sampling.Aggregate == Pipeline.SeriesAggregate.Mean ? $" {buffers.Layout.CountsGapsAsZero}" : ""));
     }
 
     // Two entries can have the same signature, so an entry that has not moved keeps its index.
@@ -121,6 +123,7 @@ internal sealed class SampleSet(SampleBuffers buffers)
     {
         public static readonly KeyOrder Instance = new();
 
-        public int Compare(string? left, string? right) => left!.Length != right!.Length ? left.Length - right.Length : string.CompareOrdinal(left, right);
+        public int Compare(string? left, string? right) =>
+            left!.Length != right!.Length ? left.Length - right.Length : string.CompareOrdinal(left, right);
     }
 }

@@ -4,8 +4,8 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>
-/// The data of one key (gun) of a sampled grid. Samples within the allowed lateness are kept, so that a late sample can take its place among them.
-/// Older samples are settled: they are fed to the aggregators once and then dropped.
+/// The data of one key (gun) of a sampled grid. Samples within the allowed lateness are kept, so that a late sample can take its place
+/// among them. Older samples are settled: they are fed to the aggregators once and then dropped.
 /// </summary>
 /// <param name="key">The key, or the empty string for the row series.</param>
 internal sealed class SampleTrack(string key, SampleBuffers buffers)
@@ -18,7 +18,8 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
 
     private readonly TrackAggregates settled = new(buffers.Layout, isKeyed: key.Length > 0);
 
-    // The aggregators after the recent samples up to Recent.UnchangedThrough. They save a closing period from aggregating all recent samples again.
+    // The aggregators after the recent samples up to Recent.UnchangedThrough. They save a closing period from aggregating all recent
+    // samples again.
     private TrackAggregates? cached;
 
     public string Key => key;
@@ -33,7 +34,8 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
     public long SizeBytes => 200 + Recent.SizeBytes + settled.SizeBytes + (cached?.SizeBytes ?? 0);
 
     /// <summary>True if the track contributes nothing to the periods from this time on.</summary>
-    public bool EndsBefore(long timeMs) => Recent.Count == 0 && SettledMs < timeMs && !settled.All.Any(aggregator => aggregator?.NeededUntilMs >= timeMs);
+    public bool EndsBefore(long timeMs) =>
+        Recent.Count == 0 && SettledMs < timeMs && !settled.All.Any(aggregator => aggregator?.NeededUntilMs >= timeMs);
 
     /// <summary>Settles the oldest samples that describe only time before the horizon.</summary>
     /// <param name="forget">Called for each settled sample that has an id.</param>

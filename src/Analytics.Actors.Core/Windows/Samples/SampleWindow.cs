@@ -10,11 +10,12 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Windows.Samples;
 
 /// <summary>
-/// A grid that is computed from samples, for a topic whose series have a <c>kind</c>. The station's watermark is the time of its newest sample, and
-/// advances with processing time while the station is idle. A period closes when the watermark passes its end.
+/// A grid that is computed from samples, for a topic whose series have a <c>kind</c>. The station's watermark is the time of its newest
+/// sample, and advances with processing time while the station is idle. A period closes when the watermark passes its end.
 /// </summary>
-/// <remarks>Invariants: Within the allowed lateness, the grid does not depend on the order or on repeats of samples. The increases of a counter add up
-/// to its growth. The input holds closed periods only. A sample is journaled, so that a checkpoint does not rewrite the window.</remarks>
+/// <remarks>Invariants: Within the allowed lateness, the grid does not depend on the order or on repeats of samples. The increases of a
+/// counter add up to its growth. The input holds closed periods only. A sample is journaled, so that a checkpoint does not rewrite the
+/// window.</remarks>
 internal sealed class SampleWindow : TopicWindow
 {
     /// <summary>A window that keeps this many samples rejects further records.</summary>
@@ -51,7 +52,9 @@ internal sealed class SampleWindow : TopicWindow
         periods = new Periods(context.Axis);
     }
 
-    /// <summary>The number of rows that the window stores in addition to its first row: the older journal levels and the snapshot.</summary>
+    /// <summary>
+    /// The number of rows that the window stores in addition to its first row: the older journal levels and the snapshot.
+    /// </summary>
     public static int ExtraRowCount => SampleJournal.LevelCount;
 
     public override bool IsEmpty => newestMs == Never;
@@ -65,17 +68,19 @@ internal sealed class SampleWindow : TopicWindow
 
     public override WindowTimer TimerKind => CloseTimer;
 
-    public override long DueMs => IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : IdleSinceMs + WindowTimer.IdleDelayMs + IdleWaitMs;
+    public override long DueMs =>
+        IsEmpty || closedUntilMs >= ClosableUntilMs ? DueTimes.Never : IdleSinceMs + WindowTimer.IdleDelayMs + IdleWaitMs;
 
     private SampleLayout Layout => Context.Samples.Buffers.Layout;
 
     // A key takes far more memory than its cells, and inserting it takes linear time, so a short window must not allow millions of keys.
     private int KeysMax => Math.Min(Plan.KeysMax, 10_000);
 
-    // An idle station closes only the periods that its samples describe, and one more to deliver a correction. A state holds without limit, but
-    // fills the window only once.
+    // An idle station closes only the periods that its samples describe, and one more to deliver a correction. A state holds without limit,
+    // but fills the window only once.
     private long DescribedUntilMs => Math.Max(
-        periods.StartOf(periods.IndexOf(newestMs + Layout.HoldMs - 1) + (Layout.HasState ? Topic.Window : 1)), isCorrected ? NextEndMs : Never);
+        periods.StartOf(periods.IndexOf(newestMs + Layout.HoldMs - 1) + (Layout.HasState ? Topic.Window : 1)),
+        isCorrected ? NextEndMs : Never);
 
     private long ClosableUntilMs => IsOnClock ? Math.Max(DescribedUntilMs, periods.Floor(SilentUntilMs)) : DescribedUntilMs;
 
@@ -94,7 +99,8 @@ internal sealed class SampleWindow : TopicWindow
     // The periods of the input.
     private Periods Shown => periods with
     {
-        First = (Topic.IncludesOpenPeriod ? Math.Max(periods.IndexOf(newestMs), periods.IndexOf(closedUntilMs) - 1) + 1 : periods.IndexOf(closedUntilMs))
+        First = (Topic.IncludesOpenPeriod
+            ? Math.Max(periods.IndexOf(newestMs), periods.IndexOf(closedUntilMs) - 1) + 1 : periods.IndexOf(closedUntilMs))
             - Topic.Window,
     };
 
@@ -173,7 +179,8 @@ internal sealed class SampleWindow : TopicWindow
             rows.Add((ExtraRowCount, snapshot));
         }
 
-        for (var level = journal.TakeChangedLevels() - 1; level > 0; level--) rows.Add((level, journal[level].Length == 0 ? null : journal[level]));
+        for (var level = journal.TakeChangedLevels() - 1; level > 0; level--)
+            rows.Add((level, journal[level].Length == 0 ? null : journal[level]));
         rows.Add((0, FirstRow(journal[0], null)));
         return rows;
     }
@@ -190,8 +197,10 @@ internal sealed class SampleWindow : TopicWindow
         isCorrected = state.Corrected;
         intervalSeconds = state.IntervalSeconds;
         isWarm = state.Warm;
-        if ((state.Snapshot ?? (extraRow?.Invoke(ExtraRowCount) is { } row ? SampleSnapshot.Parser.ParseFrom(row) : null)) is not { } snapshot) return;
-        var levels = Enumerable.Range(0, SampleJournal.LevelCount).Select(level => level == 0 ? state.Journal.ToByteArray() : extraRow?.Invoke(level) ?? []);
+        if ((state.Snapshot
+            ?? (extraRow?.Invoke(ExtraRowCount) is { } row ? SampleSnapshot.Parser.ParseFrom(row) : null)) is not { } snapshot) return;
+        var levels = Enumerable.Range(0, SampleJournal.LevelCount)
+            .Select(level => level == 0 ? state.Journal.ToByteArray() : extraRow?.Invoke(level) ?? []);
         samples.Restore(snapshot, levels, journal, periods);
         journal.ScaleTo(snapshot.CalculateSize());
         Settle(FinalUntilMs);
@@ -207,7 +216,8 @@ internal sealed class SampleWindow : TopicWindow
             : shown?.WithHistory(SessionSeries.ProvisionalPeriodsOf(Topic), (fromMs, count) =>
             {
                 var first = fromMs / periods.Axis.PeriodMs;
-                return FragmentOf(Compute(new Periods(periods.Axis, first, first + count - 1), new long[Aggregator.AnomalyKinds])).FindMeasured(name)!;
+                return FragmentOf(Compute(new Periods(periods.Axis, first, first + count - 1), new long[Aggregator.AnomalyKinds]))
+                    .FindMeasured(name)!;
             });
     }
 
@@ -315,7 +325,8 @@ internal sealed class SampleWindow : TopicWindow
             if (read.IsHandover) continue;
             var values = read.Samples.ValuesOf(index);
             // Only amounts can be added to periods whose other samples are settled.
-            var reachMs = read.Buffers.ReachOf(Layout.HasOnlyAmounts(values) ? samples.Inherit(read.Samples[index], values) : read.Samples[index], values);
+            var reachMs = read.Buffers.ReachOf(
+                Layout.HasOnlyAmounts(values) ? samples.Inherit(read.Samples[index], values) : read.Samples[index], values);
             if (reachMs < horizonMs)
             {
                 var excess = Topic.LatenessMs > 0 ? $"more than {DurationText.Of(Topic.LatenessMs)} " : "";
@@ -332,14 +343,16 @@ internal sealed class SampleWindow : TopicWindow
         static Rejection Late(long timeMs, string why) => new("late-sample", $"The sample of {RecordTimestamp.Format(timeMs)} {why}");
     }
 
-    // Keys that report on the boundary do so one after another. The period stays open until the last one has reported, or until the timer fires.
+    // Keys that report on the boundary do so one after another. The period stays open until the last one has reported, or until the timer
+    // fires.
     private bool IsComplete(long timeMs) => periods.Floor(timeMs) != timeMs || samples.Tracks.Values.All(track => track.NewestMs >= timeMs);
 
     private void CloseUntil(long watermarkMs)
     {
         var untilMs = periods.Floor(watermarkMs);
         if (untilMs <= closedUntilMs) return;
-        // The periods that become final now are read after this step, and may have left the window. Their sessions must stay until the next step.
+        // The periods that become final now are read after this step, and may have left the window. Their sessions must stay until the next
+        // step.
         var finalUntilMs = FinalUntilMs;
         closedUntilMs = untilMs;
         isCorrected = false;
@@ -372,9 +385,11 @@ internal sealed class SampleWindow : TopicWindow
     }
 
     private GridColumns Compute(Periods range, long[] anomalies) =>
-        SampledGrid.Compute(Topic, samples, range, IsEmpty ? range.StartOf(range.Last + 1) : oldestMs, Math.Max(closedUntilMs, newestMs), anomalies);
+        SampledGrid.Compute(
+            Topic, samples, range, IsEmpty ? range.StartOf(range.Last + 1) : oldestMs, Math.Max(closedUntilMs, newestMs), anomalies);
 
-    private InputFragment FragmentOf(GridColumns grid) => new GridFragment(Topic, grid, GridFragment.NamesOf(Plan, grid)).NestUnder(Topic.ShapeField);
+    private InputFragment FragmentOf(GridColumns grid) =>
+        new GridFragment(Topic, grid, GridFragment.NamesOf(Plan, grid)).NestUnder(Topic.ShapeField);
 
     // The station may have reported its own time zone since the last sample.
     private void UseAxis()
@@ -391,8 +406,10 @@ internal sealed class SampleWindow : TopicWindow
     {
         Sampled = new SampledState
         {
-            NewestMs = newestMs, ArrivedMs = arrivedMs, ClosedUntilMs = closedUntilMs - newestMs, OldestMs = oldestMs - newestMs, Reported = { reported },
-            Journal = UnsafeByteOperations.UnsafeWrap(entries), Snapshot = snapshot, Corrected = isCorrected, IntervalSeconds = intervalSeconds,
+            NewestMs = newestMs, ArrivedMs = arrivedMs, ClosedUntilMs = closedUntilMs - newestMs, OldestMs = oldestMs - newestMs,
+            Reported = { reported },
+            Journal = UnsafeByteOperations.UnsafeWrap(entries), Snapshot = snapshot, Corrected = isCorrected,
+            IntervalSeconds = intervalSeconds,
             Warm = isWarm,
         },
     }.ToByteArray();

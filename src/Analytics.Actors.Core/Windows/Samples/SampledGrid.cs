@@ -7,11 +7,15 @@ namespace Analytics.Actors.Core.Windows.Samples;
 /// <summary>Computes the grid of a sampled window.</summary>
 internal static class SampledGrid
 {
-    /// <summary>Aggregates all tracks from the first of <paramref name="periods"/> on, until the last one or for the length of the window.</summary>
-    /// <param name="oldestMs">The time of the station's oldest known sample. Earlier periods were not observed or are no longer stored.</param>
+    /// <summary>
+    /// Aggregates all tracks from the first of <paramref name="periods"/> on, until the last one or for the length of the window.
+    /// </summary>
+    /// <param name="oldestMs">The time of the station's oldest known sample. Earlier periods were not observed or are no longer
+    /// stored.</param>
     /// <param name="untilMs">The time until which gauges and states hold at most.</param>
     /// <param name="anomalies">Receives the total number of each <see cref="CounterAnomaly"/>.</param>
-    public static GridColumns Compute(TopicConfiguration topic, SampleSet samples, Periods periods, long oldestMs, long untilMs, long[] anomalies)
+    public static GridColumns Compute(
+        TopicConfiguration topic, SampleSet samples, Periods periods, long oldestMs, long untilMs, long[] anomalies)
     {
         var layout = SampleLayout.For(topic);
         List<(string Key, double[]?[] Series)> keyed = [];
@@ -36,12 +40,14 @@ internal static class SampledGrid
 
         return new GridColumns
         {
-            Axis = periods.Axis, EndLocalMs = (periods.First + count - 1) * periods.Axis.PeriodMs, OldestRowMs = periods.First * periods.Axis.PeriodMs,
+            Axis = periods.Axis, EndLocalMs = (periods.First + count - 1) * periods.Axis.PeriodMs,
+            OldestRowMs = periods.First * periods.Axis.PeriodMs,
             Count = count, AlignNewest = false, WithT = false, RowTimes = null,
             Keys = [.. keyed.Select(track => JsonBuilder.Quote(track.Key))],
             Keyed = [.. Enumerable.Range(0, keyedCount).Select(series => ColumnOf(series, keyed.ConvertAll(track => track.Series[series])))],
             Single = [.. Enumerable.Range(keyedCount, layout.Series.Length - keyedCount)
-                .Select(series => row[series] is not null || layout.Series[series].IsZeroWhenIdle ? ColumnOf(series, [row[series]]) : null)],
+                .Select(series =>
+                    row[series] is not null || layout.Series[series].IsZeroWhenIdle ? ColumnOf(series, [row[series]]) : null)],
         };
 
         GridColumn ColumnOf(int series, List<double[]?> keys)
@@ -71,7 +77,8 @@ internal static class SampledGrid
     {
         if (total is null || part is null) return total ?? part;
         for (var index = 0; index < total.Length; index++)
-            if (!double.IsNaN(part[index])) total[index] = double.IsNaN(total[index]) ? part[index] : Math.Round(total[index] + part[index], 9) + 0.0;
+            if (!double.IsNaN(part[index]))
+                total[index] = double.IsNaN(total[index]) ? part[index] : Math.Round(total[index] + part[index], 9) + 0.0;
         return total;
     }
 

@@ -6,9 +6,9 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Shaping;
 
 /// <summary>
-/// Builds the shape <c>aligned</c>: one row per entry, with one value per key (gun). Keys are in order of first appearance. A missing value takes the
-/// nearest earlier value, then the nearest later value, then the field's default. In mode <c>merge</c>, the shape has only the newest row, and its
-/// keys are sorted so that their order does not depend on arrival.
+/// Builds the shape <c>aligned</c>: one row per entry, with one value per key (gun). Keys are in order of first appearance. A missing value
+/// takes the nearest earlier value, then the nearest later value, then the field's default. In mode <c>merge</c>, the shape has only the
+/// newest row, and its keys are sorted so that their order does not depend on arrival.
 /// </summary>
 internal static class AlignedShape
 {
@@ -34,7 +34,9 @@ internal static class AlignedShape
         return builder.ToFragment()!;
     }
 
-    /// <summary>Returns the arrays of the entries whose values are all superseded by newer entries. The entries must be in time order.</summary>
+    /// <summary>
+    /// Returns the arrays of the entries whose values are all superseded by newer entries. The entries must be in time order.
+    /// </summary>
     public static HashSet<byte[]> FindSuperseded(WindowPlan plan, ReadOnlySpan<Entry> entries)
     {
         var (keys, values, _) = Read(plan, entries);
@@ -91,7 +93,8 @@ internal static class AlignedShape
             var list = found[plan.Series[series].Slot];
             if (list.Kind != JsonTokenType.StartArray) continue;
             var elements = JsonList.Elements(list.Of(item.Span));
-            if (elements.Count != ids.Count) throw new ShapeException($"The list {plan.Series[series].Source} does not have one value per key.");
+            if (elements.Count != ids.Count)
+                throw new ShapeException($"The list {plan.Series[series].Source} does not have one value per key.");
             for (var i = 0; i < ids.Count; i++)
                 if (ids[i] >= 0) row[ids[i]] = elements[i].Of(list.Of(item));
         }

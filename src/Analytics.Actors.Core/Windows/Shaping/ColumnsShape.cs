@@ -3,8 +3,8 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Windows.Shaping;
 
 /// <summary>
-/// Builds the shape <c>columns</c>: transposes a list of objects into one list per field. For example, a calendar's days become lists of dates,
-/// holidays and weekends.
+/// Builds the shape <c>columns</c>: transposes a list of objects into one list per field. For example, a calendar's days become lists of
+/// dates, holidays and weekends.
 /// </summary>
 internal static class ColumnsShape
 {

@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Shaping;
 
 /// <summary>
-/// Builds the shapes that select payload fields: <c>fields</c> (one list per field if the window holds several entries), <c>tariff</c> with its
-/// numbered fields, and <c>flat</c>. The values of a single entry are slices of its bytes.
+/// Builds the shapes that select payload fields: <c>fields</c> (one list per field if the window holds several entries), <c>tariff</c> with
+/// its numbered fields, and <c>flat</c>. The values of a single entry are slices of its bytes.
 /// </summary>
 internal static class FieldsShape
 {
@@ -100,7 +100,8 @@ internal static class FieldsShape
         for (var i = 0; i < entries.Length; i++)
         {
             Locate(plan, entries[i].Item, found);
-            for (var field = 0; field < columns.Length; field++) columns[field][i] = Value(plan.Topic, plan.Fields[field], entries[i].Item, found);
+            for (var field = 0; field < columns.Length; field++)
+                columns[field][i] = Value(plan.Topic, plan.Fields[field], entries[i].Item, found);
         }
 
         var times = Times(entries);

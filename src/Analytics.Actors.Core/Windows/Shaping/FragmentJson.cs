@@ -17,7 +17,8 @@ internal static class FragmentJson
         json.Add("{"u8);
         var names = fragment.Names;
         for (var index = 0; index < names.Count; index++)
-            fragment.WriteJson(names[index], json.Separate(index).AddString(names[index], JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Add(":"u8));
+            fragment.WriteJson(
+                names[index], json.Separate(index).AddString(names[index], JavaScriptEncoder.UnsafeRelaxedJsonEscaping).Add(":"u8));
         return json.Add("}"u8).ToArray();
     }
 

@@ -6,8 +6,8 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Shaping;
 
 /// <summary>
-/// An input fragment that holds its fields as JSON text, usually as slices of the payload in the window. Numbers are parsed only when a caller
-/// requests a series.
+/// An input fragment that holds its fields as JSON text, usually as slices of the payload in the window. Numbers are parsed only when a
+/// caller requests a series.
 /// </summary>
 internal sealed class JsonFragment : InputFragment
 {
@@ -34,8 +34,8 @@ internal sealed class JsonFragment : InputFragment
     public override bool TryGetSeries(string name, out NumericSeries series) => SeriesParser.TryParse(GetJson(name).Span, out series);
 
     /// <summary>
-    /// Parses the output of <see cref="FragmentJson.ToJsonObject"/>. The fields are slices of the given bytes. Throws <see cref="FormatException"/> if the
-    /// bytes are not a single JSON object.
+    /// Parses the output of <see cref="FragmentJson.ToJsonObject"/>. The fields are slices of the given bytes. Throws
+    /// <see cref="FormatException"/> if the bytes are not a single JSON object.
     /// </summary>
     public static JsonFragment Parse(ReadOnlyMemory<byte> objectJson)
     {
@@ -44,8 +44,8 @@ internal sealed class JsonFragment : InputFragment
     }
 
     /// <summary>
-    /// The fast path for an object that has exactly these fields in this order and no whitespace, as consecutive results of a module usually do.
-    /// Returns null for any other input.
+    /// The fast path for an object that has exactly these fields in this order and no whitespace, as consecutive results of a module
+    /// usually do. Returns null for any other input.
     /// </summary>
     /// <param name="names">The distinct field names.</param>
     internal static JsonFragment? TryParseKnown(ReadOnlyMemory<byte> objectJson, string[] names)
@@ -60,7 +60,8 @@ internal sealed class JsonFragment : InputFragment
             var colon = JsonScanner.SkipString(json, at + 1);
             if (JsonScanner.At(json, colon) != ':') return null;
             var name = json[(at + 2)..(colon - 1)];
-            if (name.Contains((byte)'\\') || !Ascii.Equals(name, names[index]) || (at = JsonScanner.SkipValue(json, colon + 1, LevelsMax)) < 0) return null;
+            if (name.Contains((byte)'\\') || !Ascii.Equals(name, names[index])
+                || (at = JsonScanner.SkipValue(json, colon + 1, LevelsMax)) < 0) return null;
             values[index] = objectJson[(colon + 1)..at];
         }
 

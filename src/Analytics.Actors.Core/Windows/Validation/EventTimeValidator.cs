@@ -4,9 +4,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Windows.Validation;
 
 /// <summary>
-/// Validates the event times of the items in a station event. A time that is too far ahead of the shard's clock is treated as wrong. An ambiguous
-/// local time is resolved from the neighbouring items or the record timestamp. The instance is reused, and the caller collects its warnings after
-/// each station event.
+/// Validates the event times of the items in a station event. A time that is too far ahead of the shard's clock is treated as wrong. An
+/// ambiguous local time is resolved from the neighbouring items or the record timestamp. The instance is reused, and the caller collects
+/// its warnings after each station event.
 /// </summary>
 internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long aheadMaxMs)
 {
@@ -16,7 +16,9 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
     /// <summary>The time zone for times without one: the topic's zone, or the station's own.</summary>
     public LocalClock Clock { get; set; } = clock;
 
-    /// <summary>The time of the next item if another validator has already resolved it. If null, this validator resolves the time.</summary>
+    /// <summary>
+    /// The time of the next item if another validator has already resolved it. If null, this validator resolves the time.
+    /// </summary>
     public long? ResolvedMs { get; set; }
 
     private WindowWarnings warnings;
@@ -59,8 +61,8 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
         var utcMs = first;
         if (second != first)
         {
-            // The local time is ambiguous. Assume that items are in ascending or descending time order, and that a single item is sent within its
-            // own hour.
+            // The local time is ambiguous. Assume that items are in ascending or descending time order, and that a single item is sent
+            // within its own hour.
             if (beforeMs is { } before) utcMs = first > before ? first : second;
             else if (recordMs >= second && recordMs - second < HourMs) utcMs = second;
             if (utcMs == beforeMs) utcMs = utcMs == first ? second : first;
@@ -70,7 +72,9 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
         return utcMs;
     }
 
-    /// <summary>Returns the time of an entry: its own event time, or else the record timestamp. A future time is clamped to the current time.</summary>
+    /// <summary>
+    /// Returns the time of an entry: its own event time, or else the record timestamp. A future time is clamped to the current time.
+    /// </summary>
     public long EntryMs(in ParsedTime? time)
     {
         if (ResolvedMs is { } found) return found;
@@ -81,8 +85,8 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
     }
 
     /// <summary>
-    /// Returns the time that orders an update relative to other updates. A slightly future time is not clamped, because the clock has another value
-    /// when the record is reprocessed.
+    /// Returns the time that orders an update relative to other updates. A slightly future time is not clamped, because the clock has
+    /// another value when the record is reprocessed.
     /// </summary>
     public long UpdateMs(in ParsedTime? time)
     {
@@ -93,8 +97,8 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
     }
 
     /// <summary>
-    /// Returns the time that assigns an entry to an event-time window. A slightly future time is not clamped, so the entry may fall into the next
-    /// window.
+    /// Returns the time that assigns an entry to an event-time window. A slightly future time is not clamped, so the entry may fall into
+    /// the next window.
     /// </summary>
     public long SpanMs(in ParsedTime? time)
     {
@@ -115,7 +119,9 @@ internal sealed class EventTimeValidator(LocalClock clock, long? ttlMs, long ahe
         return true;
     }
 
-    /// <summary>Counts entries that were skipped because the window holds newer data. The time is that of the newest skipped entry.</summary>
+    /// <summary>
+    /// Counts entries that were skipped because the window holds newer data. The time is that of the newest skipped entry.
+    /// </summary>
     public void WarnOutdated(long utcMs, int count = 1)
     {
         Warn().Outdated += count;

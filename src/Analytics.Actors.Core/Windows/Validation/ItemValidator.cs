@@ -11,14 +11,17 @@ using Analytics.Actors.Core.Windows.Values;
 namespace Analytics.Actors.Core.Windows.Validation;
 
 /// <summary>
-/// Validates an item before a window of entries accepts it. The item must be an object, its fields must have their declared types, and it must have
-/// lists where the shape needs them. Checks that a topic does not configure cost nothing.
+/// Validates an item before a window of entries accepts it. The item must be an object, its fields must have their declared types, and it
+/// must have lists where the shape needs them. Checks that a topic does not configure cost nothing.
 /// </summary>
 internal static class ItemValidator
 {
-    /// <summary>Checks an item of a record. Stored items are only checked by <see cref="CheckStored"/>, so that an upgrade drops none of them.</summary>
+    /// <summary>
+    /// Checks an item of a record. Stored items are only checked by <see cref="CheckStored"/>, so that an upgrade drops none of them.
+    /// </summary>
     public static Rejection? CheckNew(
-        WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device, out ParsedTime? time)
+        WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device,
+        out ParsedTime? time)
     {
         var reason = Check(context, ref item, index, ref rejected, out device, out time);
         if (reason is null && context.Plan.LocalTimeSlots.Length > 0) ConvertTimes(context.Plan, context.Times.Clock, ref item, ref device);
@@ -57,7 +60,8 @@ internal static class ItemValidator
     /// <param name="device">The position of the device code, if the topic has devices.</param>
     /// <param name="time">The item's event time, or null if it has none.</param>
     public static Rejection? Check(
-        WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device, out ParsedTime? time)
+        WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device,
+        out ParsedTime? time)
     {
         var written = item;
         var before = rejected?.Count ?? 0;
@@ -70,14 +74,16 @@ internal static class ItemValidator
     }
 
     /// <summary>
-    /// Returns true if a nested object may have been sent as a JSON string. The strict check would accept such an item with the nested fields absent.
+    /// Returns true if a nested object may have been sent as a JSON string. The strict check would accept such an item with the nested
+    /// fields absent.
     /// </summary>
     private static bool MayHoldText(WindowPlan plan, ReadOnlySpan<byte> item) => plan.HasNestedFields && item.IndexOf("\"{"u8) >= 0;
 
     /// <summary>Checks one item as written, without lenient parsing.</summary>
     [SkipLocalsInit]
     public static Rejection? CheckStrict(
-        WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device, out ParsedTime? time)
+        WindowContext context, ref ReadOnlyMemory<byte> item, int index, ref List<RejectedItem>? rejected, out JsonSlice device,
+        out ParsedTime? time)
     {
         device = default;
         time = null;
@@ -91,8 +97,10 @@ internal static class ItemValidator
             return CheckElements(plan, ref item, new JsonSlice(0, item.Length, kind), index, ref rejected);
         }
 
-        if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"The item is {JsonText.KindName(kind)}, but an object is expected.");
-        if (plan.TimeSlot < 0 && !plan.ChecksFields && shape is not (ShapeKind.Columns or ShapeKind.Aligned or ShapeKind.Tariff or ShapeKind.Devices))
+        if (kind != JsonTokenType.StartObject)
+            return new Rejection("item-not-object", $"The item is {JsonText.KindName(kind)}, but an object is expected.");
+        if (plan.TimeSlot < 0 && !plan.ChecksFields
+            && shape is not (ShapeKind.Columns or ShapeKind.Aligned or ShapeKind.Tariff or ShapeKind.Devices))
             return null;
 
         var found = JsonSlice.Buffer(stackalloc JsonSlice[64], plan.Locator.SlotCount);
@@ -105,7 +113,8 @@ internal static class ItemValidator
         if (shape == ShapeKind.Columns)
         {
             var list = found[plan.ColumnsSlot];
-            if (list.Kind != JsonTokenType.StartArray) return WindowPlan.WrongType(plan.Topic.ColumnsField!, list.Kind, FieldType.List, list.Of(json));
+            if (list.Kind != JsonTokenType.StartArray)
+                return WindowPlan.WrongType(plan.Topic.ColumnsField!, list.Kind, FieldType.List, list.Of(json));
             return CheckElements(plan, ref item, list, index, ref rejected);
         }
 
@@ -114,7 +123,8 @@ internal static class ItemValidator
 
     private static Rejection? CheckDevice(WindowPlan plan, ReadOnlySpan<byte> json, JsonSlice device) =>
         !device.IsPresent ? new Rejection("no-device", $"The item has no device field {plan.Topic.DeviceField}.")
-        : StationIds.Read(device.Of(json), device.Kind, out _) is { } problem ? new Rejection("invalid-device", $"{plan.Topic.DeviceField}: {problem}")
+        : StationIds.Read(device.Of(json), device.Kind, out _) is { } problem
+        ? new Rejection("invalid-device", $"{plan.Topic.DeviceField}: {problem}")
         : null;
 
     public static readonly Rejection NotJson = new("not-json", "The item is not valid JSON.");
@@ -143,7 +153,8 @@ internal static class ItemValidator
     {
         var aligned = plan.Topic.Aligned!;
         var keys = found[plan.KeysSlot];
-        if (keys.HasValue && keys.Kind != JsonTokenType.StartArray) return WindowPlan.WrongType(aligned.Keys, keys.Kind, FieldType.List, keys.Of(json));
+        if (keys.HasValue && keys.Kind != JsonTokenType.StartArray)
+            return WindowPlan.WrongType(aligned.Keys, keys.Kind, FieldType.List, keys.Of(json));
         var keyCount = 0;
         if (keys.HasValue)
         {
@@ -241,9 +252,11 @@ internal static class ItemValidator
         }
     }
 
-    private static Rejection? CheckElement(WindowPlan plan, ReadOnlySpan<byte> element, JsonTokenType kind, Span<JsonSlice> found, bool? isDayFirst)
+    private static Rejection? CheckElement(
+        WindowPlan plan, ReadOnlySpan<byte> element, JsonTokenType kind, Span<JsonSlice> found, bool? isDayFirst)
     {
-        if (kind != JsonTokenType.StartObject) return new Rejection("item-not-object", $"The element is {JsonText.KindName(kind)}, but an object is expected.");
+        if (kind != JsonTokenType.StartObject)
+            return new Rejection("item-not-object", $"The element is {JsonText.KindName(kind)}, but an object is expected.");
         if (!plan.Elements.TryLocate(element, found, out var repeat)) return NotJson;
         if (repeat is not null && RepeatedFields.FindConflict(element.ToArray(), plan.ReadsElementField) is { } conflict) return conflict;
         return plan.ChecksFields ? plan.CheckFields(element, found, isDayFirst) : null;

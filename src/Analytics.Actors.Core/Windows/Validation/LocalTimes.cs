@@ -7,14 +7,16 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Windows.Validation;
 
 /// <summary>
-/// Converts the fields with the type <c>localTime</c> to <c>yyyy-MM-dd HH:mm:ss</c>. Items are converted before they are stored, because the station's
-/// time zone is known only while a record is applied. Converting an item again does not change it.
+/// Converts the fields with the type <c>localTime</c> to <c>yyyy-MM-dd HH:mm:ss</c>. Items are converted before they are stored, because
+/// the station's time zone is known only while a record is applied. Converting an item again does not change it.
 /// </summary>
 internal static class LocalTimes
 {
     private const int QuotedLength = 21;
 
-    /// <summary>Returns a copy of a validated item with its times converted. A placeholder for "no time", such as 0, becomes null.</summary>
+    /// <summary>
+    /// Returns a copy of a validated item with its times converted. A placeholder for "no time", such as 0, becomes null.
+    /// </summary>
     public static ReadOnlyMemory<byte> Convert(WindowPlan plan, LocalClock clock, ReadOnlyMemory<byte> item)
     {
         var times = new List<(int Start, int Length)>();

@@ -5,9 +5,9 @@ using Analytics.Actors.Core.Records;
 namespace Analytics.Actors.Core.Windows.Validation;
 
 /// <summary>
-/// A heuristic that detects when a partial update has replaced a full item. The new item must repeat only its station and device, change every other
-/// field that it has, and lack at least as many fields as it changes. Items with an identifying field, such as an event id, are not treated as
-/// partial updates.
+/// A heuristic that detects when a partial update has replaced a full item. The new item must repeat only its station and device, change
+/// every other field that it has, and lack at least as many fields as it changes. Items with an identifying field, such as an event id, are
+/// not treated as partial updates.
 /// </summary>
 internal static class PartialUpdateCheck
 {
@@ -74,7 +74,8 @@ internal static class PartialUpdateCheck
     }
 
     private static bool IsSelected(TopicConfiguration topic, string name) => topic.Fields.Count == 0
-        || topic.Fields.Any(field => field.Default is null && (field.Source == name || field.Source.StartsWith(name + ".", StringComparison.Ordinal)));
+        || topic.Fields.Any(
+            field => field.Default is null && (field.Source == name || field.Source.StartsWith(name + ".", StringComparison.Ordinal)));
 
     private static bool IsIdentifier(string name) =>
         name.EndsWith("id", StringComparison.OrdinalIgnoreCase) || name.EndsWith("no", StringComparison.OrdinalIgnoreCase)

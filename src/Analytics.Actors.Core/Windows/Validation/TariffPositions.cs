@@ -7,8 +7,8 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Windows.Validation;
 
 /// <summary>
-/// The numbered positions of a tariff item (<c>feeNo1</c>, <c>feeNo2</c>, ...). They divide the day into equal parts, so the number of positions
-/// decides which time of day each price applies to.
+/// The numbered positions of a tariff item (<c>feeNo1</c>, <c>feeNo2</c>, ...). They divide the day into equal parts, so the number of
+/// positions decides which time of day each price applies to.
 /// </summary>
 /// <param name="Highest">The highest position that has a value; 0 if none has.</param>
 /// <param name="Count">How many positions have a value.</param>
@@ -45,7 +45,8 @@ internal readonly record struct TariffPositions(int Highest, int Count)
         var prefix = plan.TariffPrefix;
         if (name.Length <= prefix.Length || !(name.StartsWith(prefix) || Ascii.EqualsIgnoreCase(name[..prefix.Length], prefix))) return 0;
         var digits = name[prefix.Length..];
-        return digits[0] is > (byte)'0' and <= (byte)'9' && Utf8Parser.TryParse(digits, out int number, out var read) && read == digits.Length ? number : 0;
+        return digits[0] is > (byte)'0' and <= (byte)'9' && Utf8Parser.TryParse(digits, out int number, out var read)
+            && read == digits.Length ? number : 0;
     }
 
     /// <summary>The values of the positions 1 to <paramref name="count"/> as a JSON list. An absent position is null.</summary>
@@ -62,7 +63,9 @@ internal readonly record struct TariffPositions(int Highest, int Count)
         return list.EndList().ToArray();
     }
 
-    /// <summary>Rejects an item whose positions cannot be placed in the day, and warns about one that differs from the declaration.</summary>
+    /// <summary>
+    /// Rejects an item whose positions cannot be placed in the day, and warns about one that differs from the declaration.
+    /// </summary>
     public static Rejection? Check(WindowContext context, ReadOnlySpan<byte> item)
     {
         var positions = Of(context.Plan, item);
@@ -81,5 +84,6 @@ internal readonly record struct TariffPositions(int Highest, int Count)
     }
 
     private static ItemFields Members(WindowPlan plan, ReadOnlySpan<byte> item) =>
-        new(plan.TariffParent is not { } parent ? item : parent.First(item) is { Kind: JsonTokenType.StartObject } found ? found.Of(item) : default);
+        new(plan.TariffParent is not { } parent ? item : parent.First(item) is { Kind: JsonTokenType.StartObject } found
+            ? found.Of(item) : default);
 }

@@ -12,7 +12,9 @@ namespace Analytics.Actors.Core.Windows.Values;
 /// </summary>
 internal readonly struct DecimalText
 {
-    /// <summary>The destination space required per number, in bytes. The text is shorter, but the bytes after it may be overwritten.</summary>
+    /// <summary>
+    /// The destination space required per number, in bytes. The text is shorter, but the bytes after it may be overwritten.
+    /// </summary>
     public const int BytesPerNumber = 32;
 
     /// <summary>The maximum count of numbers in one call of <see cref="Write"/>.</summary>
@@ -22,8 +24,8 @@ internal readonly struct DecimalText
 
     private readonly int decimals;
 
-    // Smaller integers are formatted as doubles. A number with many leading zeros after the point may need an exponent, and with more than seven decimals
-    // an eight-digit integer has no digit before the point.
+    // Smaller integers are formatted as doubles. A number with many leading zeros after the point may need an exponent, and with more than
+    // seven decimals an eight-digit integer has no digit before the point.
     private readonly uint smallest;
 
     public DecimalText(int decimals)
@@ -33,8 +35,8 @@ internal readonly struct DecimalText
     }
 
     /// <summary>Writes each integer / 10^decimals followed by a comma. Returns the number of bytes written.</summary>
-    /// <param name="fillValues">One fill value per integer, written where the integer equals <paramref name="missing"/>. An empty span or NaN writes
-    /// null.</param>
+    /// <param name="fillValues">One fill value per integer, written where the integer equals <paramref name="missing"/>. An empty span or
+    /// NaN writes null.</param>
     [SkipLocalsInit]
     public int Write(ReadOnlySpan<int> integers, int missing, ReadOnlySpan<double> fillValues, Span<byte> destination)
     {
@@ -56,7 +58,9 @@ internal readonly struct DecimalText
         return at;
     }
 
-    /// <summary>Writes the digits without leading zeros, except for one before the point, and without trailing zeros after the point.</summary>
+    /// <summary>
+    /// Writes the digits without leading zeros, except for one before the point, and without trailing zeros after the point.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private int WriteDigits(ulong digits, ref byte start)
     {
@@ -100,8 +104,8 @@ internal readonly struct DecimalText
     }
 
     /// <summary>
-    /// Returns the decimal digits of numbers below 10^8, with the first digit in the lowest byte. The digits are computed in parallel by splitting each
-    /// number into halves, quarters and eighths. The result is undefined for larger numbers.
+    /// Returns the decimal digits of numbers below 10^8, with the first digit in the lowest byte. The digits are computed in parallel by
+    /// splitting each number into halves, quarters and eighths. The result is undefined for larger numbers.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static Vector256<ulong> Digits(Vector256<ulong> values)

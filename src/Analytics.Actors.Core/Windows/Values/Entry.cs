@@ -8,8 +8,8 @@ internal readonly record struct Entry(long TimeMs, byte[] Array, int Length, boo
     Entry IHasEntry.Entry => this;
 
     /// <summary>
-    /// If not 0, the array is the saved state of a window that holds only this entry, and the item follows this many bytes. Such an array is
-    /// never written again and never pooled.
+    /// If not 0, the array is the saved state of a window that holds only this entry, and the item follows this many bytes. Such an array
+    /// is never written again and never pooled.
     /// </summary>
     public byte HeaderLength { get; init; }
 

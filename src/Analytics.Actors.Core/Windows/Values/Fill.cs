@@ -4,14 +4,14 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
-/// Fills missing values in a sequence, with one algorithm for numeric columns and for JSON values. Filling never changes a known value or the length,
-/// and does not fail for any content.
+/// Fills missing values in a sequence, with one algorithm for numeric columns and for JSON values. Filling never changes a known value or
+/// the length, and does not fail for any content.
 /// </summary>
 internal static class Fill
 {
     /// <summary>
-    /// Fills the missing values of a JSON sequence in place. An empty memory or a JSON null is missing, and becomes null if it cannot be filled. Only
-    /// numbers are interpolated. If the sequence has any other value, linear fill acts as forward fill.
+    /// Fills the missing values of a JSON sequence in place. An empty memory or a JSON null is missing, and becomes null if it cannot be
+    /// filled. Only numbers are interpolated. If the sequence has any other value, linear fill acts as forward fill.
     /// </summary>
     /// <param name="times">The times of the values in ascending order, or empty if the values are evenly spaced.</param>
     public static void Values(Span<ReadOnlyMemory<byte>> values, ReadOnlySpan<long> times, FillStrategy strategy)
@@ -23,9 +23,11 @@ internal static class Fill
     }
 
     /// <summary>
-    /// Returns the newest <paramref name="length"/> values. A shorter sequence is padded at the front, and the padding is filled like other missing values.
+    /// Returns the newest <paramref name="length"/> values. A shorter sequence is padded at the front, and the padding is filled like other
+    /// missing values.
     /// </summary>
-    public static ReadOnlyMemory<byte>[] Pad(ReadOnlySpan<ReadOnlyMemory<byte>> values, ReadOnlySpan<long> times, int length, FillStrategy strategy)
+    public static ReadOnlyMemory<byte>[] Pad(
+        ReadOnlySpan<ReadOnlyMemory<byte>> values, ReadOnlySpan<long> times, int length, FillStrategy strategy)
     {
         var padded = new ReadOnlyMemory<byte>[Math.Max(length, 0)];
         var kept = Math.Min(values.Length, padded.Length);
@@ -43,7 +45,9 @@ internal static class Fill
         return padded;
     }
 
-    /// <summary>Fills every column of a row-major table of numbers in place. The rows are evenly spaced, and NaN marks a missing value.</summary>
+    /// <summary>
+    /// Fills every column of a row-major table of numbers in place. The rows are evenly spaced, and NaN marks a missing value.
+    /// </summary>
     internal static void Columns(double[] values, Dictionary<int, byte[]>? exact, int columns, FillStrategy strategy)
     {
         for (var column = 0; column < columns; column++)
@@ -85,7 +89,9 @@ internal static class Fill
         else if (hasAfter) sequence.Copy(after, missing);
     }
 
-    /// <summary>Returns the relative position of a missing value between its known neighbors, by time if times are given and otherwise by index.</summary>
+    /// <summary>
+    /// Returns the relative position of a missing value between its known neighbors, by time if times are given and otherwise by index.
+    /// </summary>
     private static double Weight(ReadOnlySpan<long> times, int before, int missing, int after)
     {
         if (!times.IsEmpty && times[before] < times[missing] && times[missing] < times[after])

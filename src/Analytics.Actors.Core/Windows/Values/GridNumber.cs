@@ -3,8 +3,8 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
-/// A parsed number for a grid. A decimal of up to 15 digits is held as an integer and a count of decimal places, and integer / 10^decimals equals the
-/// double that parsing would give. Other numbers and missing values (NaN) are held as doubles.
+/// A parsed number for a grid. A decimal of up to 15 digits is held as an integer and a count of decimal places, and integer / 10^decimals
+/// equals the double that parsing would give. Other numbers and missing values (NaN) are held as doubles.
 /// </summary>
 internal readonly struct GridNumber
 {
@@ -33,7 +33,8 @@ internal readonly struct GridNumber
     public static GridNumber Of(double value)
     {
         Span<byte> text = stackalloc byte[32];
-        return double.IsFinite(value) && text[..JsonText.FormatNumber(value, text)] is var json && TryRead(json, 0, out var number) == json.Length
+        return double.IsFinite(value) && text[..JsonText.FormatNumber(value, text)] is var json
+            && TryRead(json, 0, out var number) == json.Length
             ? number : new GridNumber(value);
     }
 
@@ -50,8 +51,8 @@ internal readonly struct GridNumber
     public static double PowerOf(int decimals) => Powers[decimals];
 
     /// <summary>
-    /// Parses a JSON number that a double can round-trip: at most 15 digits, no exponent, and not negative zero. Returns the position after the number, or
-    /// -1 if the text is invalid or needs the general parser.
+    /// Parses a JSON number that a double can round-trip: at most 15 digits, no exponent, and not negative zero. Returns the position after
+    /// the number, or -1 if the text is invalid or needs the general parser.
     /// </summary>
     public static int TryRead(ReadOnlySpan<byte> json, int at, out GridNumber number)
     {
@@ -73,8 +74,10 @@ internal readonly struct GridNumber
             if (decimals == 0) return JsonScanner.Failed;
         }
 
-        // The limit matches the length that JsonText.ReadNumber treats as exact. A longer number may have overflowed, so its value is discarded.
-        if (at - start > 15 || (isNegative && integer == 0) || JsonScanner.At(json, at) is (byte)'e' or (byte)'E') return JsonScanner.Failed;
+        // The limit matches the length that JsonText.ReadNumber treats as exact. A longer number may have overflowed, so its value is
+        // discarded.
+        if (at - start > 15 || (isNegative && integer == 0) || JsonScanner.At(json, at) is (byte)'e' or (byte)'E')
+            return JsonScanner.Failed;
         number = new GridNumber(isNegative ? -integer : integer, decimals);
         return at;
     }

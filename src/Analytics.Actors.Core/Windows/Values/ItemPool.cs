@@ -3,12 +3,13 @@ using System.Numerics;
 namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
-/// A pool of arrays for the item copies that windows hold. A window returns an array when it has replaced the item and no fragment shares the array.
-/// An array that is not returned is simply garbage collected. Not thread-safe.
+/// A pool of arrays for the item copies that windows hold. A window returns an array when it has replaced the item and no fragment shares
+/// the array. An array that is not returned is simply garbage collected. Not thread-safe.
 /// </summary>
 internal sealed class ItemPool
 {
-    // Size classes grow in steps of 8 bytes up to 1 KB, which matches the heap's alignment. Above that, each power of two has eight classes.
+    // Size classes grow in steps of 8 bytes up to 1 KB, which matches the heap's alignment. Above that, each power of two has eight
+    // classes.
     private const int SmallMax = 1024, SmallClasses = SmallMax / 8, LengthMax = 16 * 1024, ClassCount = SmallClasses + 4 * 8;
     private const int KeptPerClass = 8, KeptBytesMax = 64 * 1024;
 

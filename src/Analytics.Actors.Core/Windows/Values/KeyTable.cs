@@ -4,8 +4,8 @@ using Analytics.Actors.Core.Records.Json;
 namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
-/// Assigns ids to the keys (guns) of a window in order of first appearance. A key is a string or an integer. "1", 1 and "1 " are the same key, which
-/// keeps its first spelling.
+/// Assigns ids to the keys (guns) of a window in order of first appearance. A key is a string or an integer. "1", 1 and "1 " are the same
+/// key, which keeps its first spelling.
 /// </summary>
 internal sealed class KeyTable
 {

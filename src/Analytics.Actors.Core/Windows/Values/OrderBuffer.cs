@@ -4,8 +4,8 @@ using Google.Protobuf;
 namespace Analytics.Actors.Core.Windows.Values;
 
 /// <summary>
-/// Stores the charging orders of one second in one array, in the protobuf encoding of the field <c>items</c> of <see cref="SecondState"/>: a tag, a
-/// length and the order's bytes. A checkpoint can therefore copy the array unchanged.
+/// Stores the charging orders of one second in one array, in the protobuf encoding of the field <c>items</c> of <see cref="SecondState"/>:
+/// a tag, a length and the order's bytes. A checkpoint can therefore copy the array unchanged.
 /// </summary>
 internal struct OrderBuffer
 {
@@ -60,8 +60,8 @@ internal struct OrderBuffer
     }
 
     /// <summary>
-    /// Returns an empty buffer that reuses this buffer's array, unless the array is shared. An array that is much larger than the last second needed goes
-    /// back to the pool.
+    /// Returns an empty buffer that reuses this buffer's array, unless the array is shared. An array that is much larger than the last
+    /// second needed goes back to the pool.
     /// </summary>
     public readonly OrderBuffer Emptied(int lastLength, ItemPool pool)
     {

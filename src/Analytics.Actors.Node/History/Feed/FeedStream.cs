@@ -25,7 +25,8 @@ internal sealed class FeedStream : IAsyncDisposable
 
     /// <param name="reader">The stream owns the reader.</param>
     public FeedStream(
-        HistoryContext context, OutputReader reader, HistoryRegion region, FeedOffsets offsets, ActorSystem system, CancellationToken cancellation)
+        HistoryContext context, OutputReader reader, HistoryRegion region, FeedOffsets offsets, ActorSystem system,
+        CancellationToken cancellation)
     {
         this.context = context;
         Reader = reader;
@@ -94,7 +95,8 @@ internal sealed class FeedStream : IAsyncDisposable
     private async Task<Positions> StoreAsync(List<UploadRun> runs)
     {
         // In reverse, so that the oldest record of each partition is reported last.
-        for (var index = runs.Count - 1; index >= 0; index--) context.Status.Storing(runs[index].Partition, runs[index].After.Next, runs[index].OldestMs);
+        for (var index = runs.Count - 1; index >= 0; index--)
+            context.Status.Storing(runs[index].Partition, runs[index].After.Next, runs[index].OldestMs);
         var modules = context.Modules.Select(module => module.Name).ToHashSet(StringComparer.Ordinal);
         var results = runs.SelectMany(run => run.Results).Where(result => modules.Contains(result.Module)).ToList();
         await region.StoreAsync(results, token).ConfigureAwait(false);

@@ -3,7 +3,9 @@ using Analytics.Actors.Node.History.Journal;
 
 namespace Analytics.Actors.Node.History.Feed;
 
-/// <summary>Sends requests to the history actors of stations, wherever they run. The methods throw <see cref="HistoryUnavailableException"/>.</summary>
+/// <summary>
+/// Sends requests to the history actors of stations, wherever they run. The methods throw <see cref="HistoryUnavailableException"/>.
+/// </summary>
 /// <param name="region">The shard region, or its proxy.</param>
 /// <param name="minForgetTimeout">Lengthens the timeout of <see cref="ForgetAsync"/>.</param>
 internal sealed class HistoryRegion(IActorRef region, TimeSpan minForgetTimeout = default)
@@ -27,7 +29,8 @@ internal sealed class HistoryRegion(IActorRef region, TimeSpan minForgetTimeout 
         new ParallelOptions { MaxDegreeOfParallelism = RequestsMax, CancellationToken = cancellation },
         async (station, stopping) =>
         {
-            foreach (var part in Split(station)) await AskAsync(new StoreResults(station.Key, part), StoreTimeout, stopping).ConfigureAwait(false);
+            foreach (var part in Split(station))
+                await AskAsync(new StoreResults(station.Key, part), StoreTimeout, stopping).ConfigureAwait(false);
         });
 
     public Task ForgetAsync(string station, long atMs, CancellationToken cancellation) =>
@@ -73,6 +76,7 @@ internal sealed class HistoryRegion(IActorRef region, TimeSpan minForgetTimeout 
             }
         }
 
-        throw new HistoryUnavailableException(reason ?? $"A station's history actor did not respond within {timeout.TotalSeconds:0} s in {Attempts} attempts.");
+        throw new HistoryUnavailableException(
+            reason ?? $"A station's history actor did not respond within {timeout.TotalSeconds:0} s in {Attempts} attempts.");
     }
 }

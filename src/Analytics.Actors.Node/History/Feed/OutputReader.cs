@@ -12,7 +12,8 @@ namespace Analytics.Actors.Node.History.Feed;
 /// <summary>The results in consecutive records of one partition.</summary>
 /// <param name="After">The position after these records.</param>
 /// <param name="OldestMs">The timestamp of the first record, or 0 if there is none.</param>
-internal sealed record UploadRun(TopicPartition Partition, IReadOnlyList<StationResult> Results, FeedPosition After, long OldestMs, long Bytes);
+internal sealed record UploadRun(
+    TopicPartition Partition, IReadOnlyList<StationResult> Results, FeedPosition After, long OldestMs, long Bytes);
 
 /// <summary>
 /// Reads output topics into a bounded channel. A full channel blocks the poll thread, which is the backpressure: the consumer belongs to no
@@ -38,7 +39,8 @@ internal sealed class OutputReader : IAsyncDisposable
         this.lookup = lookup;
         positions = new(stored);
         // A low wait serves the latency of results. Here it would only cost CPU time on an idle node.
-        var options = new Dictionary<string, string>(context.Kafka.Consumer) { ["fetch.wait.max.ms"] = "500", ["fetch.queue.backoff.ms"] = "100" };
+        var options = new Dictionary<string, string>(
+            context.Kafka.Consumer) { ["fetch.wait.max.ms"] = "500", ["fetch.queue.backoff.ms"] = "100" };
         var kafka = context.Kafka with { Consumer = options, ConsumerQueueKilobytesMax = QueueKilobytes };
         consumer = new DataConsumer(kafka, context.Group, new PartitionSink(this, ""), context.KafkaLog, "history-feed", lookup.Denials);
         _ = consumer.Completion.ContinueWith(ended => runs.Writer.TryComplete(ended.Exception?.GetBaseException()), TaskScheduler.Default);
@@ -56,10 +58,12 @@ internal sealed class OutputReader : IAsyncDisposable
             _ = consumer.Unassign(partition);
         }
 
-        var closed = wanted.Where(partition => !assigned.ContainsKey(partition)).ToDictionary(partition => partition, one => positions.GetValueOrDefault(one));
+        var closed = wanted.Where(partition => !assigned.ContainsKey(partition))
+            .ToDictionary(partition => partition, one => positions.GetValueOrDefault(one));
         if (closed.Count == 0) return;
         var ids = await lookup.TopicIdsAsync([.. closed.Keys.Select(partition => partition.Topic).Distinct()]).ConfigureAwait(false);
-        var logs = await lookup.ReadAsync(closed.ToDictionary(pair => pair.Key, pair => pair.Value is { Last: not null } known ? known.Next - 1 : (long?)null))
+        var logs = await lookup.ReadAsync(
+            closed.ToDictionary(pair => pair.Key, pair => pair.Value is { Last: not null } known ? known.Next - 1 : (long?)null))
             .ConfigureAwait(false);
         foreach (var (partition, log) in logs)
         {
@@ -147,8 +151,10 @@ internal sealed class OutputReader : IAsyncDisposable
             reader.Deliver(run);
         }
 
-        public void OnSkipped(TopicPartition partition, long next) => reader.Deliver(new UploadRun(partition, [], new FeedPosition(next, topicId, null), 0, 0));
+        public void OnSkipped(TopicPartition partition, long next) =>
+            reader.Deliver(new UploadRun(partition, [], new FeedPosition(next, topicId, null), 0, 0));
 
-        public void OnOutOfRange(TopicPartition partition, long position) => reader.assigned.TryRemove(KeyValuePair.Create(partition, this));
+        public void OnOutOfRange(TopicPartition partition, long position) =>
+            reader.assigned.TryRemove(KeyValuePair.Create(partition, this));
     }
 }

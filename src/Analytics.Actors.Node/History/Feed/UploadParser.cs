@@ -7,7 +7,9 @@ using Analytics.Actors.Node.History.Journal;
 
 namespace Analytics.Actors.Node.History.Feed;
 
-/// <summary>Splits the uploads of all releases into the results of their stations. The results are copies, so they outlive the record's buffer.</summary>
+/// <summary>
+/// Splits the uploads of all releases into the results of their stations. The results are copies, so they outlive the record's buffer.
+/// </summary>
 internal static class UploadParser
 {
     // 9999-12-31, the last day that a date can show.
@@ -15,7 +17,9 @@ internal static class UploadParser
 
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = 256 };
 
-    /// <summary>Returns null if the record is not an upload: another application wrote it, or it is a batch handler's own payload.</summary>
+    /// <summary>
+    /// Returns null if the record is not an upload: another application wrote it, or it is a batch handler's own payload.
+    /// </summary>
     /// <param name="resultId">The header <c>aa-result-id</c> of a recomputed single result.</param>
     public static IReadOnlyList<StationResult>? Parse(in LogRecord record, string? resultId = null)
     {
@@ -116,7 +120,8 @@ internal static class UploadParser
     private static string? Text(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
     private static int? Revision(JsonElement parent) =>
-        Field(parent, "revision") is { ValueKind: JsonValueKind.Number } number && number.TryGetInt32(out var revision) && revision >= 0 ? revision : null;
+        Field(parent, "revision") is { ValueKind: JsonValueKind.Number } number && number.TryGetInt32(out var revision) && revision >= 0
+            ? revision : null;
 
     private static long? Milliseconds(JsonElement value) =>
         value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var seconds) && seconds is >= 0 and <= SecondsMax

@@ -4,8 +4,9 @@ using Akka.Configuration;
 namespace Analytics.Actors.Node.History.Journal;
 
 /// <summary>
-/// The result history in one database: the actors that write it, queries, and retention. A query reads the database directly, so it works on every
-/// node and its result need not fit into a message between nodes. The asynchronous methods throw <see cref="HistoryUnavailableException"/>.
+/// The result history in one database: the actors that write it, queries, and retention. A query reads the database directly, so it works
+/// on every node and its result need not fit into a message between nodes. The asynchronous methods throw
+/// <see cref="HistoryUnavailableException"/>.
 /// </summary>
 internal sealed class HistoryJournal
 {
@@ -13,7 +14,8 @@ internal sealed class HistoryJournal
     private readonly JournalIndex index;
     private readonly StationHistorySettings settings;
 
-    /// <param name="retentionMs">Returns the retention of each module that keeps a history in the current pipeline. Any thread may call it.</param>
+    /// <param name="retentionMs">Returns the retention of each module that keeps a history in the current pipeline. Any thread may call
+    /// it.</param>
     public HistoryJournal(JournalDatabase database, Func<IReadOnlyDictionary<string, long>> retentionMs, TimeProvider time)
     {
         this.database = database;
@@ -24,7 +26,9 @@ internal sealed class HistoryJournal
     /// <summary>The size of one module's results at which a query ends its page, even if it has fewer results than its limit.</summary>
     public long PageBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>The configuration of the journal plugin and the serializer. It does not change the default plugins of an embedding application.</summary>
+    /// <summary>
+    /// The configuration of the journal plugin and the serializer. It does not change the default plugins of an embedding application.
+    /// </summary>
     public string Hocon => $"{HistorySerializer.Hocon}\n{database.Hocon}";
 
     /// <summary>Adds <see cref="Hocon"/> to a running actor system, which reloads its serializers.</summary>
@@ -58,12 +62,15 @@ internal sealed class HistoryJournal
 
         // The next page continues at one time for all modules.
         found.RemoveAll(row => row.Result.TimeMs <= incompleteMs);
-        var newest = found.OrderBy(row => row.Result.TimeMs).ThenBy(row => row.Result.Module, StringComparer.Ordinal).ThenBy(row => row.Sequence)
+        var newest = found.OrderBy(row => row.Result.TimeMs).ThenBy(row => row.Result.Module, StringComparer.Ordinal)
+            .ThenBy(row => row.Sequence)
             .TakeLast(query.Limit);
         return new HistoryPage([.. newest.Select(row => EntryOf(row.Result))], found.Count > query.Limit || incompleteMs >= 0);
     }
 
-    /// <summary>Returns the highest revision of each result with the sequence number of its first revision. It may return more than the limit.</summary>
+    /// <summary>
+    /// Returns the highest revision of each result with the sequence number of its first revision. It may return more than the limit.
+    /// </summary>
     /// <returns>The results, and the time up to which older events were left out, or -1.</returns>
     private async Task<(List<(StationResult Result, long Sequence)> Results, long IncompleteMs)> ReadModuleAsync(
         string id, string module, HistoryQuery query, long forgottenMs, CancellationToken cancellation)
@@ -73,7 +80,8 @@ internal sealed class HistoryJournal
         {
             var size = new PageSize(PageBytesMax);
             var rows = await index.ReadNewestAsync(
-                id, module, query.SinceMs ?? 0, query.UntilMs ?? long.MaxValue, count, result => result.UploadedMs > forgottenMs && size.Add(result),
+                id, module, query.SinceMs ?? 0, query.UntilMs ?? long.MaxValue, count,
+                result => result.UploadedMs > forgottenMs && size.Add(result),
                 cancellation).ConfigureAwait(false);
             // If the count or the size has cut off events, revisions with the oldest time may be missing.
             var incompleteMs = rows.Count < count && !size.IsFull ? -1 : rows[^1].Result.TimeMs;
@@ -87,7 +95,8 @@ internal sealed class HistoryJournal
 
     private static HistoryEntry EntryOf(StationResult result) => new(result.Module, result.TimeMs, result.BatchId, result.Revision, result.Json)
     {
-        Version = result.Version, IsRecomputed = result.IsRecomputed, WindowStart = result.WindowStart, ForecastStartMs = result.ForecastStartMs,
+        Version = result.Version, IsRecomputed = result.IsRecomputed, WindowStart = result.WindowStart,
+        ForecastStartMs = result.ForecastStartMs,
     };
 
     /// <summary>Measures the events of one module while they are read in the order of their times.</summary>

@@ -9,7 +9,9 @@ using Npgsql;
 
 namespace Analytics.Actors.Node.History.Journal;
 
-/// <summary>The SQLite file or PostgreSQL database of the journal: its connections, its table, and the settings of Akka.Persistence.Sql.</summary>
+/// <summary>
+/// The SQLite file or PostgreSQL database of the journal: its connections, its table, and the settings of Akka.Persistence.Sql.
+/// </summary>
 internal sealed class JournalDatabase : IDisposable
 {
     public const string Table = "history_journal";
@@ -83,13 +85,17 @@ internal sealed class JournalDatabase : IDisposable
         }
         """;
 
-    /// <summary>Returns the default location. SQLite gets a separate file, so that the journal never holds the write lock of the checkpoints.</summary>
+    /// <summary>
+    /// Returns the default location. SQLite gets a separate file, so that the journal never holds the write lock of the checkpoints.
+    /// </summary>
     public static JournalDatabase BesideStore(StoreOptions store, TimeSpan minTimeout = default) =>
         At(store.Path is { } path ? new StoreOptions { Path = FileBeside(path) } : store, minTimeout);
 
-    public static string FileBeside(string storePath) => System.IO.Path.ChangeExtension(storePath, $".history{System.IO.Path.GetExtension(storePath)}");
+    public static string FileBeside(string storePath) =>
+        System.IO.Path.ChangeExtension(storePath, $".history{System.IO.Path.GetExtension(storePath)}");
 
-    /// <param name="minTimeout">Lengthens the timeout of each operation. Tests set it, so that a stalled machine does not change their result.</param>
+    /// <param name="minTimeout">Lengthens the timeout of each operation. Tests set it, so that a stalled machine does not change their
+    /// result.</param>
     public static JournalDatabase At(StoreOptions database, TimeSpan minTimeout = default)
     {
         var timeoutSeconds = Math.Max(DefaultTimeoutSeconds, (int)minTimeout.TotalSeconds);
@@ -113,19 +119,23 @@ internal sealed class JournalDatabase : IDisposable
         return new JournalDatabase(null, settings.ConnectionString, address.ToString(), timeoutSeconds);
     }
 
-    /// <summary>Creates the table if it is missing. The library's own initialization has no lock, and fails if two nodes start together.</summary>
+    /// <summary>
+    /// Creates the table if it is missing. The library's own initialization has no lock, and fails if two nodes start together.
+    /// </summary>
     public Task PrepareAsync(CancellationToken cancellation) => UseAsync(async connection =>
     {
         if (Path is not null)
         {
-            await ExecuteAsync(connection, $"PRAGMA journal_mode = WAL; BEGIN IMMEDIATE; {Schema()} COMMIT", cancellation).ConfigureAwait(false);
+            await ExecuteAsync(connection, $"PRAGMA journal_mode = WAL; BEGIN IMMEDIATE; {Schema()} COMMIT", cancellation)
+                .ConfigureAwait(false);
             return 0;
         }
 
         // CREATE INDEX waits for all writers even if the index exists, and it needs a privilege that a node may not have.
         await using var exists = Command(connection, $"SELECT to_regclass(quote_ident(current_schema()) || '.{Table}') IS NOT NULL");
         if (await exists.ExecuteScalarAsync(cancellation).ConfigureAwait(false) is true) return 0;
-        await using var transaction = await connection.BeginTransactionAsync(System.Data.IsolationLevel.ReadCommitted, cancellation).ConfigureAwait(false);
+        await using var transaction = await connection.BeginTransactionAsync(System.Data.IsolationLevel.ReadCommitted, cancellation)
+            .ConfigureAwait(false);
         await ExecuteAsync(connection, $"SELECT pg_advisory_xact_lock({SchemaLock}); {Schema()}", cancellation).ConfigureAwait(false);
         await transaction.CommitAsync(cancellation).ConfigureAwait(false);
         return 0;
@@ -151,14 +161,17 @@ internal sealed class JournalDatabase : IDisposable
         return rows;
     }, cancellation);
 
-    /// <summary>Deletes the rows that match a condition, in short transactions that let the journal write in between. Returns their number.</summary>
+    /// <summary>
+    /// Deletes the rows that match a condition, in short transactions that let the journal write in between. Returns their number.
+    /// </summary>
     public async Task<long> DeleteAsync(string condition, object[] values, CancellationToken cancellation)
     {
         const int RowsMax = 2_000;
         for (var total = 0L; ;)
         {
             // The search takes no write lock.
-            var rows = await QueryAsync($"SELECT ordering FROM {Table} e WHERE {condition} LIMIT {RowsMax}", values, row => row.GetInt64(0), cancellation)
+            var rows = await QueryAsync(
+                $"SELECT ordering FROM {Table} e WHERE {condition} LIMIT {RowsMax}", values, row => row.GetInt64(0), cancellation)
                 .ConfigureAwait(false);
             if (rows.Count == 0) return total;
             var delete = $"DELETE FROM {Table} WHERE ordering IN ({string.Join(',', rows)})";

@@ -3,15 +3,19 @@ using static Analytics.Actors.Node.History.Journal.JournalDatabase;
 namespace Analytics.Actors.Node.History.Journal;
 
 /// <summary>
-/// Deletes the expired events of all stations. It uses SQL and activates no actor, because <c>DeleteMessages</c> can delete only the oldest events of
-/// a station regardless of their module and time, and leaves one row per station forever.
+/// Deletes the expired events of all stations. It uses SQL and activates no actor, because <c>DeleteMessages</c> can delete only the oldest
+/// events of a station regardless of their module and time, and leaves one row per station forever.
 /// </summary>
 internal sealed class JournalSweep(JournalDatabase database)
 {
-    /// <summary>Events of an unknown module stay this long after they were written. Their writer may have a newer pipeline than this node.</summary>
+    /// <summary>
+    /// Events of an unknown module stay this long after they were written. Their writer may have a newer pipeline than this node.
+    /// </summary>
     public static readonly TimeSpan UnknownModuleGrace = TimeSpan.FromHours(1);
 
-    /// <summary>A forget event outlives the longest retention by this time, so that it still applies if the retention is raised soon afterwards.</summary>
+    /// <summary>
+    /// A forget event outlives the longest retention by this time, so that it still applies if the retention is raised soon afterwards.
+    /// </summary>
     public static readonly TimeSpan ForgottenGrace = TimeSpan.FromDays(7);
 
     private const int StationsPerStep = 200;
@@ -37,7 +41,8 @@ internal sealed class JournalSweep(JournalDatabase database)
         var ranges = ExpiredRanges(retentionMs, now);
         var total = 0L;
         var last = "";
-        while (await database.QueryAsync(NextStations, [last], row => row.GetString(0), cancellation).ConfigureAwait(false) is { Count: > 0 } stations)
+        while (await database.QueryAsync(NextStations, [last], row => row.GetString(0), cancellation)
+            .ConfigureAwait(false) is { Count: > 0 } stations)
         {
             var condition = $"persistence_id IN ({string.Join(',', stations.Select((_, index) => $"@p{index + 3}"))}) "
                 + $"AND tags >= @p0 AND tags < @p1 AND created < @p2 AND {KeepsSequence}";
@@ -46,7 +51,8 @@ internal sealed class JournalSweep(JournalDatabase database)
             {
                 var before = total;
                 foreach (var (from, to, createdBefore) in ranges)
-                    total += await database.DeleteAsync(condition, [from, to, createdBefore, .. stations], cancellation).ConfigureAwait(false);
+                    total += await database.DeleteAsync(condition, [from, to, createdBefore, .. stations], cancellation)
+                        .ConfigureAwait(false);
                 if (total == before) break;
             }
 
@@ -57,10 +63,12 @@ internal sealed class JournalSweep(JournalDatabase database)
     }
 
     // The journal writes the column "created" in ticks.
-    private static List<(string From, string To, long CreatedBefore)> ExpiredRanges(IReadOnlyDictionary<string, long> retentionMs, DateTimeOffset now)
+    private static List<(string From, string To, long CreatedBefore)> ExpiredRanges(
+        IReadOnlyDictionary<string, long> retentionMs, DateTimeOffset now)
     {
         var forgottenMs = retentionMs.Values.DefaultIfEmpty().Max() + (long)ForgottenGrace.TotalMilliseconds;
-        var known = retentionMs.Append(new(EventTags.Forgotten, forgottenMs)).OrderBy(module => EventTags.After(module.Key), StringComparer.Ordinal);
+        var known = retentionMs.Append(new(EventTags.Forgotten, forgottenMs))
+            .OrderBy(module => EventTags.After(module.Key), StringComparer.Ordinal);
         var unknownBefore = (now - UnknownModuleGrace).UtcTicks;
         List<(string, string, long)> ranges = [];
         var previous = "";

@@ -8,7 +8,8 @@ namespace Analytics.Actors.Node.History.Journal;
 
 /// <summary>What the history actors of one node share.</summary>
 /// <param name="RetentionMs">Returns the retention of each module that keeps a history in the current pipeline.</param>
-internal sealed record StationHistorySettings(string JournalPlugin, IJournalIndex Index, Func<IReadOnlyDictionary<string, long>> RetentionMs, TimeProvider Time)
+internal sealed record StationHistorySettings(
+    string JournalPlugin, IJournalIndex Index, Func<IReadOnlyDictionary<string, long>> RetentionMs, TimeProvider Time)
 {
     private int active;
 
@@ -24,9 +25,9 @@ internal sealed record StationHistorySettings(string JournalPlugin, IJournalInde
 }
 
 /// <summary>
-/// The persistent actor that is the only writer of one station's history. It replays no events and needs no snapshot, because it finds duplicates
-/// through the journal's index. If two incarnations run during a network partition, the unique sequence number fails the write of the outdated one.
-/// That incarnation stops without an acknowledgement, and the sender repeats the request.
+/// The persistent actor that is the only writer of one station's history. It replays no events and needs no snapshot, because it finds
+/// duplicates through the journal's index. If two incarnations run during a network partition, the unique sequence number fails the write
+/// of the outdated one. That incarnation stops without an acknowledgement, and the sender repeats the request.
 /// </summary>
 internal sealed class StationHistory : UntypedPersistentActor
 {
@@ -49,7 +50,8 @@ internal sealed class StationHistory : UntypedPersistentActor
 
     public override Recovery Recovery => Recovery.None;
 
-    public static Props PropsOf(string persistenceId, StationHistorySettings settings) => Props.CreateBy(new Producer(persistenceId, settings));
+    public static Props PropsOf(string persistenceId, StationHistorySettings settings) =>
+        Props.CreateBy(new Producer(persistenceId, settings));
 
     protected override void PreStart()
     {
@@ -114,7 +116,8 @@ internal sealed class StationHistory : UntypedPersistentActor
 
         var pending = events.Count;
         if (pending == 0) Acknowledge(0);
-        else PersistAll(events.ConvertAll(result => Tag(result, EventTags.Of(result.Module, result.TimeMs, ResultIdentity.SpanOf(result)))), Stored);
+        else PersistAll(
+            events.ConvertAll(result => Tag(result, EventTags.Of(result.Module, result.TimeMs, ResultIdentity.SpanOf(result)))), Stored);
 
         void Stored(Tagged tagged)
         {
@@ -144,7 +147,8 @@ internal sealed class StationHistory : UntypedPersistentActor
             {
                 groups[key] = related = span is null && result.TimeMs > newestMs[result.Module]
                     ? []
-                    : await settings.Index.FindAsync(PersistenceId, result.Module, result.TimeMs, span, CancellationToken.None).ConfigureAwait(true);
+                    : await settings.Index.FindAsync(PersistenceId, result.Module, result.TimeMs, span, CancellationToken.None)
+                        .ConfigureAwait(true);
                 related.RemoveAll(stored => stored.UploadedMs <= forgottenMs);
             }
 
@@ -202,7 +206,9 @@ internal sealed class StationHistory : UntypedPersistentActor
         isPassivating = true;
     }
 
-    /// <summary>Creates the actor without reflection or a compiled expression, because a node may activate thousands of stations per second.</summary>
+    /// <summary>
+    /// Creates the actor without reflection or a compiled expression, because a node may activate thousands of stations per second.
+    /// </summary>
     private sealed class Producer(string persistenceId, StationHistorySettings settings) : IIndirectActorProducer
     {
         public Type ActorType => typeof(StationHistory);

@@ -4,8 +4,8 @@ using Analytics.Actors.Core.Pipeline;
 namespace Analytics.Actors.Node.Hosting.Calls;
 
 /// <summary>
-/// Holds the calls of vectorized modules while other shard executors are still at work. The stations of one record are spread over all executors,
-/// and would otherwise form one small group per executor.
+/// Holds the calls of vectorized modules while other shard executors are still at work. The stations of one record are spread over all
+/// executors, and would otherwise form one small group per executor.
 /// </summary>
 internal sealed class CallGatherer : IDisposable
 {
@@ -20,7 +20,8 @@ internal sealed class CallGatherer : IDisposable
     private volatile bool isHolding;
     private bool isDisposed;
 
-    /// <param name="start">Starts calls of one module. It runs under this object's lock, so that <see cref="Drop"/> cannot miss a call.</param>
+    /// <param name="start">Starts calls of one module. It runs under this object's lock, so that <see cref="Drop"/> cannot miss a
+    /// call.</param>
     public CallGatherer(Action<IReadOnlyList<ModuleCall>> start, Func<bool> areExecutorsIdle, TimeProvider time)
     {
         this.start = start;

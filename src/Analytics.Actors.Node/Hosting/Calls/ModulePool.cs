@@ -6,8 +6,8 @@ using Analytics.Actors.Node.Workers;
 namespace Analytics.Actors.Node.Hosting.Calls;
 
 /// <summary>
-/// Runs module calls outside the threads of the shard executors, which all share this pool. Each module has a call executor: its own worker processes
-/// or the threads of its pool. Outcomes and call counts are handled the same way for all of them.
+/// Runs module calls outside the threads of the shard executors, which all share this pool. Each module has a call executor: its own worker
+/// processes or the threads of its pool. Outcomes and call counts are handled the same way for all of them.
 /// </summary>
 internal sealed class ModulePool : IDisposable
 {
@@ -33,7 +33,8 @@ internal sealed class ModulePool : IDisposable
     /// <param name="areShardsIdle">Set if the node has several shard executors. Returns true if none of them has work.</param>
     public ModulePool(
         IReadOnlyDictionary<string, IModule> modules, IReadOnlyDictionary<string, int> limits,
-        Action<NodeMessage> report, Action<string, TimeSpan, CallOutcomeKind>? finished = null, TimeProvider? time = null, Func<bool>? areShardsIdle = null)
+        Action<NodeMessage> report, Action<string, TimeSpan, CallOutcomeKind>? finished = null, TimeProvider? time = null,
+        Func<bool>? areShardsIdle = null)
     {
         this.modules = modules;
         this.limits = limits;
@@ -147,7 +148,8 @@ internal sealed class ModulePool : IDisposable
         {
             if (isDisposed) return null;
             if (pools.TryGetValue(module.Pool, out var pool)) return pool;
-            var limit = limits.TryGetValue(module.Pool, out var given) ? given : limits.GetValueOrDefault("default", Environment.ProcessorCount);
+            var limit = limits.TryGetValue(module.Pool, out var given)
+                ? given : limits.GetValueOrDefault("default", Environment.ProcessorCount);
             pools.Add(module.Pool, pool = new CallThreads(module.Pool, limit, name => modules.GetValueOrDefault(name), time));
             executors = [.. executors, pool];
             return pool;

@@ -17,13 +17,16 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
     public IReadOnlyDictionary<string, IModule> All => all;
 
     /// <summary>Returns whether the node has the module's code.</summary>
-    public bool IsInstalled(string module) => all.TryGetValue(module, out var code) ? code is not MissingModule : dependencies.Modules.ContainsKey(module);
+    public bool IsInstalled(string module) =>
+        all.TryGetValue(module, out var code) ? code is not MissingModule : dependencies.Modules.ContainsKey(module);
 
     /// <summary>Returns the enabled modules that declare no code and are not installed on the node. They produce no results.</summary>
     public IReadOnlyList<string> WithoutCode(PipelineConfiguration of) =>
         [.. of.Modules.Values.Where(module => module is { Enabled: true, Code: null } && !IsInstalled(module.Name)).Select(module => module.Name)];
 
-    /// <summary>Activates a pipeline. Code that the pipeline declares takes precedence over an installed module with the same name.</summary>
+    /// <summary>
+    /// Activates a pipeline. Code that the pipeline declares takes precedence over an installed module with the same name.
+    /// </summary>
     public IReadOnlyDictionary<string, IModule> Use(PipelineConfiguration next)
     {
         var found = (dependencies.ModulesOf?.Invoke(next) ?? dependencies.Modules)

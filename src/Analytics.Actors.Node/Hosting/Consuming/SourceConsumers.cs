@@ -10,12 +10,13 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting.Consuming;
 
 /// <summary>
-/// Manages the Kafka consumers of a node's source partitions. Partitions are spread over channels, so that several threads fetch and split records. Each
-/// channel has up to three consumers, which are created on first use. The first fetches fresh records. Partitions with a backlog move to the second, so
-/// that they do not delay the fresh records of other partitions. The third fetches records again for lagging shards.
+/// Manages the Kafka consumers of a node's source partitions. Partitions are spread over channels, so that several threads fetch and split
+/// records. Each channel has up to three consumers, which are created on first use. The first fetches fresh records. Partitions with a
+/// backlog move to the second, so that they do not delay the fresh records of other partitions. The third fetches records again for lagging
+/// shards.
 /// </summary>
-/// <param name="versions">Returns the settings by which a configuration version splits records. It must know every version that an opened partition
-/// refers to.</param>
+/// <param name="versions">Returns the settings by which a configuration version splits records. It must know every version that an opened
+/// partition refers to.</param>
 /// <param name="take">Receives the fetched runs. It may block, and several threads call it at the same time.</param>
 /// <param name="lost">Is called when a partition must be reopened.</param>
 /// <param name="schemas">Decodes schema registry formats, or is null if there is no registry. It is disposed with the consumers.</param>
@@ -23,7 +24,8 @@ namespace Analytics.Actors.Node.Hosting.Consuming;
 /// <param name="channels">The number of channels; see <see cref="ChannelsFor"/>.</param>
 internal sealed class SourceConsumers(
     KafkaClientOptions options, string group, Func<long, ShardSettings> versions, Action<RunFetched> take, Action<TopicPartition> lost,
-    Func<TopicPartition, bool> counts, NodeObserver observer, AclErrors aclErrors, ClientLog? log, SchemaDecoder? schemas = null, int channels = 1)
+    Func<TopicPartition, bool> counts, NodeObserver observer, AclErrors aclErrors, ClientLog? log, SchemaDecoder? schemas = null,
+    int channels = 1)
     : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
@@ -60,7 +62,8 @@ internal sealed class SourceConsumers(
         {
             if (assignments.GetValueOrDefault((partition, request.Stream)) is not { } feed)
             {
-                Begin(request, placement.Add(partition.Topic, request.Stream), request.Stream == FetchStream.Behind ? Role.Behind : Role.Front);
+                Begin(request, placement.Add(partition.Topic, request.Stream),
+                    request.Stream == FetchStream.Behind ? Role.Behind : Role.Front);
                 return;
             }
 
@@ -119,11 +122,14 @@ internal sealed class SourceConsumers(
         var name = channels == 1
             ? role switch { Role.Front => "sources", Role.Backlog => "sources-backlog", _ => "sources-behind" }
             : role switch { Role.Front => $"sources-{channel}", Role.Backlog => $"backlog-{channel}", _ => $"behind-{channel}" };
-        var kilobytes = Math.Max(options.ConsumerQueueKilobytesMax / channels, Math.Min(options.ConsumerQueueKilobytesMax, ChannelKilobytesMin));
+        var kilobytes = Math.Max(
+            options.ConsumerQueueKilobytesMax / channels, Math.Min(options.ConsumerQueueKilobytesMax, ChannelKilobytesMin));
         fetcher = fetchers[(channel, role)] = new Fetcher(channel, role, versions, sink => new DataConsumer(
-            options with { ConsumerQueueKilobytesMax = kilobytes }, group, sink, log, name, aclErrors, role == Role.Front ? FetchMode.Eager : FetchMode.Paced,
+            options with { ConsumerQueueKilobytesMax = kilobytes }, group, sink, log, name, aclErrors,
+            role == Role.Front ? FetchMode.Eager : FetchMode.Paced,
             observer.Metrics.BytesFetched));
-        _ = fetcher.Consumer.Completion.ContinueWith(failed => ended.TrySetException(failed.Exception!.InnerExceptions), CancellationToken.None,
+        _ = fetcher.Consumer.Completion.ContinueWith(
+            failed => ended.TrySetException(failed.Exception!.InnerExceptions), CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         if (role == Role.Front) _ = fetcher.Consumer.HoldCommands(takenOver.Task, GatherLimit);
         return fetcher;
@@ -139,12 +145,15 @@ internal sealed class SourceConsumers(
         _ = fetcher.Consumer.Assign(request.Opening.Partition, request.From, feed, hasMore);
     }
 
-    /// <summary>Counts each record once per cluster, even if several nodes fetch it or one node fetches it again for lagging shards.</summary>
+    /// <summary>
+    /// Counts each record once per cluster, even if several nodes fetch it or one node fetches it again for lagging shards.
+    /// </summary>
     internal void Count(PartitionFeed feed, IReadOnlyList<LogRecord> records)
     {
         var opening = feed.Request.Opening;
         if (feed.Request.Stream != FetchStream.Front || feed.IsOver || !counts(opening.Partition)) return;
-        observer.Fetched(new FetchedRange(opening.Partition, opening.Incarnation, records[^1].Offset + 1, records.Count, records[^1].TimestampMs));
+        observer.Fetched(
+            new FetchedRange(opening.Partition, opening.Incarnation, records[^1].Offset + 1, records.Count, records[^1].TimestampMs));
     }
 
     internal void Reopen(TopicPartition partition) => lost(partition);

@@ -14,7 +14,9 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
 {
     private readonly HashSet<string> checkedForCompaction = [];
 
-    /// <summary>Moves the start of a new row back by the topic's <c>warm</c> duration. The original start becomes the end of the history.</summary>
+    /// <summary>
+    /// Moves the start of a new row back by the topic's <c>warm</c> duration. The original start becomes the end of the history.
+    /// </summary>
     /// <param name="beganMs">When the cluster began to consume the topic, or null for now.</param>
     public async Task<PartitionRow> AddWarmRecordsAsync(PartitionRow row, StartPosition start, long? beganMs, long warmMs, LogRange log)
     {
@@ -28,8 +30,10 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
             var first = await ReadAsync(row.Partition, row.Next).ConfigureAwait(false);
             var previous = default(PartitionLogInfo);
             if (row.Next > first.Log.High) return row;
-            if (first.Found is null && row.Next < first.Log.High) previous = await ReadAsync(row.Partition, row.Next - 1).ConfigureAwait(false);
-            if ((first.Found ?? previous?.Found) is { TimestampMs: > 0 } found) startMs = Math.Min(startMs, RecordTimestamp.Read(found.TimestampMs));
+            if (first.Found is null && row.Next < first.Log.High)
+                previous = await ReadAsync(row.Partition, row.Next - 1).ConfigureAwait(false);
+            if ((first.Found ?? previous?.Found) is { TimestampMs: > 0 } found)
+                startMs = Math.Min(startMs, RecordTimestamp.Read(found.TimestampMs));
         }
 
         var fromMs = Math.Max(0, startMs - warmMs);
@@ -54,13 +58,16 @@ internal sealed class WarmStart(PositionLookup lookup, NodeObserver observer, Ti
         var partition = row.Partition;
         var low = facts.Log.Low;
         if (next < low)
-            observer.Warn($"Retention removed offsets {next} to {low - 1} of {partition} before they were read as warm history. Windows lack that data.");
+            observer.Warn(
+                $"Retention removed offsets {next} to {low - 1} of {partition} before they were read as warm history. Windows lack that data.");
         else if (isFirst && next == low && low > 0)
-            observer.Warn($"The warm history of {partition} may be shorter than \"warm\", because retention has removed the records before offset {low}.");
+            observer.Warn(
+                $"The warm history of {partition} may be shorter than \"warm\", because retention has removed the records before offset {low}.");
         if (low < row.WarmUntil) observer.Warming(partition, Math.Max(next, low), row.WarmUntil);
     }
 
     private async Task<PartitionLogInfo> ReadAsync(TopicPartition partition, long offset) =>
-        (await lookup.ReadAsync(new Dictionary<TopicPartition, long?> { [partition] = offset }).ConfigureAwait(false)).GetValueOrDefault(partition)
+        (await lookup.ReadAsync(new Dictionary<TopicPartition, long?> { [partition] = offset })
+            .ConfigureAwait(false)).GetValueOrDefault(partition)
         ?? throw new BrokerUnavailableException($"Cannot read offset {offset} of {partition} to find the start of its warm history.");
 }

@@ -23,8 +23,8 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting.Diagnostics;
 
 /// <summary>
-/// Turns a node's events into metrics, log entries and the list of recent problems. It never affects processing. Its methods are called from several
-/// threads.
+/// Turns a node's events into metrics, log entries and the list of recent problems. It never affects processing. Its methods are called
+/// from several threads.
 /// </summary>
 internal sealed class NodeObserver : IDisposable
 {
@@ -144,7 +144,8 @@ internal sealed class NodeObserver : IDisposable
                     LastHour.DeadLettered(nowMs);
                     Metrics.DeadLettered(dead.DeadLetter.Source.Topic, dead.DeadLetter.Reason.Code);
                     if (dead.DeadLetter is { Station.Length: > 0, Form: not RejectedForm.Internal })
-                        Issues.Add(dead.DeadLetter.Station, dead.DeadLetter.Source.Topic, StationIssue.DeadLetter, $"{dead.DeadLetter.Reason}");
+                        Issues.Add(dead.DeadLetter.Station, dead.DeadLetter.Source.Topic, StationIssue.DeadLetter,
+                            $"{dead.DeadLetter.Reason}");
                     AddProblem(StationIssue.DeadLetter, dead.DeadLetter.Station,
                         $"{dead.DeadLetter.Source} offset {dead.DeadLetter.Offset} item {dead.DeadLetter.Index}: {dead.DeadLetter.Reason}");
                     logger.DeadLetter(dead.DeadLetter.Source, dead.DeadLetter.Offset, dead.DeadLetter.Index, dead.DeadLetter.Reason);
@@ -189,7 +190,8 @@ internal sealed class NodeObserver : IDisposable
                     {
                         Metrics.RecordWarning(raised.Topic, kind, count);
                         // Each shard reports it once, and the log needs it only once.
-                        if (kind != WindowWarnings.ErasedKind || warnedOfErasing.TryAdd(raised.Topic, true)) warnings.Add(raised.Topic, kind, what, count);
+                        if (kind != WindowWarnings.ErasedKind || warnedOfErasing.TryAdd(raised.Topic, true))
+                            warnings.Add(raised.Topic, kind, what, count);
                         if (raised.Station.Length > 0 || WindowWarnings.SuggestsConfigChange(kind))
                             Issues.Add(raised.Station, raised.Topic, kind, WindowWarnings.Format(count, what), raised.Warnings.OtherTimeMs);
                     }
@@ -243,7 +245,8 @@ internal sealed class NodeObserver : IDisposable
     }
 
     /// <summary>Records an attempt that has ended or timed out. It runs on the pool's threads.</summary>
-    public void CallFinished(string module, TimeSpan elapsed, CallOutcomeKind outcome) => Metrics.CallFinished(module, elapsed.TotalSeconds, outcome);
+    public void CallFinished(string module, TimeSpan elapsed, CallOutcomeKind outcome) =>
+        Metrics.CallFinished(module, elapsed.TotalSeconds, outcome);
 
     public void Fetched(FetchedRange range)
     {
@@ -289,7 +292,8 @@ internal sealed class NodeObserver : IDisposable
         // Every executor retries every second, and the repeats would displace all other problems.
         if (Interlocked.Exchange(ref storeFailure, reason) == reason) return;
         AddProblem("store", "",
-            failure == CheckpointFailure.Unavailable ? $"A checkpoint failed: {reason}" : $"A checkpoint may or may not have been committed: {reason}");
+            failure == CheckpointFailure.Unavailable
+                ? $"A checkpoint failed: {reason}" : $"A checkpoint may or may not have been committed: {reason}");
     }
 
     public void TookOver(ShardId shard, string? failure)
@@ -329,14 +333,16 @@ internal sealed class NodeObserver : IDisposable
     }
 
     private void ReportEvent(string kind, ShardId? shard, TimeSpan? took, string detail) =>
-        ClusterListener?.Invoke(new ClusterEvent(kind, node, shard, took is { } elapsed ? (long)elapsed.TotalMilliseconds : null, "", detail));
+        ClusterListener?.Invoke(
+            new ClusterEvent(kind, node, shard, took is { } elapsed ? (long)elapsed.TotalMilliseconds : null, "", detail));
 
     private void Note(ChargerWarned warned)
     {
         var warning = warned.Warning;
         var text = warning.Describe(warned.Charger);
         Metrics.RecordWarning(warned.Topic, warning.Name, 1);
-        warnings.Add(warned.Topic, warning.Name, count => $"{text} ({warning.Name}{(count > 1 ? $", the latest of {count} warnings" : "")})", 1);
+        warnings.Add(
+            warned.Topic, warning.Name, count => $"{text} ({warning.Name}{(count > 1 ? $", the latest of {count} warnings" : "")})", 1);
         Issues.Add(warned.Charger, warned.Topic, warning.Name, text, kwh: double.IsNaN(warning.Kwh) ? 0 : warning.Kwh);
     }
 
@@ -364,7 +370,9 @@ internal sealed class NodeObserver : IDisposable
         logger.RecordMisplaced(text);
     }
 
-    /// <summary>Records that a source partition was opened. Either it is consumed in this incarnation, or its shards wait for an operator.</summary>
+    /// <summary>
+    /// Records that a source partition was opened. Either it is consumed in this incarnation, or its shards wait for an operator.
+    /// </summary>
     /// <param name="before">The previous row in the store, or null if the partition had never been read.</param>
     /// <param name="gap">The reason why consumption resumes at a different offset, or null if it does not.</param>
     public void SourceOpened(SourceOpening opened, PartitionRow? before, PartitionRow row, bool isGrown, GapReason? gap)
@@ -387,7 +395,9 @@ internal sealed class NodeObserver : IDisposable
 
     public void Warming(TopicPartition partition, long next, long until) => logger.Warming(partition, next, until);
 
-    /// <summary>Records that a partition is stopped until an operator intervenes. A repeated call with the same reason is not logged again.</summary>
+    /// <summary>
+    /// Records that a partition is stopped until an operator intervenes. A repeated call with the same reason is not logged again.
+    /// </summary>
     public void PartitionStopped(TopicPartition partition, string reason)
     {
         var isKnown = Metrics.StoppedPartitions.GetValueOrDefault(partition) == reason;
@@ -410,7 +420,8 @@ internal sealed class NodeObserver : IDisposable
         logger.Gap(partition, to, from, text);
     }
 
-    public static string HowToSet(string topic) => $"To choose where to resume, run: analytics positions set {topic} --to earliest|latest|TIME";
+    public static string HowToSet(string topic) =>
+        $"To choose where to resume, run: analytics positions set {topic} --to earliest|latest|TIME";
 
     public void Warn(string text)
     {
@@ -443,7 +454,8 @@ internal sealed class NodeObserver : IDisposable
 
         if (ended.IsFinal) Issues.Add(ended.Station, ended.Module, StationIssue.Call, ended.Reason);
         var again = ended.IsFinal ? "" : " (retrying)";
-        AddProblem(ended.Outcome == CallOutcomeKind.Timeout ? "call-timeout" : StationIssue.Call, ended.Station, $"{ended.Module}: {ended.Reason}{again}");
+        AddProblem(ended.Outcome == CallOutcomeKind.Timeout ? "call-timeout" : StationIssue.Call, ended.Station,
+            $"{ended.Module}: {ended.Reason}{again}");
         logger.CallFailed(ended.Module, ended.Station, ended.Reason, again);
     }
 
@@ -453,7 +465,8 @@ internal sealed class NodeObserver : IDisposable
         if (ended.IsFinal) Metrics.InputProcessed(ended.Handler, waitedMs / 1000.0, ended.Outcome);
         if (ended.Outcome is CallOutcomeKind.Result or CallOutcomeKind.Nothing)
         {
-            logger.HandlerFinished(ended.Handler, ended.BatchId, ended.Revision, ended.Outcome == CallOutcomeKind.Result ? "an upload" : "no upload");
+            logger.HandlerFinished(
+                ended.Handler, ended.BatchId, ended.Revision, ended.Outcome == CallOutcomeKind.Result ? "an upload" : "no upload");
             return;
         }
 

@@ -1,9 +1,9 @@
 namespace Analytics.Actors.Node.Hosting.Loop;
 
 /// <summary>
-/// A multi-writer, single-reader mailbox that is bounded by bytes. Posting never blocks, and a writer of data calls <see cref="WaitForCapacity"/> after
-/// each item. Control messages (items of 0 bytes, such as commands and outcomes) are taken before data, so that a backlog cannot delay a message
-/// that the loop is waiting for.
+/// A multi-writer, single-reader mailbox that is bounded by bytes. Posting never blocks, and a writer of data calls
+/// <see cref="WaitForCapacity"/> after each item. Control messages (items of 0 bytes, such as commands and outcomes) are taken before data,
+/// so that a backlog cannot delay a message that the loop is waiting for.
 /// </summary>
 internal sealed class Mailbox<T>(long bytesMax)
 {
@@ -63,7 +63,8 @@ internal sealed class Mailbox<T>(long bytesMax)
     }
 
     /// <summary>Blocks until the mailbox is within its limit or closed.</summary>
-    /// <param name="channel">The wait also ends when this channel holds at most one item, so that the backlog of other channels does not delay it.</param>
+    /// <param name="channel">The wait also ends when this channel holds at most one item, so that the backlog of other channels does not
+    /// delay it.</param>
     public void WaitForCapacity(int channel)
     {
         while (true)

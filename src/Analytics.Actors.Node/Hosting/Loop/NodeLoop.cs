@@ -25,8 +25,8 @@ internal sealed record EffectTargets(
     ConfigurationWatcher Configurations);
 
 /// <summary>
-/// The event loop of one shard executor, which runs a share of the node's shards on one thread. It passes messages from its mailbox to its core and
-/// executes the resulting effects on Kafka, the store and the module pool. All decisions are made by the core.
+/// The event loop of one shard executor, which runs a share of the node's shards on one thread. It passes messages from its mailbox to its
+/// core and executes the resulting effects on Kafka, the store and the module pool. All decisions are made by the core.
 /// </summary>
 internal sealed class NodeLoop
 {
@@ -67,7 +67,8 @@ internal sealed class NodeLoop
     private long busyTicks;
 
     public NodeLoop(
-        int number, NodeSettings settings, ShardRouter router, EffectTargets targets, ShardMoveTracker moves, NodeObserver observer, string owner,
+        int number, NodeSettings settings, ShardRouter router, EffectTargets targets, ShardMoveTracker moves,
+        NodeObserver observer, string owner,
         TimeProvider time)
     {
         (store, outputs, sources, pool, isolation, cluster, configurations) = targets;
@@ -95,7 +96,9 @@ internal sealed class NodeLoop
 
     public void Start() => thread.Start();
 
-    /// <summary>Returns null if the loop has ended. The progress counter increases with every step of the core, and at least twice per second.</summary>
+    /// <summary>
+    /// Returns null if the loop has ended. The progress counter increases with every step of the core, and at least twice per second.
+    /// </summary>
     public LoopSample? Observe() => Completion.IsCompleted ? null : meter.Observe();
 
     /// <summary>Releases a shard gracefully. The task also completes if the loop has ended.</summary>
@@ -111,7 +114,9 @@ internal sealed class NodeLoop
         return mailbox.Post(new ShardsRevoked([shard])) ? release.Task : Task.CompletedTask;
     }
 
-    /// <summary>Waits until the loop has released all its shards or the timeout expires. Returns one line for each shard that it still holds.</summary>
+    /// <summary>
+    /// Waits until the loop has released all its shards or the timeout expires. Returns one line for each shard that it still holds.
+    /// </summary>
     public async Task<IReadOnlyList<string>> AwaitReleasesAsync(TimeSpan limit)
     {
         var begun = time.GetTimestamp();
@@ -166,7 +171,8 @@ internal sealed class NodeLoop
             var priority = new OutcomePriority(router.ExecutorCount);
             while (!isEnding)
             {
-                var wait = core.NextDueMs is { } due ? TimeSpan.FromMilliseconds(Math.Clamp(due - NowMs, 0, LongestWait.TotalMilliseconds)) : LongestWait;
+                var wait = core.NextDueMs is { } due
+                    ? TimeSpan.FromMilliseconds(Math.Clamp(due - NowMs, 0, LongestWait.TotalMilliseconds)) : LongestWait;
                 var outcomeWait = priority.WaitFor(wait, NowMs);
                 batch = outcomeWait is { } within ? mailbox.TakeControl(within) : mailbox.Take(wait, priority.DataBytes);
                 var woken = Stopwatch.GetTimestamp();
@@ -182,7 +188,8 @@ internal sealed class NodeLoop
                     meter.Step();
                     // Settle after a takeover, so that the shard's read positions are known before the next records are processed.
                     // A commit between the outcomes of one group would store the remaining calls as pending, only to delete them again.
-                    if (++unsettled == SettleAfter || item is ShardTakenOver) Settle(mayCommit: !priority.IsInBurst && item is not CallReturned);
+                    if (++unsettled == SettleAfter || item is ShardTakenOver)
+                        Settle(mayCommit: !priority.IsInBurst && item is not CallReturned);
                 }
 
                 if (core.NextDueMs <= NowMs) core.Handle(time, NowMs, effects);
@@ -325,7 +332,8 @@ internal sealed class NodeLoop
             // Without this check, the two sides of a network partition would keep taking the shard from each other.
             if (moves.WasFenced(shard) && !await cluster.RunsAsync(shard).ConfigureAwait(false))
             {
-                mailbox.Post(new TakeOverFailed(shard, "another node has taken over the shard, and the cluster has not assigned it to this node"));
+                mailbox.Post(
+                    new TakeOverFailed(shard, "another node has taken over the shard, and the cluster has not assigned it to this node"));
                 return;
             }
 

@@ -8,8 +8,8 @@ using Analytics.Actors.Node.Metrics;
 namespace Analytics.Actors.Node.Hosting.Loop;
 
 /// <summary>
-/// The shard executors of a node. An executor is a <see cref="NodeLoop"/> with its own thread, mailbox and core. This class starts and stops them
-/// together, and represents them to the cluster as one owner of shards.
+/// The shard executors of a node. An executor is a <see cref="NodeLoop"/> with its own thread, mailbox and core. This class starts and
+/// stops them together, and represents them to the cluster as one owner of shards.
 /// </summary>
 internal sealed class ShardExecutors : IShardOwner, IDisposable
 {
@@ -22,7 +22,8 @@ internal sealed class ShardExecutors : IShardOwner, IDisposable
 
     /// <param name="rebalanceDelay">How long no shard must have left the node before shards move between executors.</param>
     public ShardExecutors(
-        NodeSettings settings, ShardRouter router, EffectTargets targets, NodeObserver observer, string owner, TimeSpan rebalanceDelay, TimeProvider time)
+        NodeSettings settings, ShardRouter router, EffectTargets targets, NodeObserver observer, string owner, TimeSpan rebalanceDelay,
+        TimeProvider time)
     {
         this.router = router;
         this.targets = targets;
@@ -43,14 +44,17 @@ internal sealed class ShardExecutors : IShardOwner, IDisposable
     public Task Completion { get; }
 
     /// <summary>Returns the load of each executor. It does not wait for the executors.</summary>
-    public IReadOnlyList<ExecutorLoad> ReadLoads() => [.. router.ShardCounts().Zip(loops, (shards, loop) => new ExecutorLoad(shards, loop.BusyTime))];
+    public IReadOnlyList<ExecutorLoad> ReadLoads() =>
+        [.. router.ShardCounts().Zip(loops, (shards, loop) => new ExecutorLoad(shards, loop.BusyTime))];
 
     public void Start()
     {
         foreach (var loop in loops) loop.Start();
     }
 
-    /// <summary>Releases all shards gracefully, and waits for that until the timeout. Returns one line for each shard with unfinished work.</summary>
+    /// <summary>
+    /// Releases all shards gracefully, and waits for that until the timeout. Returns one line for each shard with unfinished work.
+    /// </summary>
     public async Task<IReadOnlyList<string>> ReleaseAllAsync(TimeSpan limit)
     {
         router.RequestStop();
@@ -58,7 +62,9 @@ internal sealed class ShardExecutors : IShardOwner, IDisposable
         return [.. moves.Unfinished, .. held.SelectMany(lines => lines)];
     }
 
-    /// <summary>Abandons all shards immediately. Other nodes control them, so the store would reject any further checkpoint from this node.</summary>
+    /// <summary>
+    /// Abandons all shards immediately. Other nodes control them, so the store would reject any further checkpoint from this node.
+    /// </summary>
     public void LoseAll(int shardCount)
     {
         router.RequestStop();
@@ -97,7 +103,8 @@ internal sealed class ShardExecutors : IShardOwner, IDisposable
     }
 
     // The cluster revokes shards one by one, so the delay starts again with each of them.
-    private void ScheduleRebalance() => rebalance.Change(router.IsUneven ? rebalanceDelay : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    private void ScheduleRebalance() =>
+        rebalance.Change(router.IsUneven ? rebalanceDelay : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
 
     private void Rebalance()
     {
@@ -107,6 +114,7 @@ internal sealed class ShardExecutors : IShardOwner, IDisposable
 
     private async Task AwaitAllAsync()
     {
-        await foreach (var ended in Task.WhenEach(loops.Select(loop => loop.Completion)).ConfigureAwait(false)) await ended.ConfigureAwait(false);
+        await foreach (var ended in Task.WhenEach(loops.Select(loop => loop.Completion)).ConfigureAwait(false))
+            await ended.ConfigureAwait(false);
     }
 }

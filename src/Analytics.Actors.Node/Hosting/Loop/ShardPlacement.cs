@@ -3,8 +3,8 @@ using Analytics.Actors.Core;
 namespace Analytics.Actors.Node.Hosting.Loop;
 
 /// <summary>
-/// Decides which executor runs each shard of a node. A newly assigned shard goes to the executor with the fewest shards. The shard stays there until
-/// that executor has given it up and has no assignment of it in its mailbox, so two executors never hold the same shard.
+/// Decides which executor runs each shard of a node. A newly assigned shard goes to the executor with the fewest shards. The shard stays
+/// there until that executor has given it up and has no assignment of it in its mailbox, so two executors never hold the same shard.
 /// </summary>
 /// <remarks><see cref="ExecutorOf"/> and <see cref="Runs"/> are thread-safe. The caller serializes all other calls.</remarks>
 internal sealed class ShardPlacement(int shardCount, int executors)
@@ -18,8 +18,8 @@ internal sealed class ShardPlacement(int shardCount, int executors)
     public bool IsUneven => NeedsMove(Loads());
 
     /// <summary>
-    /// Returns the executor that holds the shard or held it last. An executor ignores messages for a shard that it does not hold, so executor 0
-    /// receives the messages for all other shards.
+    /// Returns the executor that holds the shard or held it last. An executor ignores messages for a shard that it does not hold, so
+    /// executor 0 receives the messages for all other shards.
     /// </summary>
     public int ExecutorOf(ShardId shard) => Find(shard)?.Executor ?? 0;
 
@@ -36,7 +36,9 @@ internal sealed class ShardPlacement(int shardCount, int executors)
         return loads;
     }
 
-    /// <summary>Returns the executor that must receive the assignment. That executor confirms it with <see cref="AssignmentHandled"/>.</summary>
+    /// <summary>
+    /// Returns the executor that must receive the assignment. That executor confirms it with <see cref="AssignmentHandled"/>.
+    /// </summary>
     public int Assign(ShardId shard)
     {
         var entry = entries[shard.Value];
@@ -50,7 +52,9 @@ internal sealed class ShardPlacement(int shardCount, int executors)
 
     public void AssignmentHandled(ShardId shard) => entries[shard.Value].QueuedAssignments--;
 
-    /// <summary>Records that the cluster has revoked the shard or that the node has lost it. Returns the executor that must be notified.</summary>
+    /// <summary>
+    /// Records that the cluster has revoked the shard or that the node has lost it. Returns the executor that must be notified.
+    /// </summary>
     public int Unassign(ShardId shard)
     {
         var entry = entries[shard.Value];
@@ -59,7 +63,9 @@ internal sealed class ShardPlacement(int shardCount, int executors)
         return entry.Executor;
     }
 
-    /// <summary>Records that an executor no longer has the shard. Returns true if the shard was moving and must now be assigned again.</summary>
+    /// <summary>
+    /// Records that an executor no longer has the shard. Returns true if the shard was moving and must now be assigned again.
+    /// </summary>
     public bool Vacate(ShardId shard, int executor)
     {
         var entry = entries[shard.Value];
@@ -77,7 +83,8 @@ internal sealed class ShardPlacement(int shardCount, int executors)
         while (NeedsMove(loads))
         {
             var fullest = Array.IndexOf(loads, loads.Max());
-            var shard = Array.FindLastIndex(entries, entry => entry is { IsAssigned: true, IsRunning: true, IsMoving: false } && entry.Executor == fullest);
+            var shard = Array.FindLastIndex(
+                entries, entry => entry is { IsAssigned: true, IsRunning: true, IsMoving: false } && entry.Executor == fullest);
             if (shard < 0) break;
             entries[shard].IsMoving = true;
             loads[fullest]--;

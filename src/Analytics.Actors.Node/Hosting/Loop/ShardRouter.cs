@@ -7,8 +7,9 @@ using Analytics.Actors.Core.Shards;
 namespace Analytics.Actors.Node.Hosting.Loop;
 
 /// <summary>
-/// The way to reach the shards from other threads. It routes each message and query to the mailbox of the executor that runs the shard, or to all
-/// mailboxes. The router is created before the executors, so consumers, module calls, producers and HTTP handlers do not depend on them.
+/// The way to reach the shards from other threads. It routes each message and query to the mailbox of the executor that runs the shard, or
+/// to all mailboxes. The router is created before the executors, so consumers, module calls, producers and HTTP handlers do not depend on
+/// them.
 /// </summary>
 internal sealed class ShardRouter
 {
@@ -59,8 +60,8 @@ internal sealed class ShardRouter
     }
 
     /// <summary>
-    /// Posts a message that concerns one shard to the shard's executor, and any other message to all executors. The results of store operations do
-    /// not pass through this method, because they return to the executor that requested them.
+    /// Posts a message that concerns one shard to the shard's executor, and any other message to all executors. The results of store
+    /// operations do not pass through this method, because they return to the executor that requested them.
     /// </summary>
     /// <returns>False if a recipient has ended.</returns>
     public bool Post(NodeMessage message)
@@ -71,17 +72,24 @@ internal sealed class ShardRouter
         return isPosted;
     }
 
-    /// <summary>Runs a query on the thread of every executor, and returns one result per executor. Each executor sees only its own shards.</summary>
-    public Task<T[]> AskAll<T>(Func<NodeCore, T> query) => Task.WhenAll(mailboxes.Select(mailbox => LoopQuery<NodeCore>.Post(mailbox, query)));
+    /// <summary>
+    /// Runs a query on the thread of every executor, and returns one result per executor. Each executor sees only its own shards.
+    /// </summary>
+    public Task<T[]> AskAll<T>(Func<NodeCore, T> query) =>
+        Task.WhenAll(mailboxes.Select(mailbox => LoopQuery<NodeCore>.Post(mailbox, query)));
 
     /// <summary>Runs a query on the thread of the shard's executor. The query receives null if this node does not run the shard.</summary>
     public Task<T> AskShard<T>(ShardId shard, Func<Shard?, T> query) => AskExecutorOf(shard, core => query(core.Find(shard)));
 
-    /// <summary>Like <see cref="AskShard"/>, but the query also receives null for a shard that is being released and accepts no more commands.</summary>
+    /// <summary>
+    /// Like <see cref="AskShard"/>, but the query also receives null for a shard that is being released and accepts no more commands.
+    /// </summary>
     public Task<T> AskActiveShard<T>(ShardId shard, Func<Shard?, T> query) =>
         AskExecutorOf(shard, core => query(core.Phases.Contains((shard, ShardPhase.Running)) ? core.Find(shard) : null));
 
-    /// <summary>Sends an operator's command to a station. The command is executed only if this node runs the shard in the given epoch.</summary>
+    /// <summary>
+    /// Sends an operator's command to a station. The command is executed only if this node runs the shard in the given epoch.
+    /// </summary>
     public Task<StationCommandOutcome> SendCommandAsync(ShardId shard, Epoch epoch, string station, StationCommand command, string by)
     {
         var number = Interlocked.Increment(ref lastCommand);
@@ -164,9 +172,11 @@ internal sealed class ShardRouter
         CallReleased released => released.Call.Shard,
         OutputRefused refused => refused.Shard,
         DeadLettersRequested requested => requested.Shard,
-        ShardsAssigned or RunArrived or StationCommandIssued => throw new ArgumentException($"{message.GetType().Name} has its own method.", nameof(message)),
+        ShardsAssigned or RunArrived or StationCommandIssued =>
+            throw new ArgumentException($"{message.GetType().Name} has its own method.", nameof(message)),
         _ => null,
     };
 
-    private Task<T> AskExecutorOf<T>(ShardId shard, Func<NodeCore, T> query) => LoopQuery<NodeCore>.Post(mailboxes[placement.ExecutorOf(shard)], query);
+    private Task<T> AskExecutorOf<T>(ShardId shard, Func<NodeCore, T> query) =>
+        LoopQuery<NodeCore>.Post(mailboxes[placement.ExecutorOf(shard)], query);
 }

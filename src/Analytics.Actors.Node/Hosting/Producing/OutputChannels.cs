@@ -15,11 +15,12 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting.Producing;
 
 /// <summary>
-/// Produces the entries of the shards' outboxes to Kafka, as directed by <see cref="OutputSender"/>. Most entries use a batching producer, which
-/// stops at the first failed delivery. The others are sent one at a time through a second producer. Acknowledgements are reported to the shard loop
-/// in groups.
+/// Produces the entries of the shards' outboxes to Kafka, as directed by <see cref="OutputSender"/>. Most entries use a batching producer,
+/// which stops at the first failed delivery. The others are sent one at a time through a second producer. Acknowledgements are reported to
+/// the shard loop in groups.
 /// </summary>
-internal sealed class OutputChannels(OutputProducers producers, NodeObserver observer, Func<NodeMessage, bool> report, TimeProvider time) : IDisposable
+internal sealed class OutputChannels(OutputProducers producers, NodeObserver observer, Func<NodeMessage, bool> report, TimeProvider time)
+    : IDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
@@ -76,7 +77,8 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
     });
 
     /// <summary>Resumes the outputs that waited for the checkpoint that turned a rejected entry into a dead letter.</summary>
-    public void Release(ReleaseOutputs effect) => Decide((sends, nowMs) => sender.Released(effect.Shard, effect.Epoch, effect.Destination, nowMs, sends));
+    public void Release(ReleaseOutputs effect) =>
+        Decide((sends, nowMs) => sender.Released(effect.Shard, effect.Epoch, effect.Destination, nowMs, sends));
 
     /// <summary>Stops sending for a shard that was abandoned in this epoch. In-flight messages may still be delivered.</summary>
     public void Abandon(ShardId shard, Epoch epoch)
@@ -117,8 +119,8 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
 
     private long NowMs => time.GetTimestamp() / (time.TimestampFrequency / 1_000);
 
-    // Sends to a partition must keep the order in which they were decided, so that none overtakes an earlier one. They are grouped by partition, so
-    // that the client fills each request with little waiting.
+    // Sends to a partition must keep the order in which they were decided, so that none overtakes an earlier one. They are grouped by
+    // partition, so that the client fills each request with little waiting.
     private void Decide(Action<List<OutputSend>, long> decide)
     {
         lock (gate)
@@ -180,7 +182,8 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
     {
         try
         {
-            return send.Mode == SendMode.Alone ? producers.Unbatched : batching ?? throw new UnreachableException("The output producer is not initialized.");
+            return send.Mode == SendMode.Alone
+                ? producers.Unbatched : batching ?? throw new UnreachableException("The output producer is not initialized.");
         }
         catch (Exception failure) when (send.Mode == SendMode.Alone)
         {
@@ -199,7 +202,8 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
             var (name, value) = entry.Headers[index];
             if (name == Header.TraceParent) (traces ??= []).Add(value);
             // The key of a batch's upload is the batch id, which is also a header.
-            else headers.Add(new RecordHeader(name, entry.Key is { } key && Ascii.Equals(key, value) ? key : Encoding.UTF8.GetBytes(value)));
+            else headers.Add(
+                new RecordHeader(name, entry.Key is { } key && Ascii.Equals(key, value) ? key : Encoding.UTF8.GetBytes(value)));
         }
 
         if (traces is null) return null;
@@ -284,7 +288,8 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
             pauses[send.Entry.Destination] = pause * 2 < LongestPause ? pause * 2 : LongestPause;
         }
 
-        if (pause == FirstPause) observer.Warn($"Cannot produce outputs to {send.Entry.Destination}; retrying until it accepts them. Cause: {outcome.Error}");
+        if (pause == FirstPause)
+            observer.Warn($"Cannot produce outputs to {send.Entry.Destination}; retrying until it accepts them. Cause: {outcome.Error}");
         await Task.Delay(pause, time).ConfigureAwait(false);
         Decide((sends, nowMs) => sender.Complete(send, SendStatus.Interrupted, nowMs, sends));
     }
@@ -320,7 +325,8 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
 
         producers.OnFailed(outcome);
         if (outcome.Result != SendResult.Interrupted)
-            observer.Warn($"The brokers rejected a batch of outputs. Outputs are sent one at a time to find the rejected record. Cause: {outcome.Error}");
+            observer.Warn(
+                $"The brokers rejected a batch of outputs. Outputs are sent one at a time to find the rejected record. Cause: {outcome.Error}");
         Renew(ended);
     }
 

@@ -14,15 +14,17 @@ using Microsoft.Net.Http.Headers;
 namespace Analytics.Actors.Node.Http.Access;
 
 /// <summary>
-/// Middleware that runs after routing and allows or rejects each HTTP request as the <see cref="Authorizer"/> decides. It also rejects cross-site
-/// browser requests from origins that are not configured. If no credentials are configured, all local callers are allowed.
+/// Middleware that runs after routing and allows or rejects each HTTP request as the <see cref="Authorizer"/> decides. It also rejects
+/// cross-site browser requests from origins that are not configured. If no credentials are configured, all local callers are allowed.
 /// </summary>
 /// <param name="isOpenOnPurpose">Whether authentication is explicitly disabled for this listener.</param>
 internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bool isOpenOnPurpose)
 {
     private readonly CorsPolicy? cors = access.Cors is { } origins ? PolicyOf(origins) : null;
 
-    /// <summary>Adds the gate to an application after the CORS middleware, because browsers send preflight requests without credentials.</summary>
+    /// <summary>
+    /// Adds the gate to an application after the CORS middleware, because browsers send preflight requests without credentials.
+    /// </summary>
     public void Use(IApplicationBuilder application)
     {
         if (cors is not null) application.UseMiddleware<CorsMiddleware>(cors);
@@ -40,7 +42,8 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
 
         var verdict = isOpenOnPurpose
             ? AccessDecision.Anonymous
-            : await authorizer.DecideAsync(Credentials.Of(context), needed, IsLimited(context), context.RequestAborted).ConfigureAwait(false);
+            : await authorizer.DecideAsync(Credentials.Of(context), needed, IsLimited(context), context.RequestAborted)
+                .ConfigureAwait(false);
         if (verdict.Status != StatusCodes.Status200OK)
         {
             if (IsGrpc(context.Request))
@@ -52,7 +55,8 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
             if (verdict.Challenge.Length > 0) context.Response.Headers.WWWAuthenticate = verdict.Challenge;
             // Retry-After is in whole seconds, rounded up.
             if (verdict.RetryAfter is { } delay)
-                context.Response.Headers.RetryAfter = Math.Max(1, Math.Ceiling(delay.TotalSeconds)).ToString("0", CultureInfo.InvariantCulture);
+                context.Response.Headers.RetryAfter = Math.Max(1, Math.Ceiling(delay.TotalSeconds))
+                    .ToString("0", CultureInfo.InvariantCulture);
             await JsonResponses.Error(verdict.Status, verdict.Message).ExecuteAsync(context).ConfigureAwait(false);
         }
         else if (CrossSite(context) is { } site)
@@ -60,10 +64,12 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
             authorizer.LogRejection(StatusCodes.Status403Forbidden, context.Connection.RemoteIpAddress, "");
             await JsonResponses.Error(StatusCodes.Status403Forbidden, site).ExecuteAsync(context).ConfigureAwait(false);
         }
-        else if (!IsSafe(context.Request.Method) && context.GetEndpoint() is RouteEndpoint && !context.Request.HasJsonContentType() && !IsGrpc(context.Request))
+        else if (!IsSafe(context.Request.Method) && context.GetEndpoint() is RouteEndpoint && !context.Request.HasJsonContentType()
+            && !IsGrpc(context.Request))
         {
             // A cross-site page can post a form to a loopback address, but it cannot send JSON without a preflight request.
-            await JsonResponses.Error(StatusCodes.Status415UnsupportedMediaType, "The Content-Type must be application/json.").ExecuteAsync(context)
+            await JsonResponses.Error(StatusCodes.Status415UnsupportedMediaType, "The Content-Type must be application/json.")
+                .ExecuteAsync(context)
                 .ConfigureAwait(false);
         }
         else
@@ -74,11 +80,12 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     }
 
     /// <summary>
-    /// Returns the required access level, or null if none is required. Responses 404 and 405 require read access. A route that declares no level is a
-    /// mistake and requires administrative access.
+    /// Returns the required access level, or null if none is required. Responses 404 and 405 require read access. A route that declares no
+    /// level is a mistake and requires administrative access.
     /// </summary>
     public static Right? RightFor(Endpoint? endpoint) =>
-        endpoint?.Metadata.GetMetadata<RequiredRight>() is { } required ? required.Right : endpoint is RouteEndpoint ? Right.Admin : Right.Read;
+        endpoint?.Metadata.GetMetadata<RequiredRight>() is { } required ? required.Right : endpoint is RouteEndpoint
+            ? Right.Admin : Right.Read;
 
     // Writes a headers-only response with the status that gRPC clients display.
     private static void RefuseByGrpc(HttpResponse response, AccessDecision verdict)
@@ -94,14 +101,16 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
         response.Headers["grpc-message"] = Uri.EscapeDataString(verdict.Message);
     }
 
-    private static bool IsGrpc(HttpRequest request) => request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true;
+    private static bool IsGrpc(HttpRequest request) =>
+        request.ContentType?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true;
 
     private static bool IsSafe(string method) =>
         HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsOptions(method) || HttpMethods.IsTrace(method);
 
     // Without a cluster token, only the query identifies a request from another node. That is sufficient when authentication is disabled.
     private bool IsLimited(HttpContext context) =>
-        context.GetEndpoint()?.Metadata.GetMetadata<DisableRateLimitingAttribute>() is null && !(access.IsOpen && context.Request.Query["scope"] == "node");
+        context.GetEndpoint()?.Metadata.GetMetadata<DisableRateLimitingAttribute>() is null
+            && !(access.IsOpen && context.Request.Query["scope"] == "node");
 
     private static CorsPolicy PolicyOf(OriginOptions origins)
     {
@@ -112,8 +121,8 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     }
 
     /// <summary>
-    /// Returns the reason why a request may come from another site's page in a browser, or null if it does not. The Host header reveals DNS rebinding, and
-    /// the Origin header reveals a cross-origin request.
+    /// Returns the reason why a request may come from another site's page in a browser, or null if it does not. The Host header reveals DNS
+    /// rebinding, and the Origin header reveals a cross-origin request.
     /// </summary>
     private string? CrossSite(HttpContext context)
     {
@@ -129,7 +138,9 @@ internal sealed class AccessGate(AccessOptions access, Authorizer authorizer, bo
     }
 }
 
-/// <summary>Logs rejected requests. After each line it only counts rejections for ten seconds, so that a client cannot flood the log.</summary>
+/// <summary>
+/// Logs rejected requests. After each line it only counts rejections for ten seconds, so that a client cannot flood the log.
+/// </summary>
 internal sealed class RejectionLog(ILogger logger, TimeProvider time)
 {
     public static readonly TimeSpan Pause = TimeSpan.FromSeconds(10);
@@ -155,6 +166,7 @@ internal sealed class RejectionLog(ILogger logger, TimeProvider time)
             suppressed = 0;
         }
 
-        logger.AccessRefused(status, from, caller.Length == 0 ? "" : $" ({caller})", before == 0 ? "" : $" {before} more were rejected since the last entry.");
+        logger.AccessRefused(status, from, caller.Length == 0 ? "" : $" ({caller})",
+            before == 0 ? "" : $" {before} more were rejected since the last entry.");
     }
 }

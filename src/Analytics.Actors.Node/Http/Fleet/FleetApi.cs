@@ -14,8 +14,8 @@ using Microsoft.AspNetCore.Routing;
 namespace Analytics.Actors.Node.Http.Fleet;
 
 /// <summary>
-/// Serves the states, the uptime and the failed attempts of all stations. The queried node reads every shard from the store, and asks the other nodes
-/// only whether their shards are up to date.
+/// Serves the states, the uptime and the failed attempts of all stations. The queried node reads every shard from the store, and asks the
+/// other nodes only whether their shards are up to date.
 /// </summary>
 internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers peers)
 {
@@ -29,7 +29,9 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
     public void Map(IEndpointRouteBuilder routes, string root) =>
         routes.MapGet($"{root}/fleet", async (HttpRequest request) => JsonResponses.Json(await ListAsync(request))).Needs(Right.Read);
 
-    /// <summary>Adds the fleet's summary and the figures of each station to a page of the station list, if they exist and can be read in time.</summary>
+    /// <summary>
+    /// Adds the fleet's summary and the figures of each station to a page of the station list, if they exist and can be read in time.
+    /// </summary>
     public async Task<JsonNode> AddToAsync(JsonObject page, HttpRequest request)
     {
         if (ReliabilityViews.Of(node.Pipeline) is not { Count: > 0 } views) return page;
@@ -73,7 +75,8 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
     }
 
     /// <param name="wait">How long to wait for the store, within the time limit of every query.</param>
-    private async Task<(FleetSnapshot Fleet, JsonObject Summary)> ReadAsync(IReadOnlyList<SourceViews> views, HttpRequest request, TimeSpan wait)
+    private async Task<(FleetSnapshot Fleet, JsonObject Summary)> ReadAsync(
+        IReadOnlyList<SourceViews> views, HttpRequest request, TimeSpan wait)
     {
         var isForNode = ClusterRoutes.IsForNode(request);
         var shards = isForNode
@@ -89,7 +92,8 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
     {
         List<JsonObject> lines = [.. (await NodeApi.ShardsAsync(node)).OfType<JsonObject>()];
         if (isForNode) return lines;
-        var (responses, silent) = await peers.AskAllAsync("/api/v1/shards", response => response.Status == StatusCodes.Status200OK, context.RequestAborted);
+        var (responses, silent) = await peers.AskAllAsync(
+            "/api/v1/shards", response => response.Status == StatusCodes.Status200OK, context.RequestAborted);
         ClusterRoutes.SetUnreachable(context, silent.Select(row => row.Entry.Node));
         return [.. lines, .. responses.SelectMany(ClusterMerge.Take)];
     }
@@ -102,13 +106,17 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
             .Select(source => ((string)source!["topic"]!, (long)ClusterMerge.Number(source["since"])));
         foreach (var warning in SourceSilences.Warnings(node.Pipeline, silences)) yield return warning;
 
-        var running = shards.Where(shard => (string?)shard["phase"] == "running").DistinctBy(shard => ClusterMerge.Number(shard["shard"])).Count();
-        if (running < shardCount) yield return $"Only {running} of {shardCount} shards are known to be running, {Outdated} Run: analytics cluster status";
-        if (status.ReadConditions().BrokersAwayFor is not null) yield return $"Kafka is unreachable, {Outdated} Run: analytics cluster status";
+        var running = shards.Where(shard => (string?)shard["phase"] == "running")
+            .DistinctBy(shard => ClusterMerge.Number(shard["shard"])).Count();
+        if (running < shardCount)
+            yield return $"Only {running} of {shardCount} shards are known to be running, {Outdated} Run: analytics cluster status";
+        if (status.ReadConditions().BrokersAwayFor is not null)
+            yield return $"Kafka is unreachable, {Outdated} Run: analytics cluster status";
         var sources = node.Pipeline.DeviceWindows.Values.Where(protocol => protocol.HasReliability).Select(protocol => protocol.SourceName);
         foreach (var topic in sources.Intersect(node.Observer.Metrics.StoppedPartitions.Keys.Select(partition => partition.Topic)))
             yield return $"A partition of topic {topic} is not being consumed, {Outdated} Run: analytics sources";
         if (shards.Select(shard => ClusterMerge.Number(shard["lag"])).DefaultIfEmpty().Max() is > BacklogRecords and var lag)
-            yield return string.Create(CultureInfo.InvariantCulture, $"A shard has a lag of {lag:N0} records, {Outdated} Run: analytics sources");
+            yield return string.Create(
+                CultureInfo.InvariantCulture, $"A shard has a lag of {lag:N0} records, {Outdated} Run: analytics sources");
     }
 }

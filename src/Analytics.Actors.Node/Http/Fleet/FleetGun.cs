@@ -18,7 +18,8 @@ internal readonly record struct FleetFigures(long UpMs, long DownMs, long? Attem
 
 /// <summary>The current state of a gun, and its figures over a period.</summary>
 /// <param name="Current">Null if the gun has attempts but no timeline.</param>
-/// <param name="DownSinceMs">The start of the current outage, which can span down states and silences of the source. Null if the gun is not down.</param>
+/// <param name="DownSinceMs">The start of the current outage, which can span down states and silences of the source. Null if the gun is not
+/// down.</param>
 internal sealed record FleetGun(string Name, string Charger, GunInterval? Current, long? DownSinceMs, FleetFigures Figures)
 {
     /// <inheritdoc cref="RecencyOf"/>
@@ -31,13 +32,15 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
     public (string Charger, string Name) Key => (Charger, Name);
 
     /// <summary>Joins the two views of a station. The last interval of a gun lasts until the end of the period.</summary>
-    public static IEnumerable<FleetGun> Of(SourceViews views, FleetPeriod period, IReadOnlyList<GunAvailability> timelines, IReadOnlyList<GunAttempts> attempts)
+    public static IEnumerable<FleetGun> Of(
+        SourceViews views, FleetPeriod period, IReadOnlyList<GunAvailability> timelines, IReadOnlyList<GunAttempts> attempts)
     {
         var unmatched = attempts.ToDictionary(gun => gun.Gun, StringComparer.Ordinal);
         foreach (var timeline in timelines.Where(timeline => timeline.Intervals.Count > 0))
         {
             unmatched.Remove(timeline.Gun, out var counts);
-            var figures = FleetFigures.Sum([TimesOf(timeline.Intervals, period), views.Attempts is null ? default : CountsOf(counts, period)]);
+            var figures = FleetFigures.Sum(
+                [TimesOf(timeline.Intervals, period), views.Attempts is null ? default : CountsOf(counts, period)]);
             yield return new FleetGun(timeline.Gun, timeline.Charger, timeline.Intervals[^1], DownSince(timeline.Intervals), figures)
             {
                 Recency = RecencyOf(timeline.Intervals), Source = views.Source,
@@ -54,7 +57,8 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
     }
 
     /// <summary>Returns the parts of a timeline that lie within a period.</summary>
-    public static IEnumerable<(GunInterval Interval, long FromMs, long UntilMs)> Within(IReadOnlyList<GunInterval> timeline, FleetPeriod period)
+    public static IEnumerable<(GunInterval Interval, long FromMs, long UntilMs)> Within(
+        IReadOnlyList<GunInterval> timeline, FleetPeriod period)
     {
         for (var index = 0; index < timeline.Count; index++)
         {
@@ -75,10 +79,13 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
         return latest with { Figures = latest.Figures with { Attempts = sum.Attempts, Failed = sum.Failed } };
     }
 
-    /// <summary>Ranks the timelines of one gun in several sources: by when the charger was last online, and then by the last change of state.</summary>
+    /// <summary>
+    /// Ranks the timelines of one gun in several sources: by when the charger was last online, and then by the last change of state.
+    /// </summary>
     public static (long OnlineUntilMs, long ChangedMs) RecencyOf(IReadOnlyList<GunInterval> timeline)
     {
-        var silence = timeline.Reverse().TakeWhile(interval => interval.State == Availability.Offline || IsSourceSilent(interval.State, interval.IsOnline));
+        var silence = timeline.Reverse()
+            .TakeWhile(interval => interval.State == Availability.Offline || IsSourceSilent(interval.State, interval.IsOnline));
         return (silence.LastOrDefault()?.StartMs ?? long.MaxValue, timeline[^1].StartMs);
     }
 
@@ -86,7 +93,8 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
     public static long? DownSince(IReadOnlyList<GunInterval> timeline)
     {
         if (timeline.Count == 0 || !timeline[^1].State.IsDown()) return null;
-        return timeline.Reverse().TakeWhile(interval => !EndsOutage(interval.State, interval.IsOnline)).Last(interval => interval.State.IsDown()).StartMs;
+        return timeline.Reverse().TakeWhile(interval => !EndsOutage(interval.State, interval.IsOnline))
+            .Last(interval => interval.State.IsDown()).StartMs;
     }
 
     /// <summary>A silent source says nothing about a gun, so it does not end an outage.</summary>
@@ -137,5 +145,6 @@ internal sealed class FleetStation(string id, int shard, IReadOnlyList<FleetGun>
     public long? DownSinceMs { get; } = guns.Min(gun => gun.DownSinceMs);
 
     /// <summary>Null if no gun has a timeline.</summary>
-    public Availability? State { get; } = States.Select(state => (Availability?)state).FirstOrDefault(state => guns.Any(gun => gun.Current?.State == state));
+    public Availability? State { get; } = States.Select(state => (Availability?)state)
+        .FirstOrDefault(state => guns.Any(gun => gun.Current?.State == state));
 }

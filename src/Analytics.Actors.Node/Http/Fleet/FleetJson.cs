@@ -12,7 +12,8 @@ internal static class FleetJson
     public static JsonObject Summary(FleetSnapshot fleet, IEnumerable<string> warnings)
     {
         var guns = fleet.Stations.SelectMany(station => station.Guns.Select(gun => (Station: station.Id, Gun: gun))).ToList();
-        var longest = guns.Where(entry => entry.Gun.DownSinceMs is not null).OrderBy(entry => entry.Gun.DownSinceMs).Take(LongestOutagesShown);
+        var longest = guns.Where(entry => entry.Gun.DownSinceMs is not null).OrderBy(entry => entry.Gun.DownSinceMs)
+            .Take(LongestOutagesShown);
         var counts = CountByState(fleet.Stations).Select(count => KeyValuePair.Create(count.Key, (JsonNode?)count.Value));
         var summary = new JsonObject
         {
@@ -23,7 +24,8 @@ internal static class FleetJson
             ["warnings"] = Texts(warnings),
             ["station_count"] = fleet.Stations.Count,
             ["guns"] = fleet.Views.Any(source => source.Availability is not null) ? new JsonObject(counts) : null,
-            ["longest_outages"] = new JsonArray([.. longest.Select(entry => Gun(entry.Gun, new JsonObject { ["station"] = entry.Station }))]),
+            ["longest_outages"] = new JsonArray(
+                [.. longest.Select(entry => Gun(entry.Gun, new JsonObject { ["station"] = entry.Station }))]),
         };
         var none = fleet.Views.Any(source => source.Attempts is not null) ? new FleetFigures(0, 0, 0, 0) : default;
         return With(summary, FleetFigures.Sum(fleet.Stations.Select(station => station.Figures).Append(none)));
@@ -32,7 +34,8 @@ internal static class FleetJson
     /// <summary>Returns the number of guns in each state, including the states without a gun.</summary>
     public static IReadOnlyList<KeyValuePair<string, long>> CountByState(IEnumerable<FleetStation> stations)
     {
-        var counts = stations.SelectMany(station => station.Guns).Select(gun => gun.Current).OfType<GunInterval>().CountBy(current => current.State)
+        var counts = stations.SelectMany(station => station.Guns).Select(gun => gun.Current).OfType<GunInterval>()
+            .CountBy(current => current.State)
             .ToDictionary();
         return [.. FleetStation.States.Select(state => KeyValuePair.Create(ReliabilityJson.NameOf(state), (long)counts.GetValueOrDefault(state)))];
     }

@@ -9,7 +9,8 @@ namespace Analytics.Actors.Node.Http.Fleet;
 /// <summary>The filters, the order and the page of a request for the fleet's stations.</summary>
 /// <param name="States">A station matches if one of its guns has one of these states. If the list is empty, all stations match.</param>
 internal sealed record FleetQuery(
-    string Prefix, int? Shard, IReadOnlyList<Availability> States, double? UptimeBelow, int? MinFailed, string Sort, bool IsReversed, int Offset, int Limit)
+    string Prefix, int? Shard, IReadOnlyList<Availability> States, double? UptimeBelow, int? MinFailed, string Sort, bool IsReversed,
+    int Offset, int Limit)
 {
     private const string Down = "down";
 
@@ -24,10 +25,13 @@ internal sealed record FleetQuery(
         var query = new FleetQuery(
             node.StationIdOf(request.Query["prefix"].ToString()), Integer(request, "shard", node.Options.Shards - 1), StatesOf(request),
             Fraction(request, "uptime_below"), Integer(request, "min_failed", int.MaxValue), sort ?? Sorts[0],
-            Choice(request, "reverse", ["true", "false"]) == "true", Integer(request, "offset", int.MaxValue) ?? 0, JsonResponses.Limit(request, 50));
-        if ((query.States.Count > 0 || query.UptimeBelow is not null || sort is "state" or "uptime") && views.All(source => source.Availability is null))
+            Choice(request, "reverse", ["true", "false"]) == "true", Integer(request, "offset", int.MaxValue) ?? 0,
+            JsonResponses.Limit(request, 50));
+        if ((query.States.Count > 0 || query.UptimeBelow is not null || sort is "state" or "uptime")
+            && views.All(source => source.Availability is null))
             throw MissingView("state or uptime", "availability");
-        if ((query.MinFailed is not null || sort == "failed") && views.All(source => source.Attempts is null)) throw MissingView("failed attempts", "attempts");
+        if ((query.MinFailed is not null || sort == "failed") && views.All(source => source.Attempts is null))
+            throw MissingView("failed attempts", "attempts");
         return query;
     }
 
@@ -65,7 +69,8 @@ internal sealed record FleetQuery(
     private static List<Availability> StatesOf(HttpRequest request)
     {
         var names = request.Query["state"].ToString().Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        if (Array.Find(names, name => !StateNames.Contains(name)) is { } wrong) throw Invalid("state", wrong, $"one of {string.Join(", ", StateNames)}");
+        if (Array.Find(names, name => !StateNames.Contains(name)) is { } wrong)
+            throw Invalid("state", wrong, $"one of {string.Join(", ", StateNames)}");
         return [.. FleetStation.States.Where(state => names.Contains(ReliabilityJson.NameOf(state)) || (state.IsDown() && names.Contains(Down)))];
     }
 

@@ -8,13 +8,15 @@ namespace Analytics.Actors.Node.Http.Fleet;
 /// <summary>The stations of some shards, as their last checkpoints describe them.</summary>
 /// <param name="AtMs">The time at which the figures end.</param>
 /// <param name="Stations">Sorted by id.</param>
-internal sealed record FleetSnapshot(IReadOnlyList<SourceViews> Views, IReadOnlyList<ShardId> Shards, long AtMs, IReadOnlyList<FleetStation> Stations);
+internal sealed record FleetSnapshot(
+    IReadOnlyList<SourceViews> Views, IReadOnlyList<ShardId> Shards, long AtMs, IReadOnlyList<FleetStation> Stations);
 
 /// <summary>
-/// Reads the fleet from the store, so that passivated stations count and stay passivated. Nothing is read until somebody asks, and concurrent callers
-/// share one read.
+/// Reads the fleet from the store, so that passivated stations count and stay passivated. Nothing is read until somebody asks, and
+/// concurrent callers share one read.
 /// </summary>
-/// <param name="pauseFactor">A snapshot is reused for this multiple of the time that it took to read, which limits the load on the store.</param>
+/// <param name="pauseFactor">A snapshot is reused for this multiple of the time that it took to read, which limits the load on the
+/// store.</param>
 internal sealed class FleetReader(StoredRows stored, TimeProvider time, int pauseFactor, TimeSpan maxAge)
 {
     // More concurrent reads would take all connections from the shards that load stations.
@@ -35,7 +37,8 @@ internal sealed class FleetReader(StoredRows stored, TimeProvider time, int paus
     {
         lock (gate)
         {
-            if (latest is not { } known || !known.Views.SequenceEqual(views) || !known.Shards.SequenceEqual(shards) || IsOutdated(known.Snapshot))
+            if (latest is not { } known || !known.Views.SequenceEqual(views) || !known.Shards.SequenceEqual(shards)
+                || IsOutdated(known.Snapshot))
                 latest = (views, shards, Task.Run(() => ReadStoreAsync(views, shards)));
             return latest.Value.Snapshot;
         }
@@ -56,7 +59,8 @@ internal sealed class FleetReader(StoredRows stored, TimeProvider time, int paus
             var rows = await stored.WindowsOfTopicsAsync(shards[index], topics).ConfigureAwait(false);
             stations[index] = StationsOf(shards[index], rows, sources);
         }).ConfigureAwait(false);
-        var snapshot = new FleetSnapshot(views, shards, nowMs, [.. stations.SelectMany(shard => shard).OrderBy(station => station.Id, StringComparer.Ordinal)]);
+        var snapshot = new FleetSnapshot(
+            views, shards, nowMs, [.. stations.SelectMany(shard => shard).OrderBy(station => station.Id, StringComparer.Ordinal)]);
         lock (gate)
         {
             lastCompleted = snapshot;
@@ -82,6 +86,7 @@ internal sealed class FleetReader(StoredRows stored, TimeProvider time, int paus
         var timelines = StoredGuns.ReadTimelines(RowOf(views.Availability), period);
         return FleetGun.Of(views, period, timelines, StoredGuns.ReadAttempts(RowOf(views.Attempts), period));
 
-        byte[] RowOf(string? topic) => rows.FirstOrDefault(row => topic is not null && StationRows.NameOf(row.Key).SequenceEqual(topic))?.State ?? [];
+        byte[] RowOf(string? topic) =>
+            rows.FirstOrDefault(row => topic is not null && StationRows.NameOf(row.Key).SequenceEqual(topic))?.State ?? [];
     }
 }

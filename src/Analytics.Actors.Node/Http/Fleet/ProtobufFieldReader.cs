@@ -3,7 +3,9 @@ using Google.Protobuf;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
-/// <summary>Iterates over the fields of a Protobuf message without copying. The library's public reader is several times slower for small messages.</summary>
+/// <summary>
+/// Iterates over the fields of a Protobuf message without copying. The library's public reader is several times slower for small messages.
+/// </summary>
 internal ref struct ProtobufFieldReader(ReadOnlySpan<byte> message)
 {
     private ReadOnlySpan<byte> rest = message;

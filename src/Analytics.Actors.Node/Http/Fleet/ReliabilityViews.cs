@@ -14,7 +14,9 @@ internal sealed record SourceViews(string? Availability, string? Attempts, Local
 
     public IEnumerable<string> Names => new[] { Availability, Attempts }.OfType<string>();
 
-    /// <summary>Returns the period of the figures: today and the preceding local days, because attempts are counted per local day.</summary>
+    /// <summary>
+    /// Returns the period of the figures: today and the preceding local days, because attempts are counted per local day.
+    /// </summary>
     public FleetPeriod PeriodAt(long nowMs)
     {
         var firstDay = (int)(Clock.ToLocalMs(nowMs) / DayMs) + 1 - FleetPeriod.Days;
@@ -31,7 +33,9 @@ internal readonly record struct FleetPeriod(long FromMs, long UntilMs, int First
 /// <summary>Selects the views that the fleet's figures come from.</summary>
 internal static class ReliabilityViews
 {
-    /// <summary>Returns one pair of views per OCPP source. A second view of a source has the same guns, and would count them twice.</summary>
+    /// <summary>
+    /// Returns one pair of views per OCPP source. A second view of a source has the same guns, and would count them twice.
+    /// </summary>
     public static IReadOnlyList<SourceViews> Of(PipelineConfiguration pipeline) =>
         [.. pipeline.DeviceWindows.Values.Where(protocol => protocol.HasReliability).Select(protocol => Of(pipeline, protocol.Views))];
 

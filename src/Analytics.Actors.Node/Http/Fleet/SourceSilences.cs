@@ -13,7 +13,8 @@ internal static class SourceSilences
         from silence in silences
         group silence.SinceMs by silence.Topic into topic
         // The shards of a keyed topic read different partitions, and disagree about the time.
-        let extent = pipeline.FindKafkaTopic(topic.Key) is { Keyed: true } ? "in at least one partition" : $"since {RecordTimestamp.Format(topic.Max())}"
+        let extent = pipeline.FindKafkaTopic(topic.Key) is { Keyed: true }
+            ? "in at least one partition" : $"since {RecordTimestamp.Format(topic.Max())}"
         select $"All chargers of topic {topic.Key} have been silent {extent}. The backend is probably down, so this time counts as unknown and not as "
             + $"offline. Run: analytics records {CommandText.Quote(topic.Key)}";
 }

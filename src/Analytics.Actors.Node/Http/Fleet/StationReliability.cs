@@ -6,8 +6,11 @@ using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
-/// <summary>A copy of a window of the view <c>availability</c> or <c>attempts</c>, which can be read outside the executor's thread.</summary>
-internal sealed record CapturedGuns(IReadOnlyList<GunAvailability> Timelines, IReadOnlyList<GunAttempts> Counts, IReadOnlyList<ChargeAttempt> Failures)
+/// <summary>
+/// A copy of a window of the view <c>availability</c> or <c>attempts</c>, which can be read outside the executor's thread.
+/// </summary>
+internal sealed record CapturedGuns(
+    IReadOnlyList<GunAvailability> Timelines, IReadOnlyList<GunAttempts> Counts, IReadOnlyList<ChargeAttempt> Failures)
 {
     public static readonly CapturedGuns None = new([], [], []);
 
@@ -40,7 +43,8 @@ internal static class StationReliability
 
         if (found.Count == 0) return null;
         var guns = found.GroupBy(entry => entry.Gun.Key)
-            .Select(same => (Gun: FleetGun.Merge([.. same.Select(entry => entry.Gun)]), same.MaxBy(entry => entry.Gun.Recency).Source)).ToList();
+            .Select(same => (Gun: FleetGun.Merge([.. same.Select(entry => entry.Gun)]), same.MaxBy(entry => entry.Gun.Recency).Source))
+            .ToList();
         var json = FleetJson.Station(new FleetStation(id, shard, [.. guns.Select(entry => entry.Gun)]));
         foreach (var (shown, (gun, source)) in json["guns"]!.AsArray().Zip(guns))
         {

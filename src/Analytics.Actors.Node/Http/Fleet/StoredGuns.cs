@@ -5,15 +5,15 @@ using Analytics.Actors.Core.Protocol;
 namespace Analytics.Actors.Node.Http.Fleet;
 
 /// <summary>
-/// Reads the guns from the stored rows of the views <c>availability</c> and <c>attempts</c>. The rows of a large fleet have millions of intervals and
-/// daily counts, so the reader keeps only what the figures of a period need.
+/// Reads the guns from the stored rows of the views <c>availability</c> and <c>attempts</c>. The rows of a large fleet have millions of
+/// intervals and daily counts, so the reader keeps only what the figures of a period need.
 /// </summary>
 /// <remarks>The loops skip tiered compilation, because the first request would otherwise run in unoptimized code.</remarks>
 internal static class StoredGuns
 {
     /// <summary>
-    /// Returns the timelines from the period's start, or from the start of the current outage if that is earlier. Apart from the current interval, each
-    /// run of available and occupied time becomes one interval <c>up</c>.
+    /// Returns the timelines from the period's start, or from the start of the current outage if that is earlier. Apart from the current
+    /// interval, each run of available and occupied time becomes one interval <c>up</c>.
     /// </summary>
     public static List<GunAvailability> ReadTimelines(byte[] row, FleetPeriod period)
     {
@@ -60,7 +60,8 @@ internal static class StoredGuns
             if (last.StartMs <= fromMs && FleetGun.EndsOutage(last.State, last.IsOnline)) past.Clear();
         }
 
-        foreach (var (startMs, state, isOnline) in past) gun.Intervals.Add(new GunInterval { StartMs = startMs, State = state, IsOnline = isOnline });
+        foreach (var (startMs, state, isOnline) in past)
+            gun.Intervals.Add(new GunInterval { StartMs = startMs, State = state, IsOnline = isOnline });
         if (hasCurrent) gun.Intervals.Add(GunInterval.Parser.ParseFrom(current));
         return gun;
     }

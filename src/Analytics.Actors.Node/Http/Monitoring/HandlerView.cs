@@ -14,7 +14,8 @@ internal static class HandlerView
         var ended = node.Observer.Metrics.Calls;
         var code = node.Modules.All.GetValueOrDefault(handler.Name);
         var calls = new JsonObject();
-        foreach (var outcome in (string[])["result", "nothing", "error", "timeout"]) calls[outcome] = ended.GetValueOrDefault((handler.Name, outcome));
+        foreach (var outcome in (string[])["result", "nothing", "error", "timeout"])
+            calls[outcome] = ended.GetValueOrDefault((handler.Name, outcome));
         return new JsonObject
         {
             ["code"] = handler.Code?.ToString(),

@@ -9,8 +9,8 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Http.Monitoring;
 
 /// <summary>
-/// Samples the metrics that are not updated by events: sizes, lag, ownership and the shards' own counters. It runs on each scrape and queries
-/// one shard at a time, so that records are processed in between. A metric that cannot be sampled in time keeps its last value.
+/// Samples the metrics that are not updated by events: sizes, lag, ownership and the shards' own counters. It runs on each scrape and
+/// queries one shard at a time, so that records are processed in between. A metric that cannot be sampled in time keeps its last value.
 /// </summary>
 internal sealed class MetricsSampler(IShardAccess node) : IDisposable
 {
@@ -69,7 +69,8 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
         {
             metrics.ShardOwned(id, epoch);
             var (stations, bytes) = await shards.AskShard(id, shard => shard is not null
-                ? ((int)shard.StationCount, shard.Stations.Values.SelectMany(station => station.Windows.All.Values).Concat(shard.Globals.Values)
+                ? ((int)shard.StationCount, shard.Stations.Values.SelectMany(station => station.Windows.All.Values)
+                    .Concat(shard.Globals.Values)
                     .GroupBy(window => window.Topic.Name)
                     .ToDictionary(topic => topic.Key, topic => topic.Sum(window => window.SizeBytes), StringComparer.Ordinal))
                 : (0, [])).WaitAsync(ending).ConfigureAwait(false);

@@ -20,8 +20,8 @@ using Microsoft.AspNetCore.Routing;
 namespace Analytics.Actors.Node.Http.Monitoring;
 
 /// <summary>
-/// Builds a node's health report. <c>unhealthy</c> (503) means that an essential dependency is unavailable. <c>degraded</c> (200) means that the node
-/// works but needs attention. <c>problems</c> lists every reason.
+/// Builds a node's health report. <c>unhealthy</c> (503) means that an essential dependency is unavailable. <c>degraded</c> (200) means
+/// that the node works but needs attention. <c>problems</c> lists every reason.
 /// </summary>
 internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleAccess modules, IClusterAccess cluster)
 {
@@ -70,10 +70,12 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         notes.AddRange(Of("Module", "failed in its last call for", issues[StationIssue.Call]));
         notes.AddRange(Of("Topic", "has dead letters for", issues[StationIssue.DeadLetter]));
         notes.AddRange(Of("Topic", "has records that are too old for its window for", issues[WindowWarnings.TooOldKind]));
-        notes.AddRange(issues.Where(alike => WindowWarnings.SuggestsConfigChange(alike.Key)).SelectMany(alike => alike.DistinctBy(issue => issue.Origin))
+        notes.AddRange(issues.Where(alike => WindowWarnings.SuggestsConfigChange(alike.Key))
+            .SelectMany(alike => alike.DistinctBy(issue => issue.Origin))
             .OrderBy(issue => issue.Origin, StringComparer.Ordinal).Select(issue => $"Topic {issue.Origin}: {issue.Text}"));
         if (!isExplained) notes.InsertRange(0, SourceSilences.Warnings(node.Pipeline, view.Silences));
-        if (!isExplained && view.Silences.Count == 0 && node.Observer.LastHour.SilentSince(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) is { } silentMs)
+        if (!isExplained && view.Silences.Count == 0
+            && node.Observer.LastHour.SilentSince(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) is { } silentMs)
             notes.Add(
                 $"No record has arrived since {RecordTimestamp.Format(silentMs)}, which is an unusually long pause. "
                 + "Check that the stations and their gateway are sending.");
@@ -81,10 +83,12 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (view.LastDeadLetterMs > 0 && DateTimeOffset.UtcNow - DateTimeOffset.FromUnixTimeMilliseconds(view.LastDeadLetterMs) is { } ago
             && ago < DeadLetterAge)
             notes.Add($"A dead letter was created {Math.Max(0, ago.TotalSeconds):0} s ago. Run: analytics dead-letters list");
-        foreach (var module in node.Pipeline.Modules.Values.Where(module => module is { Enabled: true, Code: not null }).Concat(node.Pipeline.Handlers))
+        foreach (var module in node.Pipeline.Modules.Values.Where(module => module is { Enabled: true, Code: not null })
+            .Concat(node.Pipeline.Handlers))
         {
             notes.AddRange((modules.Modules.All.GetValueOrDefault(module.Name) as PythonModule)?.Workers.Status.Notes ?? []);
-            if (WorkViews.Problem(modules, module) is { } reason && !isStarting) minor.Add($"Module {module.Name} is not running: {reason}");
+            if (WorkViews.Problem(modules, module) is { } reason && !isStarting)
+                minor.Add($"Module {module.Name} is not running: {reason}");
         }
 
         if (!isStarting) minor.AddRange(IdleShards(isExplained ? [] : view.Shards));
@@ -146,8 +150,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
     }
 
     /// <summary>
-    /// Merges the other nodes' shards, stations, stuck calls and problems into this node's report. The status remains this node's own, except that an
-    /// unresponsive node degrades it, because an operator must investigate.
+    /// Merges the other nodes' shards, stations, stuck calls and problems into this node's report. The status remains this node's own,
+    /// except that an unresponsive node degrades it, because an operator must investigate.
     /// </summary>
     public static JsonObject Merged(ClusterResponses responses)
     {
@@ -227,7 +231,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         try
         {
             var phases = router.PhasesAsync();
-            var running = router.SelectAsync(shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, Silences: shard.SilentSources.ToList()));
+            var running = router.SelectAsync(
+                shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, Silences: shard.SilentSources.ToList()));
             await Task.WhenAll(phases, running).WaitAsync(limit).ConfigureAwait(false);
             var counts = await running.ConfigureAwait(false);
             var view = new LoopView(
@@ -252,7 +257,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (conditions.BrokersAwayFor is not { } away) return null;
         var brokers = $"Kafka at {node.Options.Kafka.BootstrapServers}";
         // A starting node is not unhealthy for this reason, because it has nothing to lose yet.
-        (isStarting || away < StalledAfter ? minor : critical).Add($"Waiting for {brokers}, which has been unreachable for {away.TotalSeconds:0} s.");
+        (isStarting || away < StalledAfter ? minor : critical).Add(
+            $"Waiting for {brokers}, which has been unreachable for {away.TotalSeconds:0} s.");
         return brokers;
     }
 
@@ -284,7 +290,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
                     $"Station {twin.Id} is new, and its id is almost the same as {twin.Lookalike}. One of the ids may be misspelled. "
                     + $"Run: analytics station {CommandText.Quote(twin.Id)} why"),
             ];
-            if (node.Observer.NewStations.RecentIfFew(all) is { Count: > 0 } stations) notes.Add(await ListedAsync(stations).ConfigureAwait(false));
+            if (node.Observer.NewStations.RecentIfFew(all) is { Count: > 0 } stations)
+                notes.Add(await ListedAsync(stations).ConfigureAwait(false));
             return notes;
         }
         catch (Exception stopping) when (stopping is RequestRefusedException or OperationCanceledException)
@@ -333,7 +340,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             minor.Add($"{(module is null ? "Outputs" : $"Results of module {module.Name}")} are on hold while other processing continues: {why}");
         }
 
-        var stopped = node.Observer.Metrics.StoppedPartitions.Where(partition => !isWithoutBrokers || partition.Value != SourceOpener.BrokerUnavailable)
+        var stopped = node.Observer.Metrics.StoppedPartitions.Where(
+            partition => !isWithoutBrokers || partition.Value != SourceOpener.BrokerUnavailable)
             .Select(partition => KeyValuePair.Create(partition.Key.ToString(), partition.Value));
         minor.AddRange(ProblemGroups.OfPartitions(stopped, "is not being consumed", "are not being consumed"));
         return node.Observer.Metrics.StoppedPartitions.Count > 0 ? "partitions stopped" : isStarting ? "starting" : "running";

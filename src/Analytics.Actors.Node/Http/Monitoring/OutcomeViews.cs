@@ -12,7 +12,8 @@ using Microsoft.AspNetCore.Http;
 namespace Analytics.Actors.Node.Http.Monitoring;
 
 /// <summary>
-/// Serves <c>/api/v1/answers</c>: the latest outcome of each module per station, which shows module authors the results, failures and slow calls.
+/// Serves <c>/api/v1/answers</c>: the latest outcome of each module per station, which shows module authors the results, failures and slow
+/// calls.
 /// </summary>
 internal static class OutcomeViews
 {
@@ -39,7 +40,8 @@ internal static class OutcomeViews
             ["result"] = one.Window is { } window ? StationViews.Fields(window) : one.Json.IsEmpty ? null : StationViews.Parse(one.Json),
         })]);
     }, (responses, request) => ClusterMerge.First(
-        new JsonArray([.. Sort(responses.Received.SelectMany(ClusterMerge.Take), OrderOf(request), line => ClusterMerge.Number(line["time"]),
+        new JsonArray(
+            [.. Sort(responses.Received.SelectMany(ClusterMerge.Take), OrderOf(request), line => ClusterMerge.Number(line["time"]),
             TookUs)]), JsonResponses.Limit(request, 50, MaxLimit)));
 
     private static List<(RecentOutcome Recent, InputFragment? Window, ReadOnlyMemory<byte> Json)> Capture(
@@ -48,15 +50,18 @@ internal static class OutcomeViews
         .. Sort(shard.Outputs.Recent.Last(module).Where(recent => order != "failed" || recent.Outcome == Outcome.Error), order,
             recent => recent.AtMs, recent => recent.Call?.TookUs ?? 0).Take(limit).Select(recent =>
         {
-            if (recent.Outcome != Outcome.Result || !shard.Stations.TryGetValue(recent.Station, out var station)) return (recent, null, default);
-            var window = pipeline.Modules.TryGetValue(recent.Module, out var configured) ? station.Windows.Find(configured.OutputTopic) : null;
+            if (recent.Outcome != Outcome.Result || !shard.Stations.TryGetValue(recent.Station, out var station))
+                return (recent, null, default);
+            var window = pipeline.Modules.TryGetValue(recent.Module, out var configured)
+                ? station.Windows.Find(configured.OutputTopic) : null;
             var last = station.Calls.Queues.TryGetValue(recent.Module, out var queue) ? queue.LastResult : default;
             return (recent, window is null ? null : StationViews.Capture(window).Fragment, last);
         }),
     ];
 
     // Nodes of earlier releases report only took_ms.
-    private static decimal TookUs(JsonObject line) => line["took_us"] is { } us ? ClusterMerge.Number(us) : ClusterMerge.Number(line["took_ms"]) * 1_000;
+    private static decimal TookUs(JsonObject line) =>
+        line["took_us"] is { } us ? ClusterMerge.Number(us) : ClusterMerge.Number(line["took_ms"]) * 1_000;
 
     private static IEnumerable<T> Sort<T>(IEnumerable<T> outcomes, string order, Func<T, decimal> time, Func<T, decimal> took) =>
         order == "slowest" ? outcomes.OrderByDescending(took).ThenByDescending(time) : outcomes.OrderByDescending(time);

@@ -20,8 +20,8 @@ internal static class WorkViews
     private const int MaxFailing = 100;
 
     /// <summary>
-    /// Returns the pending handler calls and the open batches, each oldest first. Then come the batches that have outcomes but no manifest yet, and
-    /// the finished batches that are retained for late outcomes, newest first.
+    /// Returns the pending handler calls and the open batches, each oldest first. Then come the batches that have outcomes but no manifest
+    /// yet, and the finished batches that are retained for late outcomes, newest first.
     /// </summary>
     public static JsonArray Batches(IEnumerable<List<BatchLine>> executors, int limit) =>
         new([.. First(executors.SelectMany(lines => lines), limit).Select(line => line.Json)]);
@@ -76,9 +76,12 @@ internal static class WorkViews
                     [.. found.Batch.Expected.Where(expected => expected.IsAwaited).Take(10).Select(expected => (JsonNode)expected.Station)]),
             }));
 
-    /// <summary>Counts a shard's open batches by module, and its pending calls by handler. Runs on the thread of the shard's executor.</summary>
+    /// <summary>
+    /// Counts a shard's open batches by module, and its pending calls by handler. Runs on the thread of the shard's executor.
+    /// </summary>
     public static IEnumerable<KeyValuePair<string, int>> OpenBatches(Shard shard) =>
-        shard.Batches.Batches.Keys.Select(key => key.Module).Concat(shard.Handlers.Queues.SelectMany(queue => queue.Calls.Select(_ => queue.Name)))
+        shard.Batches.Batches.Keys.Select(key => key.Module)
+            .Concat(shard.Handlers.Queues.SelectMany(queue => queue.Calls.Select(_ => queue.Name)))
             .CountBy(name => name);
 
     public static JsonArray Modules(IModuleAccess node, Dictionary<string, int> openBatches, ILookup<string, VersionScores> scores)
@@ -95,7 +98,8 @@ internal static class WorkViews
         {
             var (running, waiting) = load?.GetValueOrDefault(module.Name) ?? default;
             var calls = new JsonObject();
-            foreach (var outcome in (string[])["result", "nothing", "error", "timeout"]) calls[outcome] = ended.GetValueOrDefault((module.Name, outcome));
+            foreach (var outcome in (string[])["result", "nothing", "error", "timeout"])
+                calls[outcome] = ended.GetValueOrDefault((module.Name, outcome));
             var code = node.Modules.All.GetValueOrDefault(module.Name);
             var workers = (code as PythonModule)?.Workers.Status;
             var versions = ModuleVersions.Of(module.Enabled ? code : null);
@@ -131,12 +135,14 @@ internal static class WorkViews
                 })]),
             };
             if (module.Forecast is { } forecast)
-                shown["scores"] = ScoreJson.Of(forecast.Of, VersionScores.Merge(scores[module.Name].Where(shard => shard.IsCurrent(versions))));
+                shown["scores"] = ScoreJson.Of(
+                    forecast.Of, VersionScores.Merge(scores[module.Name].Where(shard => shard.IsCurrent(versions))));
             if (module.Handler is { } handler)
             {
                 // A shard passes the calls of a handler to the pool one at a time, and keeps the others.
                 var (busy, queued) = load?.GetValueOrDefault(handler.Name) ?? default;
-                shown["handler"] = HandlerView.Of(node, handler, (busy, Math.Max(queued, openBatches.GetValueOrDefault(handler.Name) - busy)));
+                shown["handler"] = HandlerView.Of(
+                    node, handler, (busy, Math.Max(queued, openBatches.GetValueOrDefault(handler.Name) - busy)));
             }
 
             if (Problem(node, module) is { } problem) shown["problem"] = problem;

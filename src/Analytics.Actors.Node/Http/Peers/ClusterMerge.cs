@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 namespace Analytics.Actors.Node.Http.Peers;
 
 /// <summary>
-/// Merges the JSON responses of several nodes into one, using little more than their sort keys. List items are tagged with their node, and counts are
-/// summed. Fields that only newer nodes send are passed through.
+/// Merges the JSON responses of several nodes into one, using little more than their sort keys. List items are tagged with their node, and
+/// counts are summed. Fields that only newer nodes send are passed through.
 /// </summary>
 internal static class ClusterMerge
 {
@@ -19,7 +19,8 @@ internal static class ClusterMerge
     }
 
     /// <summary>Returns the items of all responses, tagged with their node and sorted by the given fields.</summary>
-    public static JsonArray List(ClusterResponses responses, params ReadOnlySpan<string> by) => Order(responses.Received.SelectMany(Take), by);
+    public static JsonArray List(ClusterResponses responses, params ReadOnlySpan<string> by) =>
+        Order(responses.Received.SelectMany(Take), by);
 
     public static JsonArray Order(IEnumerable<JsonObject> lines, params ReadOnlySpan<string> by)
     {
@@ -42,14 +43,18 @@ internal static class ClusterMerge
         return new JsonArray([.. lines.Skip(begin).Select(line => line?.DeepClone())]);
     }
 
-    /// <summary>Merges the batch lists: open batches (oldest first), then batches without a manifest, then finished batches (newest first).</summary>
+    /// <summary>
+    /// Merges the batch lists: open batches (oldest first), then batches without a manifest, then finished batches (newest first).
+    /// </summary>
     public static JsonArray Batches(ClusterResponses responses, int limit) => First(new JsonArray([.. responses.Received.SelectMany(Take)
         .OrderBy(batch => batch["ended"] is null ? 0 : 1)
         .ThenBy(batch => IsTrue(batch["open"]) ? Number(batch["opened"]) : decimal.MaxValue)
         .ThenByDescending(batch => Number(batch["ended"]))
         .ThenBy(batch => batch["batch_id"]?.ToString(), StringComparer.Ordinal)]), limit);
 
-    /// <summary>Returns one item per module, with the sums over all nodes. A module counts as installed only if all nodes have it.</summary>
+    /// <summary>
+    /// Returns one item per module, with the sums over all nodes. A module counts as installed only if all nodes have it.
+    /// </summary>
     public static JsonArray Modules(ClusterResponses responses)
     {
         var modules = new OrderedDictionary<string, JsonObject>(StringComparer.Ordinal);
@@ -75,7 +80,8 @@ internal static class ClusterMerge
             }
         }
 
-        foreach (var module in scores.GroupBy(one => one.Module, one => one.Json)) modules[module.Key]["scores"] = ScoreJson.Merge([.. module]);
+        foreach (var module in scores.GroupBy(one => one.Module, one => one.Json))
+            modules[module.Key]["scores"] = ScoreJson.Merge([.. module]);
         return new JsonArray([.. modules.Values]);
     }
 
@@ -114,7 +120,8 @@ internal static class ClusterMerge
         {
             if (response.Body is not JsonObject counters) continue;
             counters.Remove("node");
-            var since = string.CompareOrdinal(counters["since"]?.ToString(), sum["since"]?.ToString()) < 0 || sum.Count == 0 ? counters["since"] : sum["since"];
+            var since = string.CompareOrdinal(counters["since"]?.ToString(), sum["since"]?.ToString()) < 0 || sum.Count == 0
+                ? counters["since"] : sum["since"];
             var text = since?.ToString();
             Add(sum, counters);
             sum["since"] = text;
@@ -139,17 +146,20 @@ internal static class ClusterMerge
         {
             ["counts"] = counts,
             // The timestamps come from each node's clock. All have the same format and time zone, so they sort as strings.
-            ["problems"] = new JsonArray([.. lines.OrderByDescending(line => line["time"]?.ToString(), StringComparer.Ordinal).Take(limit)]),
+            ["problems"] = new JsonArray(
+                [.. lines.OrderByDescending(line => line["time"]?.ToString(), StringComparer.Ordinal).Take(limit)]),
         };
     }
 
     /// <summary>
-    /// Returns one page of the stations of all nodes, in ordinal order of their ids. It includes stations that were read only from the store.
+    /// Returns one page of the stations of all nodes, in ordinal order of their ids. It includes stations that were read only from the
+    /// store.
     /// </summary>
     public static JsonObject Stations(ClusterResponses responses, IEnumerable<JsonObject> stored, int limit)
     {
         var isMore = responses.Received.Any(response => response.Body["next"] is not null);
-        var lines = responses.Received.SelectMany(Take).Concat(stored).OrderBy(line => line["station"]?.ToString(), StringComparer.Ordinal).ToList();
+        var lines = responses.Received.SelectMany(Take).Concat(stored)
+            .OrderBy(line => line["station"]?.ToString(), StringComparer.Ordinal).ToList();
         var shown = lines.Take(limit).ToList();
         return new JsonObject
         {
@@ -178,7 +188,8 @@ internal static class ClusterMerge
     private static IEnumerable<JsonObject> Lines(JsonNode response) => ListOf(response)?.OfType<JsonObject>() ?? [];
 
     // A response is either a list or an object that contains a list.
-    private static JsonArray? ListOf(JsonNode response) => response as JsonArray ?? response["stations"] as JsonArray ?? response["problems"] as JsonArray;
+    private static JsonArray? ListOf(JsonNode response) =>
+        response as JsonArray ?? response["stations"] as JsonArray ?? response["problems"] as JsonArray;
 
     /// <summary>Removes the items from a response and returns them, tagged with their node.</summary>
     public static List<JsonObject> Take(NodeResponse response)
@@ -198,7 +209,8 @@ internal static class ClusterMerge
                 case (JsonValueKind.Number, JsonValueKind.Number): sum[name] = JsonValue.Create(Number(sum[name]) + Number(value)); break;
                 case (JsonValueKind.Object, JsonValueKind.Object): Add((JsonObject)sum[name]!, (JsonObject)value!); break;
                 case (JsonValueKind.Array, JsonValueKind.Array) when name == "failing":
-                    sum[name] = new JsonArray([.. sum[name]!.AsArray().Concat(value!.AsArray()).OrderByDescending(call => Number(call!["time"]))
+                    sum[name] = new JsonArray(
+                        [.. sum[name]!.AsArray().Concat(value!.AsArray()).OrderByDescending(call => Number(call!["time"]))
                         .Select(call => call!.DeepClone())]);
                     break;
                 case (JsonValueKind.False, JsonValueKind.True) when name == "installed": sum[name] = false; break;

@@ -4,7 +4,9 @@ using Analytics.Actors.Core.Forecasts;
 
 namespace Analytics.Actors.Node.Http.Peers;
 
-/// <summary>Writes forecast scores with the field names of <c>evaluate --json</c>, and merges the scores that several nodes report.</summary>
+/// <summary>
+/// Writes forecast scores with the field names of <c>evaluate --json</c>, and merges the scores that several nodes report.
+/// </summary>
 internal static class ScoreJson
 {
     /// <param name="series">The name of the series that the module forecasts.</param>

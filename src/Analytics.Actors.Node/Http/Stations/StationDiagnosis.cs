@@ -49,8 +49,9 @@ internal sealed record StationFacts(
 }
 
 /// <summary>
-/// Diagnoses why a station has no results. It checks whether records arrive, what happened to the latest ones, and what each module returned. Each
-/// cause is reported once, together with the modules that it blocks. Normal activity is reported as a note, and a station without problems is OK.
+/// Diagnoses why a station has no results. It checks whether records arrive, what happened to the latest ones, and what each module
+/// returned. Each cause is reported once, together with the modules that it blocks. Normal activity is reported as a note, and a station
+/// without problems is OK.
 /// </summary>
 internal sealed class StationDiagnosis
 {
@@ -139,7 +140,8 @@ internal sealed class StationDiagnosis
         List<Finding> found = IsDeviceOnly ? [.. OfEntries(), .. OfDevice(), .. OfCharger(), .. OfStation(), .. OfLag()] : IsUnknown ? [OfUnknown()] :
         [
             .. OfStation(), .. OfEntries(), .. OfOpenPeriods(), .. OfNew(),
-            .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfGuns(), .. OfRecords(isLost: false), .. OfCharger(),
+            .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfGuns(), .. OfRecords(isLost: false),
+            .. OfCharger(),
             .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false), .. OfReasons(),
         ];
         var findings = found.OrderByDescending(finding => finding.IsProblem).ToList();
@@ -186,7 +188,8 @@ internal sealed class StationDiagnosis
 
     private string Summary(List<Finding> findings, bool isOk)
     {
-        if (IsDeviceOnly) return entries.Count > 0 ? string.Join(' ', entries.Select(entry => DeviceViews.Describe(station.Id, entry))) : findings[0].What;
+        if (IsDeviceOnly) return entries.Count > 0
+            ? string.Join(' ', entries.Select(entry => DeviceViews.Describe(station.Id, entry))) : findings[0].What;
         if (IsUnknown) return NotFound(station.Id) + SimilarHint(facts.Near);
         var bad = statuses.Values.Where(status => status.State is Dead or Skipped).OrderByDescending(status => status.CameMs).ToList();
         if (bad.Count > 0 && !station.Windows.Any(window => !window.IsEmpty))
@@ -217,14 +220,17 @@ internal sealed class StationDiagnosis
             yield return new Finding($"Node {facts.Silent}, which owns the station's shard, is unreachable.",
                 "This diagnosis uses the last checkpoint in the database.", "analytics cluster status");
         if (station.IsPaused)
-            yield return new Finding("The station is paused.", "Its windows are updated, but module calls are skipped.", $"analytics station {id} resume");
+            yield return new Finding(
+                "The station is paused.", "Its windows are updated, but module calls are skipped.", $"analytics station {id} resume");
     }
 
     private IEnumerable<Finding> OfEntries()
     {
-        foreach (var entry in entries.Where(entry => IsDeviceOnly || (entry.Station != station.Id && (entry.Station is not null || entry.HeldItems > 0))))
+        foreach (var entry in entries.Where(
+            entry => IsDeviceOnly || (entry.Station != station.Id && (entry.Station is not null || entry.HeldItems > 0))))
         {
-            var (detail, next) = entry.Station is { } target ? ("", $"analytics station {CommandText.Quote(target)} why") : DeviceViews.Advice(pipeline, entry);
+            var (detail, next) = entry.Station is { } target
+                ? ("", $"analytics station {CommandText.Quote(target)} why") : DeviceViews.Advice(pipeline, entry);
             yield return new Finding(DeviceViews.Describe(station.Id, entry), detail, next, IsProblem: entry.Station is null);
         }
     }
@@ -268,13 +274,16 @@ internal sealed class StationDiagnosis
     private IEnumerable<Finding> OfNew()
     {
         if (facts.NewLookalike is { } twin)
-            yield return new Finding($"The new station \"{twin}\" has an almost identical id. Its records may be intended for this station.", "",
+            yield return new Finding(
+                $"The new station \"{twin}\" has an almost identical id. Its records may be intended for this station.", "",
                 $"analytics station {CommandText.Quote(twin)} why");
         if (facts.OldLookalike is { } meant)
-            yield return new Finding($"The station is new, and its id is almost identical to \"{meant}\". One of the ids may be misspelled.", "",
+            yield return new Finding(
+                $"The station is new, and its id is almost identical to \"{meant}\". One of the ids may be misspelled.", "",
                 $"analytics station {CommandText.Quote(meant)} why");
         else if (facts.NewAt is { } at)
-            yield return new Finding($"The station is new. Its first record arrived at {RecordTimestamp.Format(at.ToUnixTimeMilliseconds())}.",
+            yield return new Finding(
+                $"The station is new. Its first record arrived at {RecordTimestamp.Format(at.ToUnixTimeMilliseconds())}.",
                 facts.Near is null ? "" : $"Station \"{facts.Near}\" has a similar id.",
                 facts.Near is { } near ? $"analytics station {CommandText.Quote(near)}" : "analytics stations", IsProblem: false);
     }
@@ -297,14 +306,17 @@ internal sealed class StationDiagnosis
     private IEnumerable<Finding> OfLag()
     {
         foreach (var (partition, reason) in facts.Stopped.Take(ProblemGroups.MaxListed))
-            yield return new Finding($"Partition {partition.Partition} of {partition.Topic} is not being read: {reason}", "", "analytics sources");
+            yield return new Finding(
+                $"Partition {partition.Partition} of {partition.Topic} is not being read: {reason}", "", "analytics sources");
         if (facts.Lag is not (> 0 and var lag)) yield break;
         var records = lag == 1 ? "1 record" : $"{lag} records";
-        var what = facts.LagAge >= StuckAfter ? $"The station's shard has a lag of {records}. The oldest has been waiting for at least {Rounded(facts.LagAge)}."
+        var what = facts.LagAge >= StuckAfter
+            ? $"The station's shard has a lag of {records}. The oldest has been waiting for at least {Rounded(facts.LagAge)}."
             : lag > BacklogRecords ? $"The station's shard has a backlog of {records}."
             : $"The station's shard has {records} in transit.";
         yield return new Finding(
-            what, "Newer records of this station may be among the unread records.", "analytics sources", facts.LagAge >= StuckAfter || lag > BacklogRecords);
+            what, "Newer records of this station may be among the unread records.", "analytics sources",
+            facts.LagAge >= StuckAfter || lag > BacklogRecords);
     }
 
     // An earlier result does not excuse a stuck call. A call may run for its whole timeout, so it is not stuck before that.
@@ -316,17 +328,22 @@ internal sealed class StationDiagnosis
             $"A call of module {call.Module} has been pending for {Rounded(age)}.", $"State: {call.State}. Attempts: {call.Attempts}.",
             "analytics modules list");
 
-    // Few stations send every topic, for example because they have no solar panels. Missing data is a problem only if no module can work without it.
+    // Few stations send every topic, for example because they have no solar panels. Missing data is a problem only if no module can work
+    // without it.
     private IEnumerable<Finding> OfAbsent()
     {
-        var missed = modules.Where(module => module.State != Succeeds).SelectMany(module => module.Missing).ToHashSet(StringComparer.Ordinal);
-        var absent = statuses.Values.Where(status => status.State == Absent && missed.Contains(status.Topic)).Select(status => status.Topic).ToList();
+        var missed = modules.Where(module => module.State != Succeeds).SelectMany(module => module.Missing)
+            .ToHashSet(StringComparer.Ordinal);
+        var absent = statuses.Values.Where(status => status.State == Absent && missed.Contains(status.Topic))
+            .Select(status => status.Topic).ToList();
         if (absent.Count > 0)
             yield return new Finding(
-                $"The station has no data from {string.Join(", ", absent)}.", $"No record has arrived, or the data has expired. {Needing(absent)}",
+                $"The station has no data from {string.Join(", ", absent)}.",
+                $"No record has arrived, or the data has expired. {Needing(absent)}",
                 statuses[absent[0]].Next, IsProblem: !Exists || !modules.Exists(module => module.State is Succeeds or Pending or NoResult));
         else if (!Exists)
-            yield return new Finding("The station has no data.", "No record was accepted, or the data has expired.", "analytics dead-letters list");
+            yield return new Finding(
+                "The station has no data.", "No record was accepted, or the data has expired.", "analytics dead-letters list");
     }
 
     // A module that lacks a topic or waits for another module is reported with that cause.
@@ -350,16 +367,19 @@ internal sealed class StationDiagnosis
         let last = station.Recent.FirstOrDefault(outcome => outcome.Module == module.Module)
         where last is { Outcome: Outcome.Nothing, Call: not null, Reason: not (CallOutcome.NoReason or CallOutcome.NoCode) }
         select new Finding(
-            $"The latest call of module {module.Module} returned no result: {last.Reason}", "", $"analytics modules try {module.Module} --station {id}", false);
+            $"The latest call of module {module.Module} returned no result: {last.Reason}", "",
+            $"analytics modules try {module.Module} --station {id}", false);
 
     private string Needing(List<string> topics)
     {
-        var needing = modules.Where(module => module.State != Succeeds && module.Missing.Any(topics.Contains)).Select(module => module.Module).ToList();
+        var needing = modules.Where(module => module.State != Succeeds && module.Missing.Any(topics.Contains))
+            .Select(module => module.Module).ToList();
         return needing.Count == 0 ? "" : $"Required by {string.Join(", ", needing)}.";
     }
 
     private static string Rounded(TimeSpan age) =>
-        age.TotalMinutes < 2 ? $"{(long)age.TotalSeconds} s" : age.TotalHours < 2 ? $"{(long)age.TotalMinutes} min" : $"{(long)age.TotalHours} h";
+        age.TotalMinutes < 2 ? $"{(long)age.TotalSeconds} s" : age.TotalHours < 2
+            ? $"{(long)age.TotalMinutes} min" : $"{(long)age.TotalHours} h";
 
     private TopicStatus StatusOf(TopicConfiguration topic)
     {
@@ -367,9 +387,11 @@ internal sealed class StationDiagnosis
         var window = windows.GetValueOrDefault(topic.Name);
         // The command "records" cannot resolve the devices of a lookup that comes from a topic.
         var only = topic.Scope == TopicScope.Global || topic.Lookup is { Entries: null } ? "" : $" --station {id}";
-        var warnings = facts.Issues.Where(note => note.Origin == name && note is { Kind: not (StationIssue.DeadLetter or StationIssue.Call), Total: null })
+        var warnings = facts.Issues.Where(
+            note => note.Origin == name && note is { Kind: not (StationIssue.DeadLetter or StationIssue.Call), Total: null })
             .ToList();
-        var deadLetter = facts.DeadLetters.FirstOrDefault(stored => stored.DeadLetter.Source.Topic == name && stored.DeadLetter.Form != RejectedForm.Internal);
+        var deadLetter = facts.DeadLetters.FirstOrDefault(
+            stored => stored.DeadLetter.Source.Topic == name && stored.DeadLetter.Form != RejectedForm.Internal);
         if (deadLetter is not null && deadLetter.DeadLetter.TimeMs >= (window?.ArrivedMs ?? window?.NewestMs ?? 0))
         {
             var reason = $"{deadLetter.DeadLetter.Reason}";
@@ -384,13 +406,15 @@ internal sealed class StationDiagnosis
         {
             var of = skipped.RecordMs > 0 ? $"the latest record has the timestamp {RecordTimestamp.Format(skipped.RecordMs)}; " : "";
             var why = skipped.Kind == WindowWarnings.TooOldKind && topic.TtlMs is { } ttl
-                ? $"the window starts at {RecordTimestamp.Format(now.ToUnixTimeMilliseconds() - ttl)}, {DurationText.Of(ttl)} ago (\"ttl\")" : skipped.Text;
+                ? $"the window starts at {RecordTimestamp.Format(now.ToUnixTimeMilliseconds() - ttl)}, {DurationText.Of(ttl)} ago (\"ttl\")"
+                : skipped.Text;
             return Of(Skipped, window?.ArrivedMs ?? skipped.At.ToUnixTimeMilliseconds(), of + why);
         }
 
         if (window is not { IsEmpty: false }) return Of(Absent, window?.ArrivedMs, "");
         var remark = window.Failure
-            ?? warnings.Where(note => note.Kind != WindowWarnings.MissingSeriesKind && now - note.At < WarningMaxAge).Select(note => note.Text).FirstOrDefault()
+            ?? warnings.Where(note => note.Kind != WindowWarnings.MissingSeriesKind && now - note.At < WarningMaxAge)
+                .Select(note => note.Text).FirstOrDefault()
             ?? (window.Lacking is { } lacking ? $"the latest row has no {lacking}" : "");
         return Of(Held, window.ArrivedMs, remark);
 
@@ -408,11 +432,14 @@ internal sealed class StationDiagnosis
         if (station.IsPaused) return Is(Paused, "the station is paused", $"analytics station {id} resume");
         if (facts.Issues.FirstOrDefault(call => call.Origin == name && call.Kind == StationIssue.Call) is { } failing)
             return Is(Fails, failing.Text, tryIt, failing.At.ToUnixTimeMilliseconds());
-        if (last is not { Outcome: Outcome.Result } && station.Calls.FirstOrDefault(call => call.Module == name && call.CapturedMs is not null) is { } pending)
-            return Is(Pending, $"{pending.State}, attempt {Math.Max(1, pending.Attempts)}", $"analytics station {id} --watch", pending.CapturedMs);
+        if (last is not { Outcome: Outcome.Result }
+            && station.Calls.FirstOrDefault(call => call.Module == name && call.CapturedMs is not null) is { } pending)
+            return Is(Pending, $"{pending.State}, attempt {Math.Max(1, pending.Attempts)}", $"analytics station {id} --watch",
+                pending.CapturedMs);
         if (last is { Outcome: Outcome.Result }) return Is(Succeeds, "", $"analytics results {name} --station {id}");
         if (missing.Count > 0 && missing.TrueForAll(topic => windows.GetValueOrDefault(topic)?.FirstPeriod is not null))
-            return Is(NotCalled, $"it waits for the first period of {string.Join(", ", missing)} to close", $"analytics station {id} --watch");
+            return Is(NotCalled, $"it waits for the first period of {string.Join(", ", missing)} to close",
+                $"analytics station {id} --watch");
         if (missing.Exists(topic => pipeline.Topics[topic].OutputOf is null))
             return Is(Misses, string.Join(", ", missing), statuses.GetValueOrDefault(missing[0])?.Next ?? $"analytics station {id}");
         if (missing.Count > 0)
@@ -425,7 +452,8 @@ internal sealed class StationDiagnosis
         var callers = module.Topics.Where(topic => pipeline.Triggers(topic, module)).DefaultIfEmpty("its interval");
         return Is(NotCalled, $"it is triggered by {string.Join(", ", callers)}", $"analytics station {id}");
 
-        ModuleState Is(string state, string why, string next, long? atMs = null) => new(name, state, atMs ?? last?.AtMs, why, next, missing);
+        ModuleState Is(string state, string why, string next, long? atMs = null) =>
+            new(name, state, atMs ?? last?.AtMs, why, next, missing);
     }
 
     private bool HasResult(ModuleConfiguration module) =>

@@ -21,7 +21,8 @@ using Analytics.Actors.Node.Modules;
 namespace Analytics.Actors.Node.Http.Stations;
 
 /// <summary>One row of the station list.</summary>
-internal readonly record struct StationLine(string Id, int Shard, int Topics, long? NewestMs, int PendingCalls, bool IsPaused, bool IsInMemory)
+internal readonly record struct StationLine(
+    string Id, int Shard, int Topics, long? NewestMs, int PendingCalls, bool IsPaused, bool IsInMemory)
 {
     /// <summary>The open dead letters of a station that has no windows; 0 for all other stations.</summary>
     public long DeadLetters { get; init; }
@@ -56,7 +57,8 @@ internal sealed record OpenPeriod(long EndMs, long? DueMs);
 /// <summary>A snapshot of a station.</summary>
 /// <param name="Globals">The global windows of the station's shard, which its modules also receive.</param>
 internal sealed record CapturedStation(
-    string Id, ShardId Shard, Epoch Epoch, bool IsInMemory, bool IsPaused, IReadOnlyList<OpenCall> Calls, IReadOnlyList<RecentOutcome> Recent,
+    string Id, ShardId Shard, Epoch Epoch, bool IsInMemory, bool IsPaused, IReadOnlyList<OpenCall> Calls,
+    IReadOnlyList<RecentOutcome> Recent,
     IReadOnlyList<CapturedWindow> Windows, IReadOnlyList<CapturedWindow> Globals)
 {
     /// <summary>The latest results that no window holds, since the current owner took over the shard.</summary>
@@ -94,8 +96,8 @@ internal sealed record CapturedStation(
 }
 
 /// <summary>
-/// Captures station snapshots and converts them to JSON. Only the capture runs on the loop's thread, because windows can be large and stations
-/// numerous.
+/// Captures station snapshots and converts them to JSON. Only the capture runs on the loop's thread, because windows can be large and
+/// stations numerous.
 /// </summary>
 internal static class StationViews
 {
@@ -116,7 +118,8 @@ internal static class StationViews
         })]);
 
     /// <summary>
-    /// Returns the first matching stations in memory, sorted by id. A shard may have 100,000 stations, and it processes no records during this call.
+    /// Returns the first matching stations in memory, sorted by id. A shard may have 100,000 stations, and it processes no records during
+    /// this call.
     /// </summary>
     public static List<StationLine> Lines(Shard? shard, Func<string, bool> isWanted, int most) => shard is not null
         ? shard.Stations.Values.Where(station => isWanted(station.Id) && !station.IsEmpty && !station.IsDeviceOnly)
@@ -200,7 +203,8 @@ internal static class StationViews
     {
         var shown = Station(node, station, lag);
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        if (StationReliability.Of(station.Id, station.Shard.Value, ReliabilityViews.Of(node.Pipeline), station.GunsOf, nowMs) is { } reliability)
+        if (StationReliability.Of(
+            station.Id, station.Shard.Value, ReliabilityViews.Of(node.Pipeline), station.GunsOf, nowMs) is { } reliability)
             shown["reliability"] = reliability;
 
         if (inputOf.Length == 0) return shown;
@@ -213,9 +217,11 @@ internal static class StationViews
     public static ModuleInput Input(ModuleConfiguration module, CapturedStation station)
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        var windows = station.Windows.Concat(station.Globals).Where(window => window.HasInput).ToDictionary(window => window.Topic, StringComparer.Ordinal);
+        var windows = station.Windows.Concat(station.Globals).Where(window => window.HasInput)
+            .ToDictionary(window => window.Topic, StringComparer.Ordinal);
         var held = module.Topics.Where(windows.ContainsKey).Select(topic => windows[topic]).ToList();
-        var fragments = held.Where(window => window.Fragment is not null).Select(window => new TopicFragment(window.Topic, window.Fragment)).ToList();
+        var fragments = held.Where(window => window.Fragment is not null)
+            .Select(window => new TopicFragment(window.Topic, window.Fragment)).ToList();
         return new ModuleInput(station.Id, now, fragments, new DataQuality
         {
             AvailableTopics = [.. fragments.Select(fragment => fragment.Topic)],
@@ -264,7 +270,8 @@ internal static class StationViews
             ["calls_owed"] = station.Calls.Count,
             ["windows"] = windows,
             // Clients need the code tables to display coded window values, such as tariffs.
-            ["code_tables"] = new JsonObject(node.Pipeline.CodeTables.Select(table => KeyValuePair.Create(table.Key, (JsonNode?)new JsonObject(
+            ["code_tables"] = new JsonObject(
+                node.Pipeline.CodeTables.Select(table => KeyValuePair.Create(table.Key, (JsonNode?)new JsonObject(
                 table.Value.Select(code => KeyValuePair.Create(code.Key, (JsonNode?)code.Value)))))),
             ["results"] = new JsonObject(station.Results.Select(result => KeyValuePair.Create(result.Module, Parse(result.Json)))),
             ["modules"] = new JsonArray(
@@ -306,7 +313,8 @@ internal static class StationViews
         var topic = outcome.BatchId.Split(':')[0];
         var module = outcome.Module;
         // The batch of a derived declaration may be named after its source.
-        var declarations = pipeline.Topics.Values.Where(declared => declared.IsDerived && declared.SourceName == topic).Select(declared => declared.Name);
+        var declarations = pipeline.Topics.Values.Where(declared => declared.IsDerived && declared.SourceName == topic)
+            .Select(declared => declared.Name);
         var plan = declarations.Select(name => pipeline.Plans.Of(name)).FirstOrDefault(candidate => candidate.Find(module) is not null)
             ?? pipeline.Plans.Of(topic);
         return plan.Find(outcome.Module)?.WaitsFor.Select(place => plan.Steps[place].Module.Name) ?? [];
@@ -376,7 +384,8 @@ internal static class StationViews
             IsSkipped = window.WasLastSkipped,
             Lacking = window.MissingSeries,
             Guns = CapturedGuns.Of(window),
-            FirstPeriod = window is { IsEmpty: false, HasInput: false, ClosedPeriodEndMs: { } closedMs } ? FirstPeriodOf(window, closedMs) : null,
+            FirstPeriod = window is { IsEmpty: false, HasInput: false, ClosedPeriodEndMs: { } closedMs }
+                ? FirstPeriodOf(window, closedMs) : null,
         };
         try
         {

@@ -49,7 +49,8 @@ internal sealed class ClusterCommands(CliContext context)
             var nodes = JsonNode.Parse(http.GetStringAsync($"{Root}/nodes").GetAwaiter().GetResult()) as JsonArray ?? [];
             return nodes.Select(node => new CompletionItem(Text(node!["node"]))).ToList();
         }
-        catch (Exception away) when (away is HttpRequestException or OperationCanceledException or System.Text.Json.JsonException or BadArgumentsException)
+        catch (Exception away)
+            when (away is HttpRequestException or OperationCanceledException or System.Text.Json.JsonException or BadArgumentsException)
         {
             return [];
         }
@@ -60,7 +61,8 @@ internal sealed class ClusterCommands(CliContext context)
         var command = new Command("show", "List all nodes with their address, version, roles, state, shards, load and last heartbeat.");
         var view = new ApiView(context, command);
         command.SetAction((parse, cancellation) =>
-            view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/nodes", stop), nodes => Nodes((JsonArray)nodes, view.Now), cancellation));
+            view.ShowAsync(
+                parse, (node, stop) => node.GetAsync($"{Root}/nodes", stop), nodes => Nodes((JsonArray)nodes, view.Now), cancellation));
         return command;
     }
 
@@ -68,12 +70,14 @@ internal sealed class ClusterCommands(CliContext context)
     {
         return Render(
             [
-                "node", "state", "address…", "?version…", "?roles…", ">shards", ">records/s", ">calls", ">cpu", ">memory", "?>config", "?>up", "?>seen",
+                "node", "state", "address…", "?version…", "?roles…", ">shards", ">records/s", ">calls", ">cpu", ">memory", "?>config",
+                "?>up", "?>seen",
                 "member…",
             ],
             nodes.Select(node => (IReadOnlyList<string>)
             [
-                Text(node!["node"]), Text(node["state"]), Text(node["address"]), Text(node["version"]), string.Join('+', node["roles"]!.AsArray().Select(Text)),
+                Text(node!["node"]), Text(node["state"]), Text(node["address"]), Text(node["version"]),
+                string.Join('+', node["roles"]!.AsArray().Select(Text)),
                 .. IsGone(node) ? Enumerable.Repeat("-", 7) : [
                     Text(node["shards"]), Count(node["records_per_second"]), Text(node["calls_running"]),
                     Number(node["cpu"]).ToString("0%", CultureInfo.InvariantCulture), Bytes(node["memory_bytes"]),
@@ -84,7 +88,8 @@ internal sealed class ClusterCommands(CliContext context)
         // Uses Akka's terms, from the queried node's point of view. A node of an earlier release reports no membership.
         static string Member(JsonNode node) => node["member"] is null ? "-" : string.Join(", ", new[]
         {
-            Text(node["member"]), IsTrue(node["leader"]) ? "leader" : "", IsTrue(node["oldest"]) ? "oldest" : "", IsUnreachable(node) ? "unreachable" : "",
+            Text(node["member"]), IsTrue(node["leader"]) ? "leader" : "", IsTrue(node["oldest"]) ? "oldest" : "",
+            IsUnreachable(node) ? "unreachable" : "",
         }.Where(word => word.Length > 0));
 
         // The last values that such a node reported are obsolete.
@@ -105,12 +110,14 @@ internal sealed class ClusterCommands(CliContext context)
 
     private static async Task<JsonNode?> GetStatusAsync(NodeClient node, CancellationToken cancellation) =>
         await node.GetAsync($"{Root}/status", cancellation).ConfigureAwait(false) is JsonArray lines
-        && await node.GetAsync($"{Root}/nodes", cancellation).ConfigureAwait(false) is JsonArray nodes ? EvaluateHealth(lines, nodes) : null;
+        && await node.GetAsync($"{Root}/nodes", cancellation).ConfigureAwait(false) is JsonArray nodes
+        ? EvaluateHealth(lines, nodes) : null;
 
     internal static JsonObject EvaluateHealth(JsonArray lines, JsonArray nodes)
     {
         var statuses = lines.ToDictionary(line => Text(line!["node"]), line => Text(line!["status"]), StringComparer.Ordinal);
-        var absent = nodes.Select(node => (Node: Text(node!["node"]), Why: WhyAbsent(node, statuses.GetValueOrDefault(Text(node["node"]), Unreachable))))
+        var absent = nodes.Select(
+            node => (Node: Text(node!["node"]), Why: WhyAbsent(node, statuses.GetValueOrDefault(Text(node["node"]), Unreachable))))
             .Where(node => node.Why is not null).ToList();
         // An absent node is not also reported as unreachable.
         var nodeProblems = lines.Where(line => Text(line!["status"]) is var status && status is not ("healthy" or "-")
@@ -119,8 +126,10 @@ internal sealed class ClusterCommands(CliContext context)
                 (line!["problems"] is JsonArray { Count: > 0 } problems
                     ? problems.Select(Text)
                     : [Text(line["status"])]).Select(problem => (Node: Text(line["node"]), Problem: problem)));
-        // A cause that all nodes share is one reason. Problems that make a node unhealthy come first, because they probably cause the others.
-        var causes = GroupByCause(nodeProblems).ToLookup(reason => reason.Nodes.Any(node => statuses[node] == "unhealthy"), reason => reason.Text);
+        // A cause that all nodes share is one reason. Problems that make a node unhealthy come first, because they probably cause the
+        // others.
+        var causes = GroupByCause(nodeProblems)
+            .ToLookup(reason => reason.Nodes.Any(node => statuses[node] == "unhealthy"), reason => reason.Text);
         List<string> reasons = [.. causes[true], .. absent.Select(node => $"{node.Node}: {node.Why}"), .. causes[false]];
 
         var count = lines.Max(line => (int)Number(line!["shard_count"]));
@@ -214,14 +223,17 @@ internal sealed class ClusterCommands(CliContext context)
             $"store     {(stores.Count == 0 ? "running" : string.Join(", ", stores.Select(store => $"{store.Value} on {store.Key}")))}",
         ];
         if (reasons.Count > 0) lines.AddRange(["", .. reasons.Select(reason => "- " + Visible(Text(reason)))]);
-        if (status["notes"] is JsonArray { Count: > 0 } notes) lines.AddRange(["", "warnings", .. notes.Select(note => "- " + Visible(Text(note)))]);
+        if (status["notes"] is JsonArray { Count: > 0 } notes)
+            lines.AddRange(["", "warnings", .. notes.Select(note => "- " + Visible(Text(note)))]);
         return string.Join('\n', lines);
     }
 
-    private Command Leave() => AdminCommand("leave", "Shut down a node gracefully. The node hands its shards over to other nodes and exits.", false,
+    private Command Leave() =>
+        AdminCommand("leave", "Shut down a node gracefully. The node hands its shards over to other nodes and exits.", false,
         (_, response) => $"{response["node"]} is leaving. Follow its progress with \"analytics cluster tail\".");
 
-    private Command Down() => AdminCommand("down", "Mark a crashed or frozen node as down. Its shards are fenced immediately, so it cannot write.", true,
+    private Command Down() =>
+        AdminCommand("down", "Mark a crashed or frozen node as down. Its shards are fenced immediately, so it cannot write.", true,
         (name, response) => response["shards"] is JsonArray { Count: > 0 } shards
             ? $"{name} is down. Fenced shards: {string.Join(", ", shards.Select(Text))}."
             : $"{name} is down. It owned no shards.");
@@ -239,10 +251,12 @@ internal sealed class ClusterCommands(CliContext context)
         {
             var node = parse.GetValue(name)!;
             if (needsConfirmation)
-                await view.ConfirmAsync(parse, parse.GetValue(yes), $"{node} will be fenced and will exit as soon as it learns that it is down.",
+                await view.ConfirmAsync(
+                    parse, parse.GetValue(yes), $"{node} will be fenced and will exit as soon as it learns that it is down.",
                     cancellation).ConfigureAwait(false);
             return await view.ShowAsync(
-                parse, (client, stop) => client.PostAsync($"{Root}/cluster/{what}", new JsonObject { ["node"] = node, ["by"] = parse.GetValue(by) }, stop),
+                parse, (client, stop) =>
+                    client.PostAsync($"{Root}/cluster/{what}", new JsonObject { ["node"] = node, ["by"] = parse.GetValue(by) }, stop),
                 response => describe(node, response as JsonObject ?? []), cancellation).ConfigureAwait(false);
         });
         return command;
@@ -270,7 +284,8 @@ internal sealed class ClusterCommands(CliContext context)
             long? after = null;
             return view.FollowAsync(parse, async node =>
             {
-                var path = after is { } last ? $"{Root}/events?after={last}&limit=10000" : $"{Root}/events?limit={(spanMs > 0 ? 10_000 : 20)}";
+                var path = after is { } last
+                    ? $"{Root}/events?after={last}&limit=10000" : $"{Root}/events?limit={(spanMs > 0 ? 10_000 : 20)}";
                 if (await node.GetAsync(path, cancellation).ConfigureAwait(false) is not JsonArray events) return false;
                 foreach (var clusterEvent in events)
                 {

@@ -7,7 +7,8 @@ using static Analytics.Actors.Tool.Terminal.Tables;
 namespace Analytics.Actors.Tool.Cli.Administration;
 
 /// <summary>
-/// The <c>config plan</c>, <c>config apply</c> and <c>config show</c> commands, which manage the pipeline configuration of a running cluster.
+/// The <c>config plan</c>, <c>config apply</c> and <c>config show</c> commands, which manage the pipeline configuration of a running
+/// cluster.
 /// </summary>
 internal sealed class ConfigCommands(CliContext context)
 {
@@ -21,12 +22,14 @@ internal sealed class ConfigCommands(CliContext context)
     {
         var file = FileArgument();
         var command =
-            new Command("plan", "Preview the changes that a pipeline file would make to the running cluster, and their effects. Nothing is applied.") { file };
+            new Command("plan",
+                "Preview the changes that a pipeline file would make to the running cluster, and their effects. Nothing is applied.") { file };
         var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) =>
         {
             var text = InputFiles.PipelineText(parse.GetValue(file)!);
-            return view.ShowAsync(parse, (node, stop) => node.PostAsync($"{Root}/plan", new JsonObject { ["text"] = text }, stop), Describe, cancellation,
+            return view.ShowAsync(
+                parse, (node, stop) => node.PostAsync($"{Root}/plan", new JsonObject { ["text"] = text }, stop), Describe, cancellation,
                 ExitCodeOf);
         });
         HelpWithExamples.AddTo(command, """
@@ -43,9 +46,11 @@ internal sealed class ConfigCommands(CliContext context)
     {
         var file = FileArgument();
         var by = NodeClient.By("Operator name to record in the configuration history.");
-        var comment = new Option<string>("--comment") { Description = "Comment to record in the configuration history.", DefaultValueFactory = _ => "" };
+        var comment = new Option<string>(
+            "--comment") { Description = "Comment to record in the configuration history.", DefaultValueFactory = _ => "" };
         var expect = new Option<long?>("--expect") { Description = "Apply the file only if this version is still the current version." };
-        var wait = new Option<int>("--wait") { Description = "Seconds to wait until every node runs the new version.", DefaultValueFactory = _ => 30 };
+        var wait = new Option<int>(
+            "--wait") { Description = "Seconds to wait until every node runs the new version.", DefaultValueFactory = _ => 30 };
         var command = new Command("apply",
             "Apply a pipeline file to the running cluster and wait until every node runs it. A rejected file changes nothing.")
         {
@@ -81,14 +86,17 @@ internal sealed class ConfigCommands(CliContext context)
 
     public Command Show()
     {
-        var version = new Argument<long?>("VERSION") { Description = "Version number. [default: the current version]", Arity = ArgumentArity.ZeroOrOne };
+        var version = new Argument<long?>(
+            "VERSION") { Description = "Version number. [default: the current version]", Arity = ArgumentArity.ZeroOrOne };
         var text = new Option<bool>("--text") { Description = "Print only the pipeline file, exactly as it was applied." };
         var command = new Command("show", "Show the cluster's pipeline versions and the version that each node runs.") { version, text };
         var view = new ApiView(context, command, isWatched: false);
         command.SetAction((parse, cancellation) => view.ShowAsync(
             parse, (node, stop) =>
-            node.GetAsync(parse.GetValue(version) is { } number ? $"{Root}?version={number.ToString(CultureInfo.InvariantCulture)}" : Root, stop),
-            response => parse.GetValue(text) ? response["text"]!.GetValue<string>().TrimEnd('\n') : History(response), cancellation, isVerbatim: true));
+            node.GetAsync(
+                parse.GetValue(version) is { } number ? $"{Root}?version={number.ToString(CultureInfo.InvariantCulture)}" : Root, stop),
+            response => parse.GetValue(text) ? response["text"]!.GetValue<string>().TrimEnd('\n') : History(response), cancellation,
+            isVerbatim: true));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics config show
@@ -113,17 +121,21 @@ internal sealed class ConfigCommands(CliContext context)
     }
 
     private static int ExitCodeOf(JsonNode response) =>
-        IsTrue(response["refused"]) || response["conflict"] is not null ? CommandRoot.BadArguments : response["behind"] is JsonArray { Count: > 0 }
+        IsTrue(response["refused"]) || response["conflict"] is not null
+            ? CommandRoot.BadArguments : response["behind"] is JsonArray { Count: > 0 }
             ? CommandRoot.Failed
         : CommandRoot.Done;
 
     private static string Describe(JsonNode response)
     {
         List<string> lines = [];
-        if (response["conflict"] is { } other) return $"Nothing was applied, because the current version is {other}. Run \"analytics config plan\" again.";
+        if (response["conflict"] is { } other)
+            return $"Nothing was applied, because the current version is {other}. Run \"analytics config plan\" again.";
         foreach (var problem in response["problems"]!.AsArray()) lines.Add(Visible($"Rejected: {problem}"));
-        foreach (var refusal in response["refusals"]!.AsArray()) lines.Add(Visible($"Rejected: {refusal!["what"]}: {refusal["change"]}: {refusal["effect"]}"));
-        foreach (var change in response["changes"]!.AsArray()) lines.Add(Visible($"{change!["what"]}: {change["change"]}: {change["effect"]}"));
+        foreach (var refusal in response["refusals"]!.AsArray())
+            lines.Add(Visible($"Rejected: {refusal!["what"]}: {refusal["change"]}: {refusal["effect"]}"));
+        foreach (var change in response["changes"]!.AsArray())
+            lines.Add(Visible($"{change!["what"]}: {change["change"]}: {change["effect"]}"));
         if (response["routing"] is JsonArray { Count: > 0 } rules)
             lines.Add(Visible($"Routing rules that change at an offset: {string.Join(", ", rules.Select(rule => rule!["rule"]))}"));
         foreach (var warning in response["warnings"]!.AsArray()) lines.Add(Visible($"Warning: {warning}"));
@@ -156,8 +168,10 @@ internal sealed class ConfigCommands(CliContext context)
         "",
         Render([">version", "applied", "by", "comment"],
             response["history"]!.AsArray()
-                .Select(line => (IReadOnlyList<string>)[$"{line!["version"]}", Time(line["applied"]), Text(line["by"]), Text(line["comment"])])),
+                .Select(line =>
+                    (IReadOnlyList<string>)[$"{line!["version"]}", Time(line["applied"]), Text(line["by"]), Text(line["comment"])])),
         "",
-        Render(["node", ">version"], response["nodes"]!.AsArray().Select(line => (IReadOnlyList<string>)[Text(line!["node"]), $"{line["version"]}"])),
+        Render(["node", ">version"],
+            response["nodes"]!.AsArray().Select(line => (IReadOnlyList<string>)[Text(line!["node"]), $"{line["version"]}"])),
     ]);
 }

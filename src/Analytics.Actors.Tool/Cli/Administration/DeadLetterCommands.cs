@@ -44,9 +44,11 @@ internal sealed class DeadLetterCommands(CliContext context)
     private Command List()
     {
         var filter = new Filter("100");
-        var state = new Option<string>("--state") { Description = "Filter by state: open, replayed, discarded or all.", DefaultValueFactory = _ => "open" };
+        var state = new Option<string>(
+            "--state") { Description = "Filter by state: open, replayed, discarded or all.", DefaultValueFactory = _ => "open" };
         state.AcceptOnlyFromAmong("open", "replayed", "discarded", "all");
-        var after = new Option<string?>("--after") { Description = "List only dead letters older than this id. Use it for paging.", HelpName = "ID" };
+        var after = new Option<string?>(
+            "--after") { Description = "List only dead letters older than this id. Use it for paging.", HelpName = "ID" };
         var command = new Command("list", "List the dead letters of the whole cluster, newest first.") { state, after };
         filter.AddTo(command);
         var view = new ApiView(context, command, isWatched: false);
@@ -77,8 +79,8 @@ internal sealed class DeadLetterCommands(CliContext context)
     }
 
     /// <summary>
-    /// Builds the replay or discard command. It exits with 0 if all selected dead letters were handled. Otherwise it prints the reasons and exits
-    /// with 1.
+    /// Builds the replay or discard command. It exits with 0 if all selected dead letters were handled. Otherwise it prints the reasons and
+    /// exits with 1.
     /// </summary>
     private Command AdminCommand(string what, string description)
     {
@@ -164,7 +166,8 @@ internal sealed class DeadLetterCommands(CliContext context)
                 + (bytes.Length < deadLetter["length"]!.GetValue<long>() ? $"; truncated to the first {bytes.Length} bytes" : ""));
         if (bytes.Length == 0) return text.ToString().TrimEnd();
         text.Append('\n').Append(Visible(Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, ShownMax)), keepLines: true));
-        if (bytes.Length > ShownMax) text.Append(CultureInfo.InvariantCulture, $"\n... {bytes.Length - ShownMax} more bytes (use --json to see them)");
+        if (bytes.Length > ShownMax)
+            text.Append(CultureInfo.InvariantCulture, $"\n... {bytes.Length - ShownMax} more bytes (use --json to see them)");
         return text.ToString();
     }
 
@@ -186,7 +189,8 @@ internal sealed class DeadLetterCommands(CliContext context)
             },
             new("--until") { Description = "Select dead letters written before this time. The format is the same as for --since.", HelpName = "TIME" },
         ];
-        private readonly Option<int?> limit = new("--limit") { Description = $"Maximum number of dead letters, 1 to 10000. [default: {limitDefault}]" };
+        private readonly Option<int?> limit = new(
+            "--limit") { Description = $"Maximum number of dead letters, 1 to 10000. [default: {limitDefault}]" };
 
         public void AddTo(Command command)
         {

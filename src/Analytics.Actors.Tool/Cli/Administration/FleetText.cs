@@ -32,8 +32,10 @@ internal static class FleetText
 
     public static IEnumerable<string> Summary(JsonNode fleet)
     {
-        if (fleet["guns"] is JsonObject guns) yield return $"guns: {string.Join(", ", guns.Select(state => $"{Count(state.Value)} {state.Key}"))}";
-        var attempts = fleet["attempts"] is null ? null : $"{Count(fleet["failed_attempts"])} of {Count(fleet["attempts"])} attempts failed";
+        if (fleet["guns"] is JsonObject guns)
+            yield return $"guns: {string.Join(", ", guns.Select(state => $"{Count(state.Value)} {state.Key}"))}";
+        var attempts = fleet["attempts"] is null
+            ? null : $"{Count(fleet["failed_attempts"])} of {Count(fleet["attempts"])} attempts failed";
         var uptime = fleet["guns"] is null ? null : $"uptime {Percent(fleet["uptime"])}";
         yield return $"last {fleet["period_days"]} days: {string.Join(", ", new[] { uptime, attempts }.OfType<string>())}";
         foreach (var warning in fleet["warnings"]!.AsArray()) yield return $"warning: {Visible(Text(warning))}";
@@ -61,10 +63,13 @@ internal static class FleetText
                 Count(gun["failed_attempts"]), Codes(gun),
             ]), width));
         var states = guns.SelectMany(gun => gun!["timeline"]!.AsArray().Select(interval => (Gun: Text(gun["gun"]), Interval: interval!)))
-            .OrderByDescending(state => Number(state.Interval["start"])).Take(StatesShown).Select(state => Row(state.Gun, state.Interval, "state")).ToList();
+            .OrderByDescending(state => Number(state.Interval["start"])).Take(StatesShown)
+            .Select(state => Row(state.Gun, state.Interval, "state")).ToList();
         if (states.Count > 0) yield return ("latest states", Render(["start", "gun", "state", ">duration", "error codes"], states, width));
-        var failures = station["recent_failures"]!.AsArray().Take(StatesShown).Select(attempt => Row(Text(attempt!["gun"]), attempt, "reason")).ToList();
-        if (failures.Count > 0) yield return ("latest failed attempts", Render(["start", "gun", "reason", ">duration", "error codes"], failures, width));
+        var failures = station["recent_failures"]!.AsArray().Take(StatesShown)
+            .Select(attempt => Row(Text(attempt!["gun"]), attempt, "reason")).ToList();
+        if (failures.Count > 0)
+            yield return ("latest failed attempts", Render(["start", "gun", "reason", ">duration", "error codes"], failures, width));
     }
 
     private static IReadOnlyList<string> Row(string gun, JsonNode interval, string field) =>
@@ -75,11 +80,13 @@ internal static class FleetText
 
     private static string Codes(JsonNode source) => string.Join(", ", source["error_codes"]!.AsArray().Select(Text));
 
-    private static string Since(JsonNode? startMs, JsonNode response) => startMs is null ? "-" : Duration(Number(response["time"]) - Number(startMs));
+    private static string Since(JsonNode? startMs, JsonNode response) =>
+        startMs is null ? "-" : Duration(Number(response["time"]) - Number(startMs));
 
     private static string Duration(double ms) => ms < 1_000 ? "<1s" : Span(ms / 1_000);
 
     // The value is rounded down, so that an uptime just below a target is not printed as the target.
     private static string Percent(JsonNode? fraction) =>
-        fraction is null ? "-" : (decimal.Floor((decimal)Number(fraction) * 10_000) / 100).ToString("0.00'%'", CultureInfo.InvariantCulture);
+        fraction is null
+            ? "-" : (decimal.Floor((decimal)Number(fraction) * 10_000) / 100).ToString("0.00'%'", CultureInfo.InvariantCulture);
 }

@@ -16,7 +16,8 @@ internal sealed class HistoryCommand(CliContext context)
 {
     private const int ResultCharsMax = 200;
 
-    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 256 };
+    private static readonly JsonSerializerOptions Readable =
+        new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 256 };
 
     private readonly Argument<string> station = new("STATION") { Description = "Station id." };
     private readonly Option<string?> module = new("--module")
@@ -76,22 +77,26 @@ internal sealed class HistoryCommand(CliContext context)
         var output = parse.InvocationConfiguration.Output;
         var error = parse.InvocationConfiguration.Error;
         if (IsCsv(parse)) await HistoryCsv.WriteAsync(id, results, parse.GetValue(spreadsheet), output, error).ConfigureAwait(false);
-        else if (view.AsJson(parse)) await output.WriteLineAsync(JsonSerializer.Serialize(new { station = id, results }, Readable)).ConfigureAwait(false);
+        else if (view.AsJson(parse))
+            await output.WriteLineAsync(JsonSerializer.Serialize(new { station = id, results }, Readable)).ConfigureAwait(false);
         else await output.WriteLineAsync(results.Count > 0 ? Table(results) : view.Fit(Empty(id, range))).ConfigureAwait(false);
         return CommandRoot.Done;
     }
 
     // The node returns the newest page first. Nothing is printed until all pages have arrived, so a failure never leaves partial output.
-    private static async Task<(string Station, List<JsonElement> Results)?> ReadAsync(NodeClient node, string path, CancellationToken cancellation)
+    private static async Task<(string Station, List<JsonElement> Results)?> ReadAsync(
+        NodeClient node, string path, CancellationToken cancellation)
     {
         Stack<JsonElement> pages = [];
         for (var before = ""; before is not null; before = pages.Peek().GetProperty("next").GetString())
         {
-            if (await node.GetAsync($"{path}&before={Uri.EscapeDataString(before)}", cancellation).ConfigureAwait(false) is not { } page) return null;
+            if (await node.GetAsync($"{path}&before={Uri.EscapeDataString(before)}", cancellation).ConfigureAwait(false) is not { } page)
+                return null;
             pages.Push(page.Deserialize<JsonElement>(Readable));
         }
 
-        return (pages.Peek().GetProperty("station").GetString()!, [.. pages.SelectMany(page => page.GetProperty("results").EnumerateArray())]);
+        return (pages.Peek().GetProperty("station")
+            .GetString()!, [.. pages.SelectMany(page => page.GetProperty("results").EnumerateArray())]);
     }
 
     private static string Empty(string id, TimeRange range) => $"Station \"{Tables.Visible(id)}\" has no stored results"

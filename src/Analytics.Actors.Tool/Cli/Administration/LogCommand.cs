@@ -50,7 +50,8 @@ internal sealed class LogCommand(CliContext context)
             {
                 var isFirst = known.Count == 0;
                 var from = isFirst ? $"limit={most}" : $"after={known.Values.Max() - SkewMicroseconds}&limit=10000";
-                if (await client.GetAsync($"/api/v1/log?{string.Join('&', query.Append(from))}", cancellation).ConfigureAwait(false) is not JsonArray found)
+                if (await client.GetAsync($"/api/v1/log?{string.Join('&', query.Append(from))}", cancellation)
+                    .ConfigureAwait(false) is not JsonArray found)
                     return false;
                 if (isFirst && found.Count == 0)
                     await parse.InvocationConfiguration.Error.WriteLineAsync(
@@ -61,7 +62,8 @@ internal sealed class LogCommand(CliContext context)
                 foreach (var line in isFirst ? wanted.TakeLast(most) : wanted)
                 {
                     known[Text(line!["node"])] = (long)Number(line["number"]);
-                    await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? Json(line) : view.Fit(Line(line))).ConfigureAwait(false);
+                    await parse.InvocationConfiguration.Output.WriteLineAsync(view.AsJson(parse) ? Json(line) : view.Fit(Line(line)))
+                        .ConfigureAwait(false);
                 }
 
                 if (known.Count == 0) known[""] = 0;
@@ -81,16 +83,20 @@ internal sealed class LogCommand(CliContext context)
     private static async Task<string> ExplainEmptyAsync(NodeClient client, string? node, CancellationToken cancellation)
     {
         const string None = "No log lines match yet.";
-        if (node is null || await client.GetAsync("/api/v1/nodes", cancellation).ConfigureAwait(false) is not JsonArray { Count: > 0 } nodes) return None;
+        if (node is null || await client.GetAsync("/api/v1/nodes", cancellation)
+            .ConfigureAwait(false) is not JsonArray { Count: > 0 } nodes) return None;
         var known = nodes.Select(one => Text(one!["node"])).ToList();
         if (nodes.FirstOrDefault(one => Text(one!["node"]) == node) is { } asked)
-            return Text(asked["state"]) is "running" or "starting" ? None : $"{node} is not running (state: {asked["state"]}). Read its log on its host.";
-        throw new BadArgumentsException($"Node \"{node}\" was not found. Known nodes: {string.Join(", ", known)}.{NameHint.DidYouMean(node, known)}");
+            return Text(asked["state"]) is "running" or "starting"
+                ? None : $"{node} is not running (state: {asked["state"]}). Read its log on its host.";
+        throw new BadArgumentsException(
+            $"Node \"{node}\" was not found. Known nodes: {string.Join(", ", known)}.{NameHint.DidYouMean(node, known)}");
     }
 
     private static string Line(JsonNode line)
     {
-        var time = DateTimeOffset.FromUnixTimeMilliseconds((long)Number(line["time"])).ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+        var time = DateTimeOffset.FromUnixTimeMilliseconds((long)Number(line["time"]))
+            .ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
         // A stack trace keeps its line breaks. Control characters are replaced within each line.
         return $"{time}  {Text(line["level"]),-8}  {Text(line["node"]),-12} "
             + $" {string.Join("\n    ", Text(line["message"]).ReplaceLineEndings("\n").Split('\n').Select(line => Visible(line)))}";

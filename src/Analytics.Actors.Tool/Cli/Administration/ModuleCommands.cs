@@ -33,9 +33,11 @@ internal sealed class ModuleCommands(CliContext context)
 
     private Command List()
     {
-        var command = new Command("list", "List the cluster's modules with their state, code, version, calls, errors and mean call duration.");
+        var command = new Command(
+            "list", "List the cluster's modules with their state, code, version, calls, errors and mean call duration.");
         var view = new ApiView(context, command);
-        command.SetAction((parse, cancellation) => view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/modules", stop), Describe, cancellation));
+        command.SetAction(
+            (parse, cancellation) => view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/modules", stop), Describe, cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics modules list --watch
@@ -53,7 +55,8 @@ internal sealed class ModuleCommands(CliContext context)
     internal static string Describe(JsonNode modules)
     {
         var lines = modules.AsArray().SelectMany(module => WithHandler(module!)).ToList();
-        var problems = lines.SelectMany(module => (module["problems"] as JsonArray ?? []).Select(problem => $"{module["module"]} on {problem}")).ToList();
+        var problems = lines.SelectMany(
+            module => (module["problems"] as JsonArray ?? []).Select(problem => $"{module["module"]} on {problem}")).ToList();
         var table = Render(
             ["module", "state", "code…", "?version…", "?>processes", ">calls", ">errors", "?>running", "?>waiting", ">mean"],
             lines.Select(module => (IReadOnlyList<string>)
@@ -62,7 +65,8 @@ internal sealed class ModuleCommands(CliContext context)
                 module["versions"] is JsonObject { Count: > 0 } versions
                     ? string.Join(", ", versions.Select(version => versions.Count == 1 ? version.Key : $"{version.Key} on {version.Value}"))
                     : "-",
-                Text(module["processes"]), Count(Calls(module).Sum()), Count(Calls(module, "error", "timeout").Sum()), Text(module["calls_running"]),
+                Text(module["processes"]), Count(Calls(module).Sum()), Count(Calls(module, "error", "timeout").Sum()),
+                Text(module["calls_running"]),
                 Text(module["calls_waiting"]),
                 Calls(module).Sum() is > 0 and var calls ? CallDuration(Number(module["call_seconds"]) * 1000 / calls) : "-",
             ]));
@@ -92,12 +96,14 @@ internal sealed class ModuleCommands(CliContext context)
         !IsTrue(module["enabled"]) ? "disabled" : module["problems"] is JsonArray { Count: > 0 } ? "NOT RUNNING" : "running";
 
     private static IEnumerable<double> Calls(JsonNode module, params string[] outcomes) =>
-        (module["calls"] as JsonObject ?? []).Where(outcome => outcomes.Length == 0 || outcomes.Contains(outcome.Key)).Select(outcome => Number(outcome.Value));
+        (module["calls"] as JsonObject ?? []).Where(outcome => outcomes.Length == 0 || outcomes.Contains(outcome.Key))
+            .Select(outcome => Number(outcome.Value));
 
     // Windows are long, so a long list is reduced to its last entry, which is the newest.
     internal static string Summarize(JsonObject fields, string more = "; use --json to see all") => string.Join('\n', fields.Select(field =>
     {
-        var text = field.Value is JsonArray { Count: > ListMax } list ? $"{list.Count} entries, last: {(list[^1] is { } last ? Json(last) : "null")}"
+        var text = field.Value is JsonArray { Count: > ListMax } list
+            ? $"{list.Count} entries, last: {(list[^1] is { } last ? Json(last) : "null")}"
             : field.Value is { } value ? Json(value) : "null";
         return $"  {Visible(field.Key)}: {Visible(text.Length <= ShownMax ? text : $"{text[..ShownMax]}... ({text.Length} characters{more})")}";
     }));
@@ -107,15 +113,19 @@ internal sealed class ModuleCommands(CliContext context)
         var name = new Argument<string>("NAME") { Description = "Module name, as listed by \"modules list\"." };
         var by = NodeClient.By("Operator name to record in the event log.");
         var command =
-            new Command("reload", "Reload a module's code and batch handler on every node. A node that cannot load them keeps the previous code.") { name, by };
+            new Command("reload",
+                "Reload a module's code and batch handler on every node. A node that cannot load them keeps the previous code.") { name, by };
         var view = new ApiView(context, command, isWatched: false, ApiView.LoadTimeout);
         command.SetAction((parse, cancellation) => view.ShowAsync(
             parse, (node, stop) =>
-            node.PostAsync($"{Root}/modules/reload", new JsonObject { ["module"] = parse.GetValue(name), ["by"] = parse.GetValue(by) }, stop),
+            node.PostAsync(
+                $"{Root}/modules/reload", new JsonObject { ["module"] = parse.GetValue(name), ["by"] = parse.GetValue(by) }, stop),
             response => string.Join('\n',
                 response["nodes"]!.AsArray()
-                    .Select(node => Visible($"{node!["node"]}: {(node["problem"] is { } problem ? $"kept the previous code: {problem}" : "reloaded")}"))),
-            cancellation, response => response["nodes"]!.AsArray().All(node => node!["problem"] is null) ? CommandRoot.Done : CommandRoot.Failed));
+                    .Select(node => Visible(
+                        $"{node!["node"]}: {(node["problem"] is { } problem ? $"kept the previous code: {problem}" : "reloaded")}"))),
+            cancellation,
+            response => response["nodes"]!.AsArray().All(node => node!["problem"] is null) ? CommandRoot.Done : CommandRoot.Failed));
         return command;
     }
 
@@ -137,7 +147,8 @@ internal sealed class ModuleCommands(CliContext context)
         };
         command.SetAction(parse =>
         {
-            if (parse.GetValue(python) && parse.GetValue(csharp)) throw new BadArgumentsException("Specify either --python or --csharp, not both.");
+            if (parse.GetValue(python) && parse.GetValue(csharp))
+                throw new BadArgumentsException("Specify either --python or --csharp, not both.");
             parse.InvocationConfiguration.Output.WriteLine(HelpText.AsTyped(ModuleScaffold.Write(
                 parse.GetValue(name)!, parse.GetValue(csharp) ? ModuleLanguage.CSharp : ModuleLanguage.Python, parse.GetValue(pipeline),
                 parse.GetValue(vectorized))));

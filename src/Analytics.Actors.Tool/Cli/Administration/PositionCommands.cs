@@ -29,7 +29,8 @@ internal sealed class PositionCommands(CliContext context)
             ["topic…", ">partition", ">next", "?>end", ">lag", "?>incarnation", "state"],
             ((JsonArray)lines).Select(line => (IReadOnlyList<string>)
             [
-                Text(line!["topic"]), Text(line["partition"]), Text(line["next"]), Text(line["end"]), Text(line["lag"]), Text(line["incarnation"]), State(line),
+                Text(line!["topic"]), Text(line["partition"]), Text(line["next"]), Text(line["end"]), Text(line["lag"]),
+                Text(line["incarnation"]), State(line),
             ])), cancellation));
         return command;
     }
@@ -45,7 +46,8 @@ internal sealed class PositionCommands(CliContext context)
         };
         var partition = new Option<int?>("--partition") { Description = "Change only this partition. [default: all partitions]" };
         var by = NodeClient.By("Operator name to record with the change.");
-        var command = new Command("set", "Reset the read offsets of a source topic while the nodes are running.") { topic, to, partition, by };
+        var command = new Command(
+            "set", "Reset the read offsets of a source topic while the nodes are running.") { topic, to, partition, by };
         var view = new ApiView(context, command, isWatched: false, RequestTimeout);
         command.SetAction((parse, cancellation) =>
         {
@@ -54,7 +56,8 @@ internal sealed class PositionCommands(CliContext context)
             if (place.Kind != StartKind.Latest) parse.InvocationConfiguration.Error.WriteLine(RewindWarning);
             var body = new JsonObject { ["topic"] = parse.GetValue(topic), ["to"] = parse.GetValue(to), ["by"] = parse.GetValue(by) };
             if (parse.GetValue(partition) is { } one) body["partition"] = one;
-            return view.ShowAsync(parse, (node, stop) => node.PostAsync(Path, body, stop), lines => string.Join('\n', ((JsonArray)lines).Select(line =>
+            return view.ShowAsync(
+                parse, (node, stop) => node.PostAsync(Path, body, stop), lines => string.Join('\n', ((JsonArray)lines).Select(line =>
                 $"{line!["topic"]}[{line["partition"]}] resumes at offset {line["next"]}{(line["from"] is { } from ? $" instead of {from}" : "")} "
                     + $"(incarnation {line["incarnation"]}).")), cancellation);
         });

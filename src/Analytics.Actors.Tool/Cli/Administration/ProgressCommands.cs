@@ -15,15 +15,18 @@ internal sealed class ProgressCommands(CliContext context)
         var view = new ApiView(context, command);
         command.SetAction((parse, cancellation) => view.ShowAsync(parse, GetShardsAsync, shards => Render(
             [
-                ">shard", "node…", "phase", "?>epoch", ">stations", "?>in memory", ">lag", ">waiting", ">calls", "?>batches", "?>outbox", "?>checkpoint",
+                ">shard", "node…", "phase", "?>epoch", ">stations", "?>in memory", ">lag", ">waiting", ">calls", "?>batches", "?>outbox",
+                "?>checkpoint",
                 "state",
             ],
             ((JsonArray)shards).Select(shard => (IReadOnlyList<string>)
             [
                 Text(shard!["shard"]), Text(shard["node"]), Text(shard["phase"]), Text(shard["epoch"]), Count(shard["stations"]),
                 Count(shard["stations_in_memory"]), Count(shard["lag"]),
-                Count(shard["waiting_records"]), Count(shard["running_calls"]), Count(shard["batches"]), Count(shard["outbox"]), Text(shard["checkpoint"]),
-                IsTrue(shard["full"]) ? "full (backpressure)" : Number(shard["missing_records"]) > 0 ? $"{shard["missing_records"]} records missing"
+                Count(shard["waiting_records"]), Count(shard["running_calls"]), Count(shard["batches"]), Count(shard["outbox"]),
+                Text(shard["checkpoint"]),
+                IsTrue(shard["full"]) ? "full (backpressure)" : Number(shard["missing_records"]) > 0
+                    ? $"{shard["missing_records"]} records missing"
                     : Stale(shard),
             ])), cancellation));
         HelpWithExamples.AddTo(command, """
@@ -67,7 +70,8 @@ internal sealed class ProgressCommands(CliContext context)
                 ((JsonArray)batches).Select(batch => (IReadOnlyList<string>)
                 [
                     Text(batch!["batch_id"]), Text(batch["module"]), Text(batch["node"]), Text(batch["shard"]),
-                    batch["handler"] is { } state ? Text(state) : batch["ended"] is not null ? "closed" : IsTrue(batch["open"]) ? "open" : "not announced",
+                    batch["handler"] is { } state ? Text(state) : batch["ended"] is not null ? "closed" : IsTrue(batch["open"])
+                        ? "open" : "not announced",
                     Text(batch["answered"]), Text(batch["expected"]), Ago(batch["opened"], view.Now),
                     Until(batch["deadline"], view.Now),
                     Text(batch["revision"]), string.Join(' ', batch["waits_for"]!.AsArray().Select(Text)),
@@ -83,13 +87,15 @@ internal sealed class ProgressCommands(CliContext context)
 
     public Command Sources()
     {
-        var command = new Command("sources", "List all source partitions with their node, position, end offset, lag, last record and rate.");
+        var command = new Command(
+            "sources", "List all source partitions with their node, position, end offset, lag, last record and rate.");
         var view = new ApiView(context, command);
         command.SetAction((parse, cancellation) => view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/sources", stop), sources => Render(
             ["topic…", ">partition", "node…", ">position", "?>end", ">lag", "?last record", ">age", ">records/s", "state"],
             ((JsonArray)sources).Select(source => (IReadOnlyList<string>)
             [
-                Text(source!["topic"]), Text(source["partition"]), Text(source["node"]), Text(source["position"]), Text(source["end"]), Count(source["lag"]),
+                Text(source!["topic"]), Text(source["partition"]), Text(source["node"]), Text(source["position"]), Text(source["end"]),
+                Count(source["lag"]),
                 Time(source["last_record"]), AgeOf(source["last_record"], view.Now), Count(source["records_per_second"]),
                 source["stopped"] is { } stopped ? $"STOPPED: {stopped}"
                     : Number(source["warm"]) > 0 ? $"warming: {Count(source["warm"])} records left"
@@ -107,7 +113,8 @@ internal sealed class ProgressCommands(CliContext context)
     }
 
     // An invalid or future timestamp has no age.
-    private static string AgeOf(JsonNode? ms, DateTimeOffset now) => Number(ms) >= 0 && Number(ms) <= now.ToUnixTimeMilliseconds() ? Ago(ms, now) : "-";
+    private static string AgeOf(JsonNode? ms, DateTimeOffset now) =>
+        Number(ms) >= 0 && Number(ms) <= now.ToUnixTimeMilliseconds() ? Ago(ms, now) : "-";
 
     // For a node that does not respond, the database supplies its last known values.
     private static string Stale(JsonNode line) =>

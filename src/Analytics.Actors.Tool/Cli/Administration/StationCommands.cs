@@ -18,11 +18,13 @@ internal sealed class StationCommands(CliContext context)
 
     public Command Stations()
     {
-        var prefix = new Option<string?>("--prefix") { Description = "List only stations whose id starts with this text.", HelpName = "TEXT" };
+        var prefix = new Option<string?>(
+            "--prefix") { Description = "List only stations whose id starts with this text.", HelpName = "TEXT" };
         var shard = new Option<int?>("--shard") { Description = "List only the stations of this shard." };
         var stale = new Option<bool>("--stale") { Description = "Sort by the time of the latest record, oldest first." };
         var after = new Option<string?>("--after") { Description = "Start the list after this station id.", HelpName = "ID" };
-        var limit = new Option<int>("--limit") { Description = "Maximum number of stations, from 1 to 10000.", DefaultValueFactory = _ => 50 };
+        var limit = new Option<int>(
+            "--limit") { Description = "Maximum number of stations, from 1 to 10000.", DefaultValueFactory = _ => 50 };
         var command = new Command("stations", "List the stations of the cluster, including those that are not in memory.")
         {
             prefix, shard, stale, after, limit,
@@ -45,7 +47,8 @@ internal sealed class StationCommands(CliContext context)
             if (parse.GetValue(after) is { } last) query.Add("after=" + Uri.EscapeDataString(last));
             var route = ofFleet.Count > 0 ? "fleet" : parse.GetValue(stale) ? "stale-stations" : "stations";
             Func<JsonNode, string> show = ofFleet.Count > 0 ? FleetText.List : response => List(response, view.Now);
-            return view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/{route}?{string.Join('&', query)}", stop), show, cancellation);
+            return view.ShowAsync(
+                parse, (node, stop) => node.GetAsync($"{Root}/{route}?{string.Join('&', query)}", stop), show, cancellation);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -63,7 +66,8 @@ internal sealed class StationCommands(CliContext context)
 
     public Command Station()
     {
-        var id = new Argument<string>("ID") { Description = "Station id. The actions why and forget also accept the id of a device in a lookup." };
+        var id = new Argument<string>(
+            "ID") { Description = "Station id. The actions why and forget also accept the id of a device in a lookup." };
         var action = new Argument<string?>("ACTION")
         {
             Description = "One of why (diagnose the station), pause, resume or forget. Omit it to show the station.",
@@ -82,16 +86,20 @@ internal sealed class StationCommands(CliContext context)
         {
             var station = parse.GetValue(id)!;
             if (parse.GetValue(action) is not { } what)
-                return await view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/station?id={Uri.EscapeDataString(station)}", stop),
+                return await view.ShowAsync(
+                    parse, (node, stop) => node.GetAsync($"{Root}/station?id={Uri.EscapeDataString(station)}", stop),
                     response => Describe(response, view.Now), cancellation).ConfigureAwait(false);
             if (what == "why")
-                return await view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/station/why?id={Uri.EscapeDataString(station)}", stop),
+                return await view.ShowAsync(
+                    parse, (node, stop) => node.GetAsync($"{Root}/station/why?id={Uri.EscapeDataString(station)}", stop),
                     response => Explain(response, view.Now), cancellation).ConfigureAwait(false);
             if (what == "forget")
-                await view.ConfirmAsync(parse, parse.GetValue(yes), $"All state of station \"{Visible(station)}\" will be deleted.", cancellation)
+                await view.ConfirmAsync(
+                    parse, parse.GetValue(yes), $"All state of station \"{Visible(station)}\" will be deleted.", cancellation)
                     .ConfigureAwait(false);
             return await view.ShowAsync(
-                parse, (node, stop) => node.PostAsync($"{Root}/station/{what}", new JsonObject { ["id"] = station, ["by"] = parse.GetValue(by) }, stop),
+                parse, (node, stop) =>
+                    node.PostAsync($"{Root}/station/{what}", new JsonObject { ["id"] = station, ["by"] = parse.GetValue(by) }, stop),
                 response => $"Station \"{Visible(station)}\" (shard {response["shard"]} on {response["node"]}) {DescribeEffect(what, response)}",
                 cancellation).ConfigureAwait(false);
         });
@@ -115,7 +123,8 @@ internal sealed class StationCommands(CliContext context)
     internal static string Explain(JsonNode response, DateTimeOffset now)
     {
         List<string> text = [Visible(Text(response["summary"]))];
-        foreach (var findings in (response["findings"] as JsonArray ?? []).GroupBy(finding => Text(finding!["severity"]) == "info" ? "Notes:" : "Problems:"))
+        foreach (var findings in (response["findings"] as JsonArray ?? []).GroupBy(
+            finding => Text(finding!["severity"]) == "info" ? "Notes:" : "Problems:"))
         {
             text.AddRange(["", findings.Key]);
             foreach (var finding in findings)
@@ -135,7 +144,8 @@ internal sealed class StationCommands(CliContext context)
         var modules = response["modules"] as JsonArray ?? [];
         if (modules.Count > 0) text.AddRange(["", Render(
             ["module", "state", ">latest call", "detail"],
-            modules.Select(module => (IReadOnlyList<string>)[Text(module!["module"]), Label(module["state"]), Since(module["time"]), Text(module["why"])]))]);
+            modules.Select(module =>
+                (IReadOnlyList<string>)[Text(module!["module"]), Label(module["state"]), Since(module["time"]), Text(module["why"])]))]);
         return string.Join('\n', text);
 
         string Since(JsonNode? time) => time is null ? "-" : Ago(time, now) + " ago";
@@ -178,7 +188,8 @@ internal sealed class StationCommands(CliContext context)
                 lines.Select(line => (IReadOnlyList<string>)
                 [
                     Text(line!["station"]), .. fleet is null ? [] : FleetText.Cells(line["reliability"], fleet),
-                    Text(line["node"]), Text(line["shard"]), Time(line["newest"]), Ago(line["newest"], now), Text(line["topics"]), Text(line["calls_owed"]),
+                    Text(line["node"]), Text(line["shard"]), Time(line["newest"]), Ago(line["newest"], now), Text(line["topics"]),
+                    Text(line["calls_owed"]),
                     IsTrue(line["paused"]) ? "PAUSED" : Location(line),
                 ])));
         }
@@ -238,14 +249,17 @@ internal sealed class StationCommands(CliContext context)
             ]), TableWidth))]);
         var stateful = modules.Where(module => Number(module!["state_bytes"]) > 0).ToList();
         if (stateful.Count > 0)
-            text.AddRange(["", "private state", .. stateful.Select(module => $"  {Text(module!["module"])}  {Bytes(module["state_bytes"])}")]);
-        if (LiveScores.Table(modules) is (var columns, [_, ..] rows)) text.AddRange(["", LiveScores.Title, Indented(Render(columns, rows, TableWidth))]);
+            text.AddRange(
+                ["", "private state", .. stateful.Select(module => $"  {Text(module!["module"])}  {Bytes(module["state_bytes"])}")]);
+        if (LiveScores.Table(modules) is (var columns, [_, ..] rows))
+            text.AddRange(["", LiveScores.Title, Indented(Render(columns, rows, TableWidth))]);
         var calls = station["calls"] as JsonArray ?? [];
         if (calls.Count > 0) text.AddRange(["", "pending calls", Indented(Render(
             ["module…", "state", ">attempts", "input captured", "due", "batches…"],
             calls.Select(call => (IReadOnlyList<string>)
             [
-                Text(call!["module"]), Text(call["state"]), Text(call["attempts"]), call["captured"] is { } taken ? Ago(taken, now) + " ago" : "-",
+                Text(call!["module"]), Text(call["state"]), Text(call["attempts"]),
+                call["captured"] is { } taken ? Ago(taken, now) + " ago" : "-",
                 Until(call["due"], now), Names(call["batches"]),
             ]), TableWidth))]);
         var outcomes = station["answers"] as JsonArray ?? [];
@@ -261,9 +275,11 @@ internal sealed class StationCommands(CliContext context)
     // Lists the module calls of the latest record that has a batch, in execution order.
     private static IEnumerable<string> LastCalls(IReadOnlyList<JsonObject> outcomes)
     {
-        if (outcomes.Select(outcome => outcome["batch_id"]).FirstOrDefault(batch => batch is not null)?.GetValue<string>() is not { } record) return [];
+        if (outcomes.Select(outcome => outcome["batch_id"])
+            .FirstOrDefault(batch => batch is not null)?.GetValue<string>() is not { } record) return [];
         // The newest outcome comes first, and two calls may start in the same millisecond.
-        var plan = outcomes.Where(outcome => Text(outcome["batch_id"]) == record).Reverse().OrderBy(outcome => Number(outcome["began"] ?? outcome["time"]))
+        var plan = outcomes.Where(outcome => Text(outcome["batch_id"]) == record).Reverse()
+            .OrderBy(outcome => Number(outcome["began"] ?? outcome["time"]))
             .ToList();
         var first = Number(plan[0]["began"] ?? plan[0]["time"]);
         static string Milliseconds(double ms) => ms < 1 ? "<1 ms" : ms.ToString("0 ms", CultureInfo.InvariantCulture);
@@ -292,7 +308,8 @@ internal sealed class StationCommands(CliContext context)
                     ? SeriesOf(name, [.. list.Select(inner => (JsonArray)inner!)])
                     : [(name, list)];
                 foreach (var (title, values) in series.Take(SeriesMax)) yield return $"    {Visible(title),-32} {Series(values)}";
-                if (series.Count > SeriesMax) yield return $"    {Visible(name)}: {series.Count - SeriesMax} more series (use --json to see all)";
+                if (series.Count > SeriesMax)
+                    yield return $"    {Visible(name)}: {series.Count - SeriesMax} more series (use --json to see all)";
             }
         }
 
@@ -306,7 +323,8 @@ internal sealed class StationCommands(CliContext context)
         return rows.Count <= width
             ? rows.Select((row, index) => ($"{name}[{index}]", row)).ToList()
             : Enumerable.Range(0, width)
-            .Select(index => ($"{name}[{index}]", new JsonArray([.. rows.Select(row => index < row.Count ? row[index]?.DeepClone() : null)]))).ToList();
+            .Select(index =>
+                ($"{name}[{index}]", new JsonArray([.. rows.Select(row => index < row.Count ? row[index]?.DeepClone() : null)]))).ToList();
     }
 
     private static string Series(JsonArray values)
@@ -314,8 +332,10 @@ internal sealed class StationCommands(CliContext context)
         var numbers = values.Select(value => value?.GetValueKind() == JsonValueKind.Number ? Number(value) : (double?)null).ToList();
         var known = numbers.OfType<double>().ToList();
         if (known.Count == 0 || known.Count < values.Count(value => value is not null))
-            return Visible(values.Count <= 3 ? string.Join(", ", values.Select(Short)) : $"{values.Count} values, {Short(values[0])} to {Short(values[^1])}");
-        return known.Count == 1 ? Plain(known[0]) : $"{Sparkline(numbers)}  {Plain(known.Min())} to {Plain(known.Max())}, last {Plain(known[^1])}";
+            return Visible(values.Count <= 3
+                ? string.Join(", ", values.Select(Short)) : $"{values.Count} values, {Short(values[0])} to {Short(values[^1])}");
+        return known.Count == 1
+            ? Plain(known[0]) : $"{Sparkline(numbers)}  {Plain(known.Min())} to {Plain(known.Max())}, last {Plain(known[^1])}";
     }
 
     private static string Plain(double value) => value.ToString("0.###", CultureInfo.InvariantCulture);

@@ -24,14 +24,16 @@ internal sealed class SuggestCommand
     private const int DefaultLimit = 2_000;
     private const string DefaultOcppTopic = "ocpp-frames";
 
-    private readonly Argument<string> source = new("TOPIC or FILE") { Description = "Kafka topic, or a file of records in a format that \"trace\" reads." };
+    private readonly Argument<string> source = new(
+        "TOPIC or FILE") { Description = "Kafka topic, or a file of records in a format that \"trace\" reads." };
     private readonly Option<string?> topic = new("--topic")
     {
         Description = "Topic name, if the file specifies none or several. "
             + $"[default: {DefaultOcppTopic} for an OCPP log, {SessionFile.DefaultTopic} for sessions]",
         HelpName = "NAME",
     };
-    private readonly LimitOption limit = new("--last", $"Number of latest records to sample. [default: {DefaultLimit}, or 50000 rows of sessions]");
+    private readonly LimitOption limit = new(
+        "--last", $"Number of latest records to sample. [default: {DefaultLimit}, or 50000 rows of sessions]");
     private readonly Option<string?> write = new("--write")
     {
         Description = "Add the declaration to this pipeline file, and print only a summary. The file is created if it does not exist.",
@@ -48,7 +50,8 @@ internal sealed class SuggestCommand
         };
         columns.AddTo(command);
         var kafka = new KafkaTargetOptions(command);
-        TableOptions.AddTo(command, "Time zone of your stations, such as Europe/Berlin or +01:00. --write sets it as the pipeline's timeZone. "
+        TableOptions.AddTo(
+            command, "Time zone of your stations, such as Europe/Berlin or +01:00. --write sets it as the pipeline's timeZone. "
             + "[default: the file's timeZone, else detected from the records, else UTC]");
         command.SetAction(async (parse, cancellation) =>
         {
@@ -75,7 +78,8 @@ internal sealed class SuggestCommand
             }
 
             if (suggested.Summary.Count > 0)
-                await output.WriteLineAsync($"{string.Join('\n', suggested.Summary.Select(line => Tables.Visible(line)))}\n").ConfigureAwait(false);
+                await output.WriteLineAsync($"{string.Join('\n', suggested.Summary.Select(line => Tables.Visible(line)))}\n")
+                    .ConfigureAwait(false);
             var report = target?.Write(name, suggested, zone, found)
                 ?? DescribeUnwritten(suggested, zone ?? pipeline.TimeZone, zone is not null, found, ownZone);
             if (sampled.Sessions is not null && TableOptions.Given(parse).ToList() is [_, ..] needed)
@@ -99,18 +103,23 @@ internal sealed class SuggestCommand
         return command;
     }
 
-    /// <summary>Returns the comments on whole declarations, and the comments that mark a guess. The report prints the advice itself.</summary>
+    /// <summary>
+    /// Returns the comments on whole declarations, and the comments that mark a guess. The report prints the advice itself.
+    /// </summary>
     private static string Findings(SuggestedTopic suggested) => string.Join('\n', suggested.Text.Split('\n')
         .Where(line => line.StartsWith("    // ", StringComparison.Ordinal) || line.Contains("Uncertain", StringComparison.Ordinal))
         .Select(line => line.Trim().TrimStart('/', ' ')).Except(suggested.Advice.Values));
 
-    /// <summary>Returns the command that uses the written pipeline with the same input. Only the records of a topic need a running node.</summary>
+    /// <summary>
+    /// Returns the command that uses the written pipeline with the same input. Only the records of a topic need a running node.
+    /// </summary>
     private string NextCommand(ParseResult parse, string pipelineFile, bool isFile, string name, SuggestedTopic suggested)
     {
         var pipeline = CommandText.Quote(pipelineFile);
         if (!isFile) return $"analytics config plan {pipeline}\n  analytics config apply {pipeline}";
         var forecast = suggested.SessionPower is null ? null : suggested.Modules(declaration => declaration)[0].Name;
-        var canEvaluate = forecast is not null && ConfigurationFile.ReadPipeline(pipelineFile).Configuration?.Modules.ContainsKey(forecast) == true;
+        var canEvaluate = forecast is not null
+            && ConfigurationFile.ReadPipeline(pipelineFile).Configuration?.Modules.ContainsKey(forecast) == true;
         var command = canEvaluate ? $"evaluate --module {forecast}" : suggested.OcppViews.Count > 0 ? "report" : "trace";
         var options = TableOptions.Given(parse).Select(option => $" {option} {CommandText.Quote(parse.GetValue<string>(option)!)}");
         return $"analytics {command} --records {CommandText.Quote(parse.GetValue(source)!)} --pipeline {pipeline}"
@@ -123,7 +132,8 @@ internal sealed class SuggestCommand
     private static bool IsParquetFolder(string path) => Directory.Exists(path) && ParquetFolder.FirstFile(path) is not null;
 
     /// <param name="inEffect">The zone of the pipeline, or null if the sample determines it.</param>
-    /// <param name="mayDiffer">True if the declarations may set a zone of their own, because nobody has chosen the pipeline's zone for them.</param>
+    /// <param name="mayDiffer">True if the declarations may set a zone of their own, because nobody has chosen the pipeline's zone for
+    /// them.</param>
     private (SuggestedTopic Topic, PipelineZone? Found, bool HasOwnZone) Suggest(
         ParseResult parse, Sampled sampled, LocalClock? inEffect, bool mayDiffer, IEnumerable<string> taken)
     {
@@ -133,12 +143,14 @@ internal sealed class SuggestCommand
         var found = sampled.Zone ?? suggested.Zone;
         // The preview must show the times that the written pipeline gives.
         if (inEffect is null) return (found is null || sampled.Zone is not null ? suggested : In(found.Zone), found, false);
-        if (!mayDiffer || suggested.OcppViews.Count > 0 || SuggestedPipeline.DescribeConflict(inEffect, found).Length == 0) return (suggested, found, false);
+        if (!mayDiffer || suggested.OcppViews.Count > 0 || SuggestedPipeline.DescribeConflict(inEffect, found).Length == 0)
+            return (suggested, found, false);
         settings = settings with { OwnZone = found };
         return (In(inEffect), found, true);
 
         SuggestedTopic In(LocalClock clock) => SuggestedTopic.Of(sampled.Topic,
-            sampled.Sessions?.InOrder(sampled.Sessions.Layout.NamedZone?.Zone ?? settings.OwnZone?.Zone ?? clock).TakeLast(DefaultLimit).ToList()
+            sampled.Sessions?.InOrder(sampled.Sessions.Layout.NamedZone?.Zone ?? settings.OwnZone?.Zone ?? clock)
+                .TakeLast(DefaultLimit).ToList()
                 ?? sampled.Records, clock, settings);
     }
 
@@ -169,15 +181,18 @@ internal sealed class SuggestCommand
         if (FileRecords.FramesOf(opened, format, settings) is { } source)
         {
             using var log = FrameRecords.Read(undeclared, source, opened.Name, settings.Topic ?? DefaultOcppTopic, settings);
-            var local = log.Zone is { IsFromLog: true, Zone: var zone } && zone != LocalClock.Utc ? new PipelineZone(zone, "the zone of the log") : null;
+            var local = log.Zone is { IsFromLog: true, Zone: var zone } && zone != LocalClock.Utc
+                ? new PipelineZone(zone, "the zone of the log") : null;
             return new Sampled(pipeline, log.Topic, [.. log.Records().TakeLast(SampleSize(parse))], local);
         }
 
         using var rows = new SessionFile(opened, format, settings);
         var choices = columns.Read(parse);
         // The modules read the fields of a shipped topic as they are.
-        if ((choices.AreSessions || !ShippedNames.Contains(settings.Topic ?? "")) && rows.Find(choices, limit.Read(parse), settings.Error) is { } sessions)
-            return new Sampled(pipeline, settings.Topic ?? SessionFile.DefaultTopic, sessions.Records, sessions.Zone) { Sessions = sessions };
+        if ((choices.AreSessions || !ShippedNames.Contains(settings.Topic ?? ""))
+            && rows.Find(choices, limit.Read(parse), settings.Error) is { } sessions)
+            return new Sampled(
+                pipeline, settings.Topic ?? SessionFile.DefaultTopic, sessions.Records, sessions.Zone) { Sessions = sessions };
         if (format != FileFormat.Json)
         {
             if (settings.Topic is null) throw new BadArgumentsException(NoTopic(file));
@@ -211,7 +226,8 @@ internal sealed class SuggestCommand
     /// <summary>The records to analyze.</summary>
     /// <param name="Pipeline">The current pipeline, which is not the file of <c>--write</c>.</param>
     /// <param name="Zone">The local time zone of a log or a table, if the file shows one.</param>
-    private sealed record Sampled(PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records, PipelineZone? Zone = null)
+    private sealed record Sampled(
+        PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records, PipelineZone? Zone = null)
     {
         public FoundSessions? Sessions { get; init; }
     }

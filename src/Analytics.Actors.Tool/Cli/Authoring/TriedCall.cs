@@ -17,7 +17,9 @@ internal sealed record TriedCall(ModuleConfiguration Declared, bool AsJson, Text
 {
     public bool ShowsInput { get; init; } = true;
 
-    /// <summary>True if the input lacks the state of earlier calls, so that the result of a module with private state would be wrong.</summary>
+    /// <summary>
+    /// True if the input lacks the state of earlier calls, so that the result of a module with private state would be wrong.
+    /// </summary>
     public bool StopsAtState { get; init; }
 
     /// <summary>Receives the input, unless it is null.</summary>
@@ -40,14 +42,16 @@ internal sealed record TriedCall(ModuleConfiguration Declared, bool AsJson, Text
             throw new BadArgumentsException($"Cannot load module {module.Name}: {reason}");
         var given = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
         if (!asJson && ShowsInput)
-            await output.WriteLineAsync($"Input for station {Visible(input.Station)}\n{ModuleCommands.Summarize(given)}\n").ConfigureAwait(false);
+            await output.WriteLineAsync($"Input for station {Visible(input.Station)}\n{ModuleCommands.Summarize(given)}\n")
+                .ConfigureAwait(false);
         var begun = Stopwatch.GetTimestamp();
         try
         {
             // Run on another thread, so that code that never returns cannot block this one.
             var call = Task.Run(() => module.CallAsync(input, cancellation).AsTask(), cancellation);
             // Worker processes enforce the timeout themselves.
-            var result = await call.WaitAsync(module is PythonModule ? Timeout.InfiniteTimeSpan : limit, cancellation).ConfigureAwait(false);
+            var result = await call.WaitAsync(module is PythonModule ? Timeout.InfiniteTimeSpan : limit, cancellation)
+                .ConfigureAwait(false);
             if (StopsAtState && !result.State.IsEmpty) return null;
             var took = Stopwatch.GetElapsedTime(begun).TotalMilliseconds;
             if (CallOutcome.Of(result) is { Kind: CallOutcomeKind.Error } invalid) throw new InvalidOperationException(invalid.Reason);
@@ -63,7 +67,8 @@ internal sealed record TriedCall(ModuleConfiguration Declared, bool AsJson, Text
                 json["state"] = state;
             }
 
-            await output.WriteLineAsync(asJson ? Json(json) : $"Result after {ModuleCommands.CallDuration(took)}\n{text}").ConfigureAwait(false);
+            await output.WriteLineAsync(asJson ? Json(json) : $"Result after {ModuleCommands.CallDuration(took)}\n{text}")
+                .ConfigureAwait(false);
             return CommandRoot.Done;
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
@@ -73,7 +78,8 @@ internal sealed record TriedCall(ModuleConfiguration Declared, bool AsJson, Text
                 : $"{failure.GetType().Name}: {failure.Message}";
             if (asJson) await output.WriteLineAsync(Json(new JsonObject { ["module"] = module.Name, ["input"] = given, ["error"] = line }))
                 .ConfigureAwait(false);
-            else await error.WriteLineAsync($"{module.Name} raised {line}{(failure is ModuleCallException ? "" : $"\n{failure.StackTrace}")}")
+            else await error.WriteLineAsync(
+                $"{module.Name} raised {line}{(failure is ModuleCallException ? "" : $"\n{failure.StackTrace}")}")
                 .ConfigureAwait(false);
             return CommandRoot.Failed;
         }

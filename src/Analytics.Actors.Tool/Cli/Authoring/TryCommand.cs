@@ -56,7 +56,8 @@ internal sealed class TryCommand
     };
     private readonly Option<string?> saveInput = new("--save-input")
     {
-        Description = "Write the input and the private state to this JSON file, for analytics_actors.testing.load_input.", HelpName = "FILE",
+        Description = "Write the input and the private state to this JSON file, for analytics_actors.testing.load_input.",
+        HelpName = "FILE",
     };
     private readonly CliContext context;
     private readonly ApiView apiView;
@@ -153,11 +154,13 @@ internal sealed class TryCommand
         var log = target is null ? null : new KafkaRecordSource(target, nowMs, error);
         var configured = target?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
         if (!configured.Modules.ContainsKey(wanted))
-            throw new BadArgumentsException($"Module \"{wanted}\" is not in the pipeline.{NameHint.DidYouMean(wanted, configured.Modules.Keys)}");
+            throw new BadArgumentsException(
+                $"Module \"{wanted}\" is not in the pipeline.{NameHint.DidYouMean(wanted, configured.Modules.Keys)}");
         configured = log?.Select([wanted]) ?? OfflineModules.Only(configured, [wanted], withDependencies: isRecorded);
         var isPast = isRecorded || log is not null;
         await using var debugged = !parse.GetValue(debug) ? null
-            : await DebuggedModule.LoadAsync(configured, wanted, options.Code, ReadsStandardInput(parse), error, cancellation).ConfigureAwait(false);
+            : await DebuggedModule.LoadAsync(configured, wanted, options.Code, ReadsStandardInput(parse), error, cancellation)
+                .ConfigureAwait(false);
         // A debugged call must run only once, so it cannot be the call that shows whether the module keeps state.
         HashSet<string> stateful = debugged?.Module.Workers.Code is { TakesState: true } ? [wanted] : [];
         var needsWorker = debugged is null || (isPast && KafkaLeadIn.CalledInLeadIn(configured, stateful).Contains(wanted));
@@ -174,7 +177,8 @@ internal sealed class TryCommand
         var selected = parse.GetValue(station) is { } typed ? StationIds.InCase(typed, configured.IdCase) : null;
         var batch = parse.GetValue(at) is not { } batchId ? null
             : target is null ? new PastBatch(batchId, long.MinValue)
-            : await PastBatch.FindAsync(target, configured, configured.Modules[wanted], batchId, selected!, nowMs, cancellation).ConfigureAwait(false);
+            : await PastBatch.FindAsync(target, configured, configured.Modules[wanted], batchId, selected!, nowMs, cancellation)
+                .ConfigureAwait(false);
         var repeatNote = $"{wanted} keeps private state. Repeating its earlier calls, from an empty state at the oldest record.";
         if (isPast)
         {
@@ -190,7 +194,8 @@ internal sealed class TryCommand
                 try
                 {
                     var response = await node.GetAsync(
-                        $"/api/v1/station?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(wanted)}", cancellation).ConfigureAwait(false);
+                        $"/api/v1/station?id={Uri.EscapeDataString(id)}&module={Uri.EscapeDataString(wanted)}", cancellation)
+                        .ConfigureAwait(false);
                     if (response?["input"] is JsonObject fields) given = ReceivedInput.Of(fields, state: response["state"]);
                     return given is null ? CommandRoot.Failed : CommandRoot.Done;
                 }
@@ -213,7 +218,8 @@ internal sealed class TryCommand
         using var interrupts = debugged is null ? null : StopSignals.LeaveInterruptsToChild();
         if (await call.RunAsync(module, given!, cancellation).ConfigureAwait(false) is { } code)
         {
-            if (log is not null && code == CommandRoot.Done && StatefulRun.UnknownStateNote(configured.Modules[wanted], stateful) is { } note)
+            if (log is not null && code == CommandRoot.Done
+                && StatefulRun.UnknownStateNote(configured.Modules[wanted], stateful) is { } note)
                 await error.WriteLineAsync(note).ConfigureAwait(false);
             return code;
         }
@@ -221,7 +227,8 @@ internal sealed class TryCommand
         await error.WriteLineAsync(repeatNote).ConfigureAwait(false);
         stateful.Add(wanted);
         await PastCalls.WithStateAsync(stateful, RebuildAsync).ConfigureAwait(false);
-        return (await (call with { StopsAtState = false, ShowsInput = false }).RunAsync(module, given!, cancellation).ConfigureAwait(false))!.Value;
+        return (await (call with { StopsAtState = false, ShowsInput = false }).RunAsync(module, given!, cancellation)
+            .ConfigureAwait(false))!.Value;
 
         async Task RebuildAsync()
         {
@@ -244,13 +251,15 @@ internal sealed class TryCommand
             : $"{records} --station {id} | analytics modules try {module} --records -";
     }
 
-    private bool ReadsStandardInput(ParseResult parse) => (parse.GetValue(records) ?? []).Any(entry => RecordInput.Split(entry).Path == "-");
+    private bool ReadsStandardInput(ParseResult parse) =>
+        (parse.GetValue(records) ?? []).Any(entry => RecordInput.Split(entry).Path == "-");
 
     private PastRecords OpenFiles(ParseResult parse, PipelineConfiguration configured, CodeOptions code, CancellationToken cancellation)
     {
         var files = parse.GetValue(records)!;
         var past = piped
-            ?? FileRecordSource.Open(configured, code, files, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));
+            ?? FileRecordSource.Open(
+                configured, code, files, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));
         if (ReadsStandardInput(parse)) piped = past;
         return past with { Pipeline = configured };
     }

@@ -9,12 +9,15 @@ using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 
-/// <summary>The <c>export</c> command: writes the inputs that a module would have received for past records, as training examples.</summary>
+/// <summary>
+/// The <c>export</c> command: writes the inputs that a module would have received for past records, as training examples.
+/// </summary>
 internal sealed class ExportCommand
 {
     private const string StandardOutput = "-";
 
-    private readonly Option<string> module = new("--module") { Description = "Module whose inputs are written.", HelpName = "NAME", Required = true };
+    private readonly Option<string> module = new(
+        "--module") { Description = "Module whose inputs are written.", HelpName = "NAME", Required = true };
     private readonly Option<string> destination = new("--out")
     {
         Description = "A .parquet or .jsonl file, or - for JSON Lines on stdout.",
@@ -66,9 +69,11 @@ internal sealed class ExportCommand
         {
             var run = new StatefulRun(past, stateful, error, cancellation) { CanRepeat = () => file is not null || count == 0 };
             (await run.RunAsync(Start).ConfigureAwait(false)).Finish(past.IsCutOff);
-            if (count == 0) throw new InvalidDataException($"Nothing was exported, because these records produce no input for module {name}.");
+            if (count == 0)
+                throw new InvalidDataException($"Nothing was exported, because these records produce no input for module {name}.");
             writer!.Complete();
-            if (writer is ParquetExamples parquet) note = $" Columns with JSON text: {Tables.Visible(string.Join(", ", parquet.JsonColumns))}.";
+            if (writer is ParquetExamples parquet)
+                note = $" Columns with JSON text: {Tables.Visible(string.Join(", ", parquet.JsonColumns))}.";
         }
         finally
         {
@@ -77,7 +82,8 @@ internal sealed class ExportCommand
 
         file?.Commit();
         await error.WriteLineAsync(string.Create(CultureInfo.InvariantCulture,
-            $"Wrote {count:N0} {(count == 1 ? "example" : "examples")} to {(file is null ? "standard output" : path)}.{note}")).ConfigureAwait(false);
+            $"Wrote {count:N0} {(count == 1 ? "example" : "examples")} to {(file is null ? "standard output" : path)}.{note}"))
+            .ConfigureAwait(false);
         return CommandRoot.Done;
 
         ExampleCollector Start()
@@ -87,7 +93,8 @@ internal sealed class ExportCommand
             stream = file is null || isParquet ? null : File.Create(file.TemporaryPath);
             var arrays = pipeline.Modules[name].Arrays;
             writer = isParquet ? new ParquetExamples(file!.TemporaryPath, pipeline, pipeline.Modules[name], cancellation)
-                : stream is null ? JsonLinesExamples.To(parse.InvocationConfiguration.Output, arrays) : new JsonLinesExamples(stream.Write, arrays);
+                : stream is null
+                ? JsonLinesExamples.To(parse.InvocationConfiguration.Output, arrays) : new JsonLinesExamples(stream.Write, arrays);
             return new ExampleCollector(pipeline, name, modules.ByName, Write, cancellation) { FromMs = past.FromMs, EveryMs = everyMs };
         }
 
@@ -111,6 +118,7 @@ internal sealed class ExportCommand
         ".PARQUET" or ".PQ" => true,
         ".JSONL" or ".NDJSON" => false,
         _ when path == StandardOutput => false,
-        _ => throw new BadArgumentsException($"--out {path}: The file name must end with .parquet or .jsonl. Use - for JSON Lines on standard output."),
+        _ => throw new BadArgumentsException(
+            $"--out {path}: The file name must end with .parquet or .jsonl. Use - for JSON Lines on standard output."),
     };
 }

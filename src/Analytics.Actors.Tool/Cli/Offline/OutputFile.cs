@@ -13,7 +13,8 @@ internal static class OutputFile
         // An entry of --records is FILE or TOPIC=FILE.
         var inputs = (parse.GetValue<string[]>("--records") ?? []).SelectMany(entry => entry.Split('=', 2).TakeLast(1).Append(entry));
         if (inputs.Any(input => input.Length > 0 && Path.GetFullPath(input) == Path.GetFullPath(path)))
-            throw new BadArgumentsException($"{option} {path}: This file is also the input. Choose another name, so that the records are not overwritten.");
+            throw new BadArgumentsException(
+                $"{option} {path}: This file is also the input. Choose another name, so that the records are not overwritten.");
         return new PendingFile(path, option);
     }
 }

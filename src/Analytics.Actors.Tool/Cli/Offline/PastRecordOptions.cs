@@ -36,25 +36,29 @@ internal sealed class PastRecordOptions
         cancellation.ThrowIfCancellationRequested();
         var nowMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         if (parse.GetValue(records) is [_, ..] files) return OpenFiles(parse, files, modules, nowMs, cancellation);
-        if (!IsGiven(parse)) throw new BadArgumentsException("Pass --records FILE to read a file, or --since TIME to read from Kafka, such as --since 30d.");
+        if (!IsGiven(parse))
+            throw new BadArgumentsException("Pass --records FILE to read a file, or --since TIME to read from Kafka, such as --since 30d.");
         if (Array.Find([topic, encoding], option => parse.GetValue(option) is not null) is { } fileOption)
             throw new BadArgumentsException($"{fileOption.Name} applies only to a file. Remove it, or add --records FILE.");
 
         using var target = await kafka.FindAsync(parse, "analytics-history", cancellation).ConfigureAwait(false);
         var range = times.Read(parse, target.Pipeline.TimeZone, nowMs);
         var source = new KafkaRecordSource(target, nowMs, parse.InvocationConfiguration.Error);
-        var past = await source.OpenAsync(source.Select(modules), range.SinceMs!.Value, range.UntilMs, FrozenSet<string>.Empty, cancellation)
+        var past = await source.OpenAsync(
+            source.Select(modules), range.SinceMs!.Value, range.UntilMs, FrozenSet<string>.Empty, cancellation)
             .ConfigureAwait(false);
         return past with { IsCutOff = true };
     }
 
-    private PastRecords OpenFiles(ParseResult parse, string[] files, IReadOnlyList<string> modules, long nowMs, CancellationToken cancellation)
+    private PastRecords OpenFiles(
+        ParseResult parse, string[] files, IReadOnlyList<string> modules, long nowMs, CancellationToken cancellation)
     {
         var (pipeline, code) = kafka.LocalFiles(parse);
         PastRecords.RequireModules(pipeline, modules);
         var range = times.Read(parse, pipeline.TimeZone, nowMs);
         var past = FileRecordSource.Open(
-            OfflineModules.Only(pipeline, modules), code, files, TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));
+            OfflineModules.Only(pipeline, modules), code, files,
+            TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), cancellation));
         return past with
         {
             FromMs = range.SinceMs ?? past.FromMs,
@@ -63,7 +67,9 @@ internal sealed class PastRecordOptions
         };
     }
 
-    /// <summary>Returns the lines before a time. A record behind the limit does not end the file, because its timestamp may be wrong.</summary>
+    /// <summary>
+    /// Returns the lines before a time. A record behind the limit does not end the file, because its timestamp may be wrong.
+    /// </summary>
     public static IEnumerable<RecordedLine> Before(IEnumerable<RecordedLine> lines, long untilMs)
     {
         var isBefore = true;

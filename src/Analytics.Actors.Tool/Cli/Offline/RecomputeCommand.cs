@@ -11,17 +11,22 @@ using static Analytics.Actors.Tool.Recompute.Recomputation;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 
-/// <summary>The <c>recompute</c> command: computes a module's past results again from Kafka with the current code. It never touches live state.</summary>
+/// <summary>
+/// The <c>recompute</c> command: computes a module's past results again from Kafka with the current code. It never touches live state.
+/// </summary>
 internal sealed class RecomputeCommand
 {
-    private readonly Option<string> module = new("--module") { Description = "The module whose results are computed.", HelpName = "NAME", Required = true };
+    private readonly Option<string> module = new(
+        "--module") { Description = "The module whose results are computed.", HelpName = "NAME", Required = true };
     private readonly TimeRangeOptions times = new("Compute the calls");
-    private readonly Option<string?> station = new("--station") { Description = "Compute only the results of this station.", HelpName = "ID" };
+    private readonly Option<string?> station = new(
+        "--station") { Description = "Compute only the results of this station.", HelpName = "ID" };
     private readonly Option<string?> file = new("--out")
     {
         Description = "Write the uploads to this file as JSON Lines. Use - for standard output.", HelpName = "FILE",
     };
-    private readonly Option<bool> publish = new("--publish") { Description = "Publish the uploads to the module's output topic, after a confirmation." };
+    private readonly Option<bool> publish = new(
+        "--publish") { Description = "Publish the uploads to the module's output topic, after a confirmation." };
     private readonly Option<bool> yes = ApiView.YesOption();
     private readonly CliContext context;
     private readonly KafkaTargetOptions kafka;
@@ -67,8 +72,10 @@ internal sealed class RecomputeCommand
         var source = new KafkaRecordSource(target, nowMs, error);
         var request = new RecomputeRequest(
             source.Select([parse.GetValue(module)!]), target.PipelineVersion, parse.GetValue(module)!, range.SinceMs!.Value,
-            Math.Min(range.UntilMs ?? long.MaxValue, nowMs + 1), parse.GetValue(station) is { } id ? StationIds.InCase(id, target.Pipeline.IdCase) : null);
-        if (target.Pipeline.Modules[request.Name].Handler is not null) await ExplainHandlerAsync(request, parse.GetValue(publish), error).ConfigureAwait(false);
+            Math.Min(range.UntilMs ?? long.MaxValue, nowMs + 1),
+            parse.GetValue(station) is { } id ? StationIds.InCase(id, target.Pipeline.IdCase) : null);
+        if (target.Pipeline.Modules[request.Name].Handler is not null)
+            await ExplainHandlerAsync(request, parse.GetValue(publish), error).ConfigureAwait(false);
         var publisher = parse.GetValue(publish) ? new RecomputePublisher(target, request, error) : null;
         if (publisher is not null) await publisher.PrepareAsync(cancellation).ConfigureAwait(false);
 
@@ -79,11 +86,13 @@ internal sealed class RecomputeCommand
         {
             var which = request.Station is null ? "" : $" for station {Tables.Visible(request.Station)}";
             await error.WriteLineAsync($"There are no results of {request.Name}{which} "
-                + $"from {RecordTimestamp.Format(request.SinceMs)} to {RecordTimestamp.Format(request.UntilMs)}. Nothing was written.").ConfigureAwait(false);
+                + $"from {RecordTimestamp.Format(request.SinceMs)} to {RecordTimestamp.Format(request.UntilMs)}. Nothing was written.")
+                .ConfigureAwait(false);
             return CommandRoot.Failed;
         }
 
-        if (publisher is not null) return await PublishAsync(parse, request, publisher, uploads, computed, cancellation).ConfigureAwait(false);
+        if (publisher is not null)
+            return await PublishAsync(parse, request, publisher, uploads, computed, cancellation).ConfigureAwait(false);
         var path = parse.GetValue(file)!;
         await WriteAsync(uploads, path, output).ConfigureAwait(false);
         await (path == "-" ? error : output).WriteLineAsync($"Wrote {computed}{(path == "-" ? "" : $" to {path}")}.").ConfigureAwait(false);
@@ -95,7 +104,8 @@ internal sealed class RecomputeCommand
         ? throw new BadArgumentsException(
             $"--publish: Module {request.Name} has a batch handler, so {request.Module.OutputTopic} contains custom payloads. Its consumers could mistake "
             + "a recomputed payload for a current one. Use --out FILE to get the recomputed results that the handler would receive.")
-        : error.WriteLineAsync($"Note: The batch handler of {request.Name} is not called. The output has the results in the standard upload format.");
+        : error.WriteLineAsync(
+            $"Note: The batch handler of {request.Name} is not called. The output has the results in the standard upload format.");
 
     // These mistakes are refused before the long computation.
     private void CheckDestination(ParseResult parse)
@@ -103,7 +113,8 @@ internal sealed class RecomputeCommand
         var path = parse.GetValue(file);
         if (parse.GetValue(publish) == (path is not null)) throw new BadArgumentsException("Pass either --out FILE or --publish.");
         if (path is null && !parse.GetValue(yes) && !context.IsInteractive)
-            throw new BadArgumentsException("--publish writes to the module's output topic, and there is no terminal to ask. Add --yes to confirm.");
+            throw new BadArgumentsException(
+                "--publish writes to the module's output topic, and there is no terminal to ask. Add --yes to confirm.");
         if (path is null or "-") return;
         if (Path.GetExtension(path).ToLowerInvariant() is ".parquet" or ".csv")
             throw new BadArgumentsException($"--out {path}: recompute writes JSON Lines. Use a name that ends in .jsonl.");
@@ -120,7 +131,8 @@ internal sealed class RecomputeCommand
     private static async Task WriteAsync(RecomputeSpool<SpooledUpload> uploads, string path, TextWriter output)
     {
         await using var written = path == "-" ? null : new StreamWriter(path);
-        foreach (var upload in uploads.Read()) await (written ?? output).WriteAsync($"{Encoding.UTF8.GetString(upload.Json)}\n").ConfigureAwait(false);
+        foreach (var upload in uploads.Read())
+            await (written ?? output).WriteAsync($"{Encoding.UTF8.GetString(upload.Json)}\n").ConfigureAwait(false);
     }
 
     private async Task<int> PublishAsync(
@@ -136,14 +148,16 @@ internal sealed class RecomputeCommand
             + $"from {RecordTimestamp.Format(request.SinceMs)} to {RecordTimestamp.Format(request.UntilMs)}.").ConfigureAwait(false);
         var count = plan.Count;
         if (count < uploads.Count)
-            await output.WriteLineAsync($"Skipping {Count(uploads.Count - count, "upload")}: already published, or superseded.").ConfigureAwait(false);
+            await output.WriteLineAsync($"Skipping {Count(uploads.Count - count, "upload")}: already published, or superseded.")
+                .ConfigureAwait(false);
         if (count == 0)
         {
             await output.WriteLineAsync("There is nothing to publish.").ConfigureAwait(false);
             return CommandRoot.Done;
         }
 
-        var intent = $"{Count(count, "upload")} will be published to {topic} with revision {plan.Revision}. Published uploads cannot be withdrawn.";
+        var intent =
+            $"{Count(count, "upload")} will be published to {topic} with revision {plan.Revision}. Published uploads cannot be withdrawn.";
         await output.WriteAsync($"{intent}\n{(parse.GetValue(yes) ? "" : "Continue? [y/N] ")}").ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         if (!parse.GetValue(yes))
@@ -158,14 +172,16 @@ internal sealed class RecomputeCommand
         }
         catch (Exception)
         {
-            await error.WriteLineAsync($"Published at least {Count(publisher.Published)} of {Count(count, "upload")}. Repeat the command to publish the rest.")
+            await error.WriteLineAsync(
+                $"Published at least {Count(publisher.Published)} of {Count(count, "upload")}. Repeat the command to publish the rest.")
                 .ConfigureAwait(false);
             throw;
         }
 
         await output.WriteLineAsync($"Published {Count(publisher.Published, "upload")} to {topic}.").ConfigureAwait(false);
         if (publisher.TooLarge == 0) return CommandRoot.Done;
-        await error.WriteLineAsync($"Not published because of the size limit: {Count(publisher.TooLarge, "upload")}.").ConfigureAwait(false);
+        await error.WriteLineAsync($"Not published because of the size limit: {Count(publisher.TooLarge, "upload")}.")
+            .ConfigureAwait(false);
         return CommandRoot.Failed;
     }
 }

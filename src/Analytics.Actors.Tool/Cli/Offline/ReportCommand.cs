@@ -5,7 +5,9 @@ using Analytics.Actors.Tool.Reporting;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 
-/// <summary>The <c>report</c> command: turns past OCPP messages or sessions into a report on the reliability and the use of the chargers.</summary>
+/// <summary>
+/// The <c>report</c> command: turns past OCPP messages or sessions into a report on the reliability and the use of the chargers.
+/// </summary>
 internal sealed class ReportCommand
 {
     private readonly Option<string?> destination = new("--out")
@@ -46,10 +48,13 @@ internal sealed class ReportCommand
         var output = parse.InvocationConfiguration.Output;
         var error = parse.InvocationConfiguration.Error;
         var isFolder = path is not null && IsFolder(path);
-        if (parse.GetValue(spreadsheet) && !isFolder) throw new BadArgumentsException("--spreadsheet applies only to CSV files. Add --out FOLDER/.");
+        if (parse.GetValue(spreadsheet) && !isFolder)
+            throw new BadArgumentsException("--spreadsheet applies only to CSV files. Add --out FOLDER/.");
         string[] written = path is null ? [] : isFolder ? ReportCsv.PathsIn(path) : [path];
-        if (Array.Find(written, file => source.Files(parse).Any(input => input.Length > 0 && Path.GetFullPath(input) == Path.GetFullPath(file))) is { } same)
-            throw new BadArgumentsException($"--out {path}: {same} is also the input. Choose another name, so that the records are not overwritten.");
+        if (Array.Find(written,
+            file => source.Files(parse).Any(input => input.Length > 0 && Path.GetFullPath(input) == Path.GetFullPath(file))) is { } same)
+            throw new BadArgumentsException(
+                $"--out {path}: {same} is also the input. Choose another name, so that the records are not overwritten.");
 
         using var page = path is null || isFolder ? null : new PendingFile(path);
         using var tables = isFolder ? new ReportCsv(path!, parse.GetValue(spreadsheet)) : null;
@@ -77,6 +82,7 @@ internal sealed class ReportCommand
         if (Path.EndsInDirectorySeparator(path) || Directory.Exists(path)) return true;
         return Path.GetExtension(path).ToUpperInvariant() is ".HTML" or ".HTM"
             ? false
-            : throw new BadArgumentsException($"--out {path}: The name must end with .html, or with / for a folder of CSV files. For JSON, pass --json.");
+            : throw new BadArgumentsException(
+                $"--out {path}: The name must end with .html, or with / for a folder of CSV files. For JSON, pass --json.");
     }
 }

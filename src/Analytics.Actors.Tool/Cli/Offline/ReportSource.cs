@@ -52,7 +52,8 @@ internal sealed class ReportSource
 
     public ReportSource(Command command)
     {
-        foreach (var option in (Option[])[records, sample, times.Since, times.Until, offlineAfter, topic, pipeline, encoding]) command.Add(option);
+        foreach (var option in (Option[])[records, sample, times.Since, times.Until, offlineAfter, topic, pipeline, encoding])
+            command.Add(option);
         columns.AddTo(command);
         TableOptions.AddTo(command, "Time zone of the report's days and hours, and of a file's times unless the backend's results show it. "
             + "[default: the pipeline's timeZone, else detected, else UTC]");
@@ -77,8 +78,10 @@ internal sealed class ReportSource
                 "Pass --records FILE to read a file, or --since TIME to read from Kafka, such as --since 30d. To see an example, pass --sample.");
         }
 
-        if (parse.GetValue(encoding) is not null) throw new BadArgumentsException("--encoding applies only to a file. Remove it, or add --records FILE.");
-        if (columns.Read(parse).AreSessions) throw new BadArgumentsException("The options that name columns apply only to a file. Add --records FILE.");
+        if (parse.GetValue(encoding) is not null)
+            throw new BadArgumentsException("--encoding applies only to a file. Remove it, or add --records FILE.");
+        if (columns.Read(parse).AreSessions)
+            throw new BadArgumentsException("The options that name columns apply only to a file. Add --records FILE.");
         return await ReadKafkaAsync(parse, takeSession, cancellation).ConfigureAwait(false);
     }
 
@@ -94,22 +97,26 @@ internal sealed class ReportSource
         // A log is empty just after its rotation.
         if (Array.FindAll(files, entry => !IsEmptyFile(RecordInput.Split(entry).Path)) is [_, ..] filled) files = filled;
         var (named, path) = RecordInput.Split(files[0]);
-        var settings = TableOptions.Read(parse, parse.GetValue(encoding), named ?? parse.GetValue(topic), cancellation) with { SortsByTime = true };
+        var settings = TableOptions.Read(
+            parse, parse.GetValue(encoding), named ?? parse.GetValue(topic), cancellation) with { SortsByTime = true };
         using var first = InputFile.Open(path, settings.Encoding);
         var views = columns.Read(parse).AreSessions ? null
             : parse.GetValue(pipeline) is null && parse.GetValue<string?>("--config") is null ? FileRecognition.Recognize(first, settings)
             : ReportViews.Of(kafka.LocalFiles(parse).Pipeline, settings.Topic) ?? throw NoViews(settings.Topic);
         string[] paths = [.. files.Select(entry => RecordInput.Split(entry).Path)];
-        if (views is null) return TableWarnings.Collect(settings, collecting => ReadSessions(parse, first, collecting, takeSession, paths[1..]));
+        if (views is null)
+            return TableWarnings.Collect(settings, collecting => ReadSessions(parse, first, collecting, takeSession, paths[1..]));
         var reading = views.Pipeline(settings.TimeZone ?? views.Zone?.Zone ?? LocalClock.Utc, null);
         // The declarations of the user's pipeline are not part of the report's pipeline, so the files get the name of the topic itself.
         using var input = RecordInput.Open(reading, paths, settings with { Topic = views.Topic }, first);
 
         var warnings = new DataWarnings();
         foreach (var log in input.Logs.Where(log => log.Skipped > 0))
-            warnings.Add("skipped-lines", () => Invariant($"Lines without an OCPP frame were skipped: {input.Logs.Sum(each => each.Skipped):N0}."));
+            warnings.Add(
+                "skipped-lines", () => Invariant($"Lines without an OCPP frame were skipped: {input.Logs.Sum(each => each.Skipped):N0}."));
         if (input.HasUntimedRecords)
-            warnings.Add("no-timestamps", () => "The records have no timestamps, so the times in the frames are used. The offline times are not reliable.");
+            warnings.Add("no-timestamps",
+                () => "The records have no timestamps, so the times in the frames are used. The offline times are not reliable.");
 
         var local = input.Logs.Select(log => log.Zone).FirstOrDefault(zone => zone is { IsFromLog: true } && zone.Zone != LocalClock.Utc);
         var zone = ZoneOf(parse, views.Zone ?? (local is null ? null : new PipelineZone(local.Zone, "the zone of the log")));
@@ -117,15 +124,18 @@ internal sealed class ReportSource
         var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
         var past = new PastRecords(configured, new CodeOptions(), input.Lines) { File = input.Name, Progress = input.Progress };
         List<string> assumptions = [.. input.Logs.SelectMany(log => log.Notes), .. Announce(parse, views, zone, configured)];
-        var report = new ReportInput(input.Name ?? "The input", past, zone.Zone, range.SinceMs, assumptions, warnings) { UntilMs = range.UntilMs };
+        var report = new ReportInput(
+            input.Name ?? "The input", past, zone.Zone, range.SinceMs, assumptions, warnings) { UntilMs = range.UntilMs };
         return ReportCollector.Run(report, takeSession, settings.Error, cancellation);
     }
 
     // All files are read with the columns of the first file, so that their stations agree.
-    private FleetReport ReadSessions(ParseResult parse, InputFile first, FileSettings settings, Action<ReportedSession>? takeSession, string[] others)
+    private FleetReport ReadSessions(
+        ParseResult parse, InputFile first, FileSettings settings, Action<ReportedSession>? takeSession, string[] others)
     {
         var format = first.Format(settings.Separator);
-        if (format == FileFormat.OcppLog) throw new BadArgumentsException($"{first.Name} is an OCPP log. Remove the options that name columns.");
+        if (format == FileFormat.OcppLog)
+            throw new BadArgumentsException($"{first.Name} is an OCPP log. Remove the options that name columns.");
         using var rows = new SessionFile(first, format, settings);
         var found = rows.Find(columns.Read(parse), null, settings.Error) ?? throw FileRecognition.NotRecognized(first, settings.Topic);
         if (found.Layout.AreIntervals && found.Layout.Rows.Count > 2 && !columns.Read(parse).AreSessions)
@@ -147,7 +157,8 @@ internal sealed class ReportSource
     }
 
     // A pipe has the length 0 too, but its path is a link or has no extension.
-    private static bool IsEmptyFile(string path) => File.Exists(path) && new FileInfo(path) is { Length: 0, LinkTarget: null, Extension.Length: > 0 };
+    private static bool IsEmptyFile(string path) =>
+        File.Exists(path) && new FileInfo(path) is { Length: 0, LinkTarget: null, Extension.Length: > 0 };
 
     private async Task<FleetReport> ReadKafkaAsync(ParseResult parse, Action<ReportedSession>? takeSession, CancellationToken cancellation)
     {
@@ -167,7 +178,8 @@ internal sealed class ReportSource
         var warnings = new DataWarnings();
         foreach (var warning in source.Warnings) warnings.Add("compacted", () => warning);
         if (keptFromMs is { } keptMs && keptMs > range.SinceMs)
-            warnings.Add("retention", () => $"Retention has removed records from before {RecordTimestamp.Format(keptMs)}. Earlier figures are incomplete.");
+            warnings.Add("retention",
+                () => $"Retention has removed records from before {RecordTimestamp.Format(keptMs)}. Earlier figures are incomplete.");
         var input = new ReportInput($"The topic {views.Topic}", past, zone.Zone, range.SinceMs, Announce(parse, views, zone, configured), warnings)
         {
             ExpectedUntilMs = Math.Min(range.UntilMs ?? nowMs, nowMs),
@@ -175,13 +187,15 @@ internal sealed class ReportSource
         return ReportCollector.Run(input, takeSession, error, cancellation);
     }
 
-    private static async Task<ReportViews> RecognizeAsync(KafkaTarget target, string? named, TextWriter error, CancellationToken cancellation)
+    private static async Task<ReportViews> RecognizeAsync(
+        KafkaTarget target, string? named, TextWriter error, CancellationToken cancellation)
     {
         var name = named ?? ReportViews.DefaultTopic;
         List<string> found;
         try
         {
-            var latest = await RecordsCommand.ReadAsync(target, name, FileRecognition.SampleSize, null, record => record, error, cancellation)
+            var latest = await RecordsCommand.ReadAsync(
+                target, name, FileRecognition.SampleSize, null, record => record, error, cancellation)
                 .ConfigureAwait(false);
             found = [.. latest.Select(record => record.Line)];
         }

@@ -11,13 +11,16 @@ namespace Analytics.Actors.Tool.Cli.Processes;
 /// <param name="Duration">How long to produce records; null means until a stop signal.</param>
 internal sealed record SimulateRequest(int Stations, double Rate, int Seed, TimeSpan? Duration);
 
-/// <summary>The <c>simulate</c> command: produces the records of the demo's simulated stations to Kafka, for nodes that run elsewhere.</summary>
+/// <summary>
+/// The <c>simulate</c> command: produces the records of the demo's simulated stations to Kafka, for nodes that run elsewhere.
+/// </summary>
 internal static class SimulateCommand
 {
     // The partition count of a topic that this command creates.
     private const int Partitions = 4;
     private const int UnacknowledgedMax = 10_000, RecordsAtOnce = 2_000;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5), ReportInterval = TimeSpan.FromSeconds(10), Limit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5), ReportInterval = TimeSpan.FromSeconds(
+        10), Limit = TimeSpan.FromSeconds(10);
 
     public static async Task<int> RunAsync(SimulateRequest request, KafkaTarget target, TextWriter output, CancellationToken cancellation)
     {
@@ -27,7 +30,8 @@ internal static class SimulateCommand
         await producer.PrepareAsync(partitions.Keys, Limit).ConfigureAwait(false);
         var fleet = new StationFleet(new FleetOptions
         {
-            StartMs = DemoFeed.NowMs, Stations = request.Stations, Seed = request.Seed, RecordsPerSecond = request.Rate, TimeZone = target.Pipeline.TimeZone,
+            StartMs = DemoFeed.NowMs, Stations = request.Stations, Seed = request.Seed, RecordsPerSecond = request.Rate,
+            TimeZone = target.Pipeline.TimeZone,
             // Only the demo sends invalid records. Here they would distract users from their own errors.
             BadRecordEveryMs = 0,
         });
@@ -68,12 +72,14 @@ internal static class SimulateCommand
         var isFlushed = producer.Flush(Limit);
         await output.WriteLineAsync(FormatProgress(acknowledged, begun.Elapsed)).ConfigureAwait(false);
         if (refusal is not null) throw new BrokerUnavailableException($"The brokers rejected records for {refusal}");
-        if (!isFlushed) throw new BrokerUnavailableException($"{sent - acknowledged} records were not acknowledged within {Limit.TotalSeconds:0} s.");
+        if (!isFlushed)
+            throw new BrokerUnavailableException($"{sent - acknowledged} records were not acknowledged within {Limit.TotalSeconds:0} s.");
         return CommandRoot.Done;
     }
 
     // Creates the missing topics. They remain after the command ends, because nodes may read them.
-    private static async Task<Dictionary<string, int>> TopicsAsync(KafkaClientOptions kafka, TextWriter output, CancellationToken cancellation)
+    private static async Task<Dictionary<string, int>> TopicsAsync(
+        KafkaClientOptions kafka, TextWriter output, CancellationToken cancellation)
     {
         using var admin = new TopicAdmin(kafka);
         var partitions = new Dictionary<string, int>(StringComparer.Ordinal);
@@ -85,14 +91,16 @@ internal static class SimulateCommand
                 continue;
             }
 
-            partitions[topic] = (await admin.EnsureTopicAsync(topic, Partitions, cancellation: cancellation).ConfigureAwait(false)).Partitions;
+            partitions[topic] = (await admin.EnsureTopicAsync(topic, Partitions, cancellation: cancellation)
+                .ConfigureAwait(false)).Partitions;
             await output.WriteLineAsync($"Created topic {topic} with {Partitions} partitions.").ConfigureAwait(false);
         }
 
         var forbidden = await admin.ForbiddenAsync(ScheduleTopics.All, isRead: false).ConfigureAwait(false);
         return forbidden.Count == 0
             ? partitions
-            : throw new BrokerUnavailableException($"The brokers at {kafka.BootstrapServers} do not authorize this user {forbidden[0]}. Check the ACLs.");
+            : throw new BrokerUnavailableException(
+                $"The brokers at {kafka.BootstrapServers} do not authorize this user {forbidden[0]}. Check the ACLs.");
     }
 
     private static string FormatProgress(long records, TimeSpan time) =>

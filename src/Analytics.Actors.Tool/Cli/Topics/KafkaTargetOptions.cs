@@ -12,8 +12,8 @@ using Analytics.Actors.Tool.Topics;
 namespace Analytics.Actors.Tool.Cli.Topics;
 
 /// <summary>
-/// The options of a command that connects to Kafka. Settings that the options omit come from a running node, or from the node configuration file
-/// if no node responds.
+/// The options of a command that connects to Kafka. Settings that the options omit come from a running node, or from the node configuration
+/// file if no node responds.
 /// </summary>
 internal sealed class KafkaTargetOptions
 {
@@ -55,7 +55,8 @@ internal sealed class KafkaTargetOptions
     /// <summary>Returns the pipeline file and the code folders for a command that asks neither brokers nor nodes.</summary>
     public (PipelineConfiguration Pipeline, CodeOptions Code) LocalFiles(ParseResult parse)
     {
-        var reading = NodeConfiguration.ReadWith(parse.GetValue(pipeline), parse.GetValue(config), NodeConfiguration.ProcessEnvironment(), []);
+        var reading = NodeConfiguration.ReadWith(
+            parse.GetValue(pipeline), parse.GetValue(config), NodeConfiguration.ProcessEnvironment(), []);
         if (reading.IsChosen)
         {
             var options = reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
@@ -71,13 +72,15 @@ internal sealed class KafkaTargetOptions
 
     /// <exception cref="BadArgumentsException">A file cannot be used.</exception>
     /// <exception cref="BrokerUnavailableException">No usable broker responds within a few seconds.</exception>
-    public async Task<KafkaTarget> FindAsync(ParseResult parse, string client, CancellationToken cancellation, IReadOnlyList<string>? settings = null)
+    public async Task<KafkaTarget> FindAsync(
+        ParseResult parse, string client, CancellationToken cancellation, IReadOnlyList<string>? settings = null)
     {
         var environment = NodeConfiguration.ProcessEnvironment();
         var named = parse.GetValue(bootstrap);
         settings ??= [];
         var reading = NodeConfiguration.ReadWith(
-            parse.GetValue(pipeline), parse.GetValue(config), environment, named is null ? settings : [.. settings, $"kafka.bootstrapServers={named}"]);
+            parse.GetValue(pipeline), parse.GetValue(config), environment,
+            named is null ? settings : [.. settings, $"kafka.bootstrapServers={named}"]);
         var options = reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
         // An explicitly chosen configuration takes precedence over a running node. The default configuration does not.
         var isChosen = named is not null || reading.IsChosen
@@ -85,14 +88,16 @@ internal sealed class KafkaTargetOptions
         var http = NodeClient.Connect(parse, NodeLimit);
         var cluster = await AskAsync(http, "cluster?scope=node", cancellation).ConfigureAwait(false);
         if (cluster is null && parse.GetResult(address) is { Implicit: false })
-            throw new BadArgumentsException($"No node responds at {parse.GetValue(address)}, or authentication failed. Check --address and --token.");
+            throw new BadArgumentsException(
+                $"No node responds at {parse.GetValue(address)}, or authentication failed. Check --address and --token.");
         var servers = isChosen ? options.Kafka.BootstrapServers : cluster?["kafka"]?.ToString() ?? options.Kafka.BootstrapServers;
         // A local node that belongs to another cluster is ignored.
         var isOurs = cluster?["kafka"]?.ToString() is { } its && its.Split(',').Intersect(servers.Split(',')).Any();
         var kafka = options.ToKafkaClientOptions() with { BootstrapServers = servers, ClientId = client };
         var from = cluster is not null && !isChosen ? $"the node at {http.BaseAddress}" : named is null ? reading.File : null;
         await RequireAsync(kafka, from, CliInvocation.Timeout(parse, BrokerLimit), cancellation).ConfigureAwait(false);
-        var deployed = isOurs && parse.GetValue(pipeline) is null ? await RequirePipelineAsync(http, cancellation).ConfigureAwait(false) : null;
+        var deployed = isOurs && parse.GetValue(pipeline) is null
+            ? await RequirePipelineAsync(http, cancellation).ConfigureAwait(false) : null;
         var configured = deployed?.Pipeline ?? InputFiles.Pipeline(options.Pipeline);
         var group = isOurs ? cluster!["group"]!.ToString() : options.Group;
         if (!isOurs) http.Dispose();
@@ -103,7 +108,9 @@ internal sealed class KafkaTargetOptions
         };
     }
 
-    /// <summary>Returns names from the pipeline of a local node that responds immediately, or else from the default pipeline file.</summary>
+    /// <summary>
+    /// Returns names from the pipeline of a local node that responds immediately, or else from the default pipeline file.
+    /// </summary>
     public static IEnumerable<CompletionItem> Names(Func<PipelineConfiguration, IEnumerable<string>> namesOf)
     {
         try
@@ -119,7 +126,8 @@ internal sealed class KafkaTargetOptions
     }
 
     // The local file may differ from the cluster's pipeline, so the speed of the node must not decide which of them a command uses.
-    private static async Task<(PipelineConfiguration Pipeline, long Version)?> RequirePipelineAsync(HttpClient http, CancellationToken cancellation)
+    private static async Task<(PipelineConfiguration Pipeline, long Version)?> RequirePipelineAsync(
+        HttpClient http, CancellationToken cancellation)
     {
         try
         {
@@ -129,7 +137,8 @@ internal sealed class KafkaTargetOptions
         {
             return null;
         }
-        catch (Exception silent) when (silent is HttpRequestException || (silent is OperationCanceledException && !cancellation.IsCancellationRequested))
+        catch (Exception silent)
+            when (silent is HttpRequestException || (silent is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             var what = silent is HttpRequestException ? "the connection failed" : $"no response within {http.Timeout.TotalSeconds:0} s";
             throw new IOException(
@@ -167,7 +176,8 @@ internal sealed class KafkaTargetOptions
             if (kafka.Common.GetValueOrDefault("security.protocol") is null or "plaintext" or "PLAINTEXT")
             {
                 await BrokerCheck.RequireOpenAsync(kafka.BootstrapServers, cancellation,
-                    "use --config FILE with a node configuration that sets security.protocol and related options in kafka.common.", probeLimit)
+                    "use --config FILE with a node configuration that sets security.protocol and related options in kafka.common.",
+                    probeLimit)
                     .ConfigureAwait(false);
                 return;
             }
@@ -179,7 +189,8 @@ internal sealed class KafkaTargetOptions
         catch (BrokerUnavailableException away)
         {
             var what = lastWarning.Length > 0 ? $"No broker responds at {kafka.BootstrapServers}{lastWarning}" : away.Message;
-            throw new BrokerUnavailableException(from is null ? what : $"{what}\nThe address comes from {from}. Use --bootstrap to override it.", away);
+            throw new BrokerUnavailableException(
+                from is null ? what : $"{what}\nThe address comes from {from}. Use --bootstrap to override it.", away);
         }
     }
 }

@@ -15,16 +15,19 @@ using Analytics.Actors.Tool.Topics;
 namespace Analytics.Actors.Tool.Cli.Topics;
 
 /// <summary>
-/// The <c>records</c> command: prints the latest records of a topic as JSON Lines, in the format that <c>trace</c>, <c>send</c> and other commands
-/// read.
+/// The <c>records</c> command: prints the latest records of a topic as JSON Lines, in the format that <c>trace</c>, <c>send</c> and other
+/// commands read.
 /// </summary>
 internal sealed class RecordsCommand
 {
     private const int DefaultLimit = 10, LimitMax = TopicTail<RecordLine>.ScannedMax;
 
-    private readonly Argument<string> topic = new("TOPIC") { Description = "Kafka topic. It does not have to be declared in the pipeline." };
-    private readonly LimitOption limit = new("--last", $"Number of latest records to print. [default: {DefaultLimit}, or all with --since]");
-    private readonly Option<string?> station = new("--station") { Description = "Print only the records of this station.", HelpName = "ID" };
+    private readonly Argument<string> topic = new(
+        "TOPIC") { Description = "Kafka topic. It does not have to be declared in the pipeline." };
+    private readonly LimitOption limit = new(
+        "--last", $"Number of latest records to print. [default: {DefaultLimit}, or all with --since]");
+    private readonly Option<string?> station = new(
+        "--station") { Description = "Print only the records of this station.", HelpName = "ID" };
     private readonly Option<string?> since = new("--since")
     {
         Description = "Print only records at or after this time: a timestamp such as 2025-11-04T10:00:00+08:00 "
@@ -44,7 +47,8 @@ internal sealed class RecordsCommand
         {
             limit.Require(parse, LimitMax);
             using var found = await kafka.FindAsync(parse, "analytics-records", cancellation).ConfigureAwait(false);
-            var sinceMs = TimeRangeOptions.Time(since.Name, parse.GetValue(since), found.Pipeline.TimeZone, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            var sinceMs = TimeRangeOptions.Time(
+                since.Name, parse.GetValue(since), found.Pipeline.TimeZone, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             var most = limit.Read(parse) ?? (sinceMs is null ? DefaultLimit : LimitMax);
             return await WriteAsync(parse, found, most, sinceMs, cancellation).ConfigureAwait(false);
         });
@@ -65,7 +69,8 @@ internal sealed class RecordsCommand
     /// <summary>Returns the latest records of a topic that match the filter, oldest first.</summary>
     /// <exception cref="BadArgumentsException">The topic does not exist.</exception>
     public static async Task<IReadOnlyList<RecordLine>> ReadAsync(
-        KafkaTarget target, string topic, int most, long? sinceMs, Func<LogRecord, LogRecord?> take, TextWriter error, CancellationToken cancellation)
+        KafkaTarget target, string topic, int most, long? sinceMs, Func<LogRecord, LogRecord?> take, TextWriter error,
+        CancellationToken cancellation)
     {
         await using var tail = new TopicTail<RecordLine>(target.Kafka, target.Group, "records", topic, (record, headers) =>
             take(record with { Headers = RecordHeader.AsText(headers) }) is { } wanted ? RecordLine.Of(wanted, headers) : null);
@@ -82,7 +87,8 @@ internal sealed class RecordsCommand
         foreach (var partition in newest.GroupBy(record => record.Place.Partition))
         {
             var newestMs = long.MinValue;
-            foreach (var record in partition.OrderBy(record => record.Place.Offset)) ordered.Add((newestMs = Math.Max(newestMs, record.Place.TimeMs), record));
+            foreach (var record in partition.OrderBy(record => record.Place.Offset))
+                ordered.Add((newestMs = Math.Max(newestMs, record.Place.TimeMs), record));
         }
 
         return [.. ordered.OrderBy(entry => entry.Record.Place with { TimeMs = entry.NewestMs }).TakeLast(most).Select(entry => entry.Record)];
@@ -97,9 +103,11 @@ internal sealed class RecordsCommand
                 : new StationFilter(target.Pipeline.FindKafkaTopic(name), id).Take
             : record => record;
         var output = parse.InvocationConfiguration.Output;
-        var records = await ReadAsync(target, name, most, sinceMs, take, parse.InvocationConfiguration.Error, cancellation).ConfigureAwait(false);
+        var records = await ReadAsync(target, name, most, sinceMs, take, parse.InvocationConfiguration.Error, cancellation)
+            .ConfigureAwait(false);
         if (records.Count == 0 && parse.GetValue(station) is not null
-            && target.Pipeline.Topics.Values.FirstOrDefault(declared => declared.SourceName == name && declared.Lookup is { Entries: null }) is { } byLookup)
+            && target.Pipeline.Topics.Values.FirstOrDefault(
+                declared => declared.SourceName == name && declared.Lookup is { Entries: null }) is { } byLookup)
         {
             await parse.InvocationConfiguration.Error.WriteLineAsync(
                 $"The records of {name} name devices, and only the cluster has the entries of lookup \"{byLookup.Lookup!.Name}\". "
@@ -127,7 +135,8 @@ internal sealed class RecordsCommand
         private readonly SourceItems items = new(pipeline);
         private readonly byte[] utf8 = Encoding.UTF8.GetBytes(id);
 
-        public LogRecord? Take(LogRecord record) => (record.Key is { } key && key.Span.SequenceEqual(utf8)) || items.Of(record).Exists(Matches) ? record : null;
+        public LogRecord? Take(LogRecord record) =>
+            (record.Key is { } key && key.Span.SequenceEqual(utf8)) || items.Of(record).Exists(Matches) ? record : null;
 
         private bool Matches(SourceItem item) => item.Id == id || item.Reader.Scope == TopicScope.Global
             || (item.Reader is { IsDeviceWindow: true, Lookup: not null } && LookupItems.Read(item.Json).Station == id)
@@ -135,15 +144,17 @@ internal sealed class RecordsCommand
     }
 
     /// <summary>
-    /// Selects the records of one station. It looks for the id where the topic declares it. If the pipeline does not declare the topic, it searches
-    /// the whole value.
+    /// Selects the records of one station. It looks for the id where the topic declares it. If the pipeline does not declare the topic, it
+    /// searches the whole value.
     /// </summary>
     private sealed class StationFilter(TopicConfiguration? topic, string station)
     {
         private readonly SplitRecord split = new();
         private readonly byte[] id = Encoding.UTF8.GetBytes(station);
 
-        /// <summary>Returns the record if it concerns the station. A list with items of several stations is reduced to this station's items.</summary>
+        /// <summary>
+        /// Returns the record if it concerns the station. A list with items of several stations is reduced to this station's items.
+        /// </summary>
         public LogRecord? Take(LogRecord record)
         {
             if (record.Key is { } key && key.Span.SequenceEqual(id)) return record;
@@ -151,7 +162,8 @@ internal sealed class RecordsCommand
             RecordSplitter.Split(topic, record.Value, split, key: record.Key ?? default);
             if (split.IsGlobal) return record;
             var place = split.Events.FindIndex(stationEvent => stationEvent.Station.Span.SequenceEqual(id));
-            return place < 0 ? null : split.Events.Count == 1 ? record : record with { Value = WithItems(record.Value, split.ItemsOf(split.Events[place])) };
+            return place < 0 ? null : split.Events.Count == 1
+                ? record : record with { Value = WithItems(record.Value, split.ItemsOf(split.Events[place])) };
         }
 
         // Keeps the envelope, so that resending the record has the same effect on this station.
@@ -160,7 +172,8 @@ internal sealed class RecordsCommand
             var fields = JsonNode.Parse(value.Span) as JsonObject;
             var list = new JsonArray();
             foreach (var item in items) list.Add(JsonNode.Parse(item.Span));
-            var name = topic!.Envelope.Select(form => form.Member).FirstOrDefault(field => field is not null && fields?[field] is JsonArray);
+            var name = topic!.Envelope.Select(form => form.Member)
+                .FirstOrDefault(field => field is not null && fields?[field] is JsonArray);
             if (fields is null || name is null) return JsonSerializer.SerializeToUtf8Bytes(list, ReadableJson.Compact);
             fields[name] = list;
             return JsonSerializer.SerializeToUtf8Bytes(fields, ReadableJson.Compact);

@@ -24,7 +24,8 @@ internal sealed class ResultsCommand
     private readonly TimeRangeOptions times = new("Print the results that were uploaded");
     private readonly Option<bool> recomputed =
         new("--recomputed") { Description = "Print the results that \"analytics recompute\" has published instead of the live results." };
-    private readonly Option<string?> station = new("--station") { Description = "Print only the results of this station.", HelpName = "ID" };
+    private readonly Option<string?> station = new(
+        "--station") { Description = "Print only the results of this station.", HelpName = "ID" };
     private readonly Option<bool> follow = new("--follow") { Description = "Keep printing new results until Ctrl-C." };
     private readonly Option<bool> json = NodeClient.Json();
 
@@ -40,7 +41,8 @@ internal sealed class ResultsCommand
         {
             limit.Require(parse, LimitMax);
             if (parse.GetValue(follow) && parse.GetValue(times.Until) is not null)
-                throw new BadArgumentsException("--follow cannot be combined with --until, because it prints new results without an end. Remove one of them.");
+                throw new BadArgumentsException(
+                    "--follow cannot be combined with --until, because it prints new results without an end. Remove one of them.");
             using var found = await kafka.FindAsync(parse, "analytics-results", cancellation).ConfigureAwait(false);
             var name = parse.GetValue(module)!;
             var known = found.Pipeline.Modules;
@@ -82,7 +84,8 @@ internal sealed class ResultsCommand
         await using var reader = new TopicTail<ModuleUpload>(
             target.Kafka, target.Group, "results", configured.OutputTopic,
             (record, headers) => range.Contains(record.TimestampMs)
-                && ModuleUpload.Read(record, FetchedRecord.Find(headers, Core.Outputs.Header.Batch)) is { } upload && upload.IsRecomputed == isRecomputed
+                && ModuleUpload.Read(record, FetchedRecord.Find(headers, Core.Outputs.Header.Batch)) is { } upload
+                && upload.IsRecomputed == isRecomputed
                 ? only is null ? upload : upload.Of(only)
                 : null);
         var newest = await reader.NewestAsync(most, cancellation, range.SinceMs, range.UntilMs).ConfigureAwait(false);
@@ -95,14 +98,16 @@ internal sealed class ResultsCommand
         if (shown.Count == 0 && newest is not null && (range.IsLimited || isRecomputed))
             await error.WriteLineAsync(ExplainEmptyRange(configured, only, range, isRecomputed, reader.IsTruncated)).ConfigureAwait(false);
         else if (shown.Count == 0)
-            await error.WriteLineAsync(HelpText.AsTyped(ExplainEmpty(target, configured, only, newest is null, reader.IsTruncated))).ConfigureAwait(false);
+            await error.WriteLineAsync(HelpText.AsTyped(ExplainEmpty(target, configured, only, newest is null, reader.IsTruncated)))
+                .ConfigureAwait(false);
         foreach (var upload in isFollowed ? shown.Reverse() : shown) await WriteAsync(upload).ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         if (range.SinceMs is not null && limit.Read(parse) is null && shown is [.., var oldest]
             && (reader.HasOlder || shown.Count < newest!.Count || oldest.Omitted > 0))
         {
             await error.WriteLineAsync($"The time range may have more results than one call prints. To see earlier ones, pass --until "
-                + $"{DateTimeOffset.FromUnixTimeMilliseconds(oldest.Place.TimeMs + 1):yyyy-MM-dd'T'HH:mm:ss.fff'Z'}.").ConfigureAwait(false);
+                + $"{DateTimeOffset.FromUnixTimeMilliseconds(oldest.Place.TimeMs + 1):yyyy-MM-dd'T'HH:mm:ss.fff'Z'}.")
+                .ConfigureAwait(false);
         }
 
         if (!isFollowed || newest is null) return newest is null ? CommandRoot.Failed : CommandRoot.Done;
@@ -130,12 +135,13 @@ internal sealed class ResultsCommand
         }
     }
 
-    // Asks the cluster for the stations whose last call failed. An upload lists failed stations without the reason, and a batch in which all stations
-    // failed is not uploaded.
+    // Asks the cluster for the stations whose last call failed. An upload lists failed stations without the reason, and a batch in which
+    // all stations failed is not uploaded.
     private static async Task<IEnumerable<(long TimeMs, string Station, string Reason)>> FailingAsync(
         KafkaTarget target, string module, string? only, int most, CancellationToken cancellation)
     {
-        if (target.Node is not { } node || await KafkaTargetOptions.AskAsync(node, "modules", cancellation).ConfigureAwait(false) is not JsonArray all)
+        if (target.Node is not { } node
+            || await KafkaTargetOptions.AskAsync(node, "modules", cancellation).ConfigureAwait(false) is not JsonArray all)
             return [];
         return (all.FirstOrDefault(line => Text(line!["module"]) == module)?["failing"] as JsonArray ?? [])
             .Select(call => ((long)Number(call!["time"]), Text(call["station"]), Text(call["reason"])))
@@ -156,13 +162,15 @@ internal sealed class ResultsCommand
         return cut;
     }
 
-    private static string ExplainEmptyRange(ModuleConfiguration module, string? station, TimeRange range, bool isRecomputed, bool isCutShort) =>
+    private static string ExplainEmptyRange(
+        ModuleConfiguration module, string? station, TimeRange range, bool isRecomputed, bool isCutShort) =>
         $"No {(isRecomputed ? "recomputed " : "")}results for {module.Name}{(station is null ? "" : $" and station {station}")} "
         + $"in {(isCutShort ? "the latest records of " : "")}{module.OutputTopic}"
         + (range.SinceMs is { } since ? $" since {RecordTimestamp.Format(since)}" : "")
         + (range.UntilMs is { } until ? $" before {RecordTimestamp.Format(until)}." : ".");
 
-    private static string ExplainEmpty(KafkaTarget target, ModuleConfiguration module, string? station, bool isWithoutTopic, bool isCutShort)
+    private static string ExplainEmpty(
+        KafkaTarget target, ModuleConfiguration module, string? station, bool isWithoutTopic, bool isCutShort)
     {
         var why = isWithoutTopic
             ? $"No results for {module.Name}: topic {module.OutputTopic} does not exist at {target.Kafka.BootstrapServers} yet. A node creates it at startup."
@@ -198,13 +206,15 @@ internal sealed class ResultsCommand
         string Line(string station, string outcome, JsonNode? result)
         {
             var line = ResultsCommand.Line(upload.Place.TimeMs, upload.Batch, upload.Revision, station, outcome, result, null);
-            if (result is not null && (upload.OtherVersions?[station]?.ToString() ?? upload.Version) is { } version) line["version"] = version;
+            if (result is not null && (upload.OtherVersions?[station]?.ToString() ?? upload.Version) is { } version)
+                line["version"] = version;
             if (upload.IsRecomputed) line["recomputed"] = true;
             return Json(line);
         }
     }
 
-    private static JsonObject Line(long timeMs, string? batch, int revision, string station, string outcome, JsonNode? result, string? reason)
+    private static JsonObject Line(
+        long timeMs, string? batch, int revision, string station, string outcome, JsonNode? result, string? reason)
     {
         var line = new JsonObject
         {
@@ -239,7 +249,8 @@ internal sealed class ResultsCommand
 
         var count = upload.Expected is { } expected ? $"{upload.Given} of {expected} stations" : $"{upload.Given} stations";
         var source = (upload.Version is null ? "" : $", version {upload.Version}") + (upload.IsRecomputed ? ", recomputed" : "");
-        yield return Visible($"{time}  {upload.Batch}: {count}{revision}{source}{Named("failed", upload.Failed)}{Named("missing", upload.Missing)}");
+        yield return Visible(
+            $"{time}  {upload.Batch}: {count}{revision}{source}{Named("failed", upload.Failed)}{Named("missing", upload.Missing)}");
         foreach (var (station, result) in upload.Results) yield return Screen.Truncate(Visible($"  {station}  {Brief(result)}"), width);
         if (upload.Omitted > 0) yield return $"  and {upload.Omitted} more (--limit, --station)";
     }
@@ -247,7 +258,8 @@ internal sealed class ResultsCommand
     private static string Named(string what, IReadOnlyList<string> stations) => stations.Count == 0 ? ""
         : $"; {what}: {string.Join(", ", stations.Take(NamedMax))}{(stations.Count > NamedMax ? $" and {stations.Count - NamedMax} more" : "")}";
 
-    // Null fields are values that the module could not compute. They are omitted because they would crowd out the others, but --json includes them.
+    // Null fields are values that the module could not compute. They are omitted because they would crowd out the others, but --json
+    // includes them.
     private static string Brief(JsonObject result) =>
         result.Count == 0
         ? "{}"

@@ -42,12 +42,14 @@ internal sealed class SendCommand
     private readonly Option<int?> create =
         new("--create") { Description = "Create the topic with this many partitions if it does not exist.", HelpName = "PARTITIONS" };
     private readonly Option<bool> now = new("--now") { Description = "Use the current time as the timestamp of every record." };
-    private readonly Option<bool> warm = new("--warm") { Description = "Send the records as history. Nodes fill their windows and call no module." };
+    private readonly Option<bool> warm = new(
+        "--warm") { Description = "Send the records as history. Nodes fill their windows and call no module." };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
 
     public Command Command()
     {
-        var command = new Command("send", "Send records from a file or a pipe to Kafka.") { arguments, form, encoding, key, create, now, warm };
+        var command = new Command(
+            "send", "Send records from a file or a pipe to Kafka.") { arguments, form, encoding, key, create, now, warm };
         TableOptions.AddTo(command);
         var kafka = new KafkaTargetOptions(command);
         form.AcceptOnlyFromAmong("values", "records", "lines");
@@ -57,18 +59,22 @@ internal sealed class SendCommand
             ? [] : KafkaTargetOptions.Names(KafkaTarget.TopicNames));
         command.SetAction(async (parse, cancellation) =>
         {
-            var (topic, file) = parse.GetValue(arguments) is [var first, var second] ? (first, second) : (null, parse.GetValue(arguments)![0]);
+            var (topic, file) = parse.GetValue(arguments) is [var first, var second]
+                ? (first, second) : (null, parse.GetValue(arguments)![0]);
             if (file != "-" && !Path.Exists(file))
                 throw new BadArgumentsException(
                     $"File {file} was not found.{(topic is null ? " After a topic, specify a file, or - for standard input." : "")}");
             if (parse.GetValue(create) is < 1 or > 10_000)
-                throw new BadArgumentsException($"--create {parse.GetValue(create)}: The number of partitions must be between 1 and 10000.");
-            var request = new SendRequest(topic, file, FormOf(parse.GetValue(form)), parse.GetValue(key), parse.GetValue(create), parse.GetValue(now),
+                throw new BadArgumentsException(
+                    $"--create {parse.GetValue(create)}: The number of partitions must be between 1 and 10000.");
+            var request = new SendRequest(
+                topic, file, FormOf(parse.GetValue(form)), parse.GetValue(key), parse.GetValue(create), parse.GetValue(now),
                 parse.GetValue(warm));
             var settings = TableOptions.Read(parse, null, topic, cancellation);
             // Waiting for standard input must not delay an interruption.
             using var input = await Task
-                .Run(() => new SendInput(file, parse.GetValue(encoding), request.Form == RecordedForm.ByForm, settings.Separator), cancellation)
+                .Run(() => new SendInput(
+                    file, parse.GetValue(encoding), request.Form == RecordedForm.ByForm, settings.Separator), cancellation)
                 .WaitAsync(cancellation).ConfigureAwait(false);
             var output = parse.InvocationConfiguration.Output;
             var error = parse.InvocationConfiguration.Error;
@@ -123,12 +129,14 @@ internal sealed class SendCommand
         var retainedFromMs = DateTimeOffset.UtcNow.AddDays(-7).ToUnixTimeMilliseconds();
         if (!request.IsNow && table.Records().First().TimestampMs is { } firstMs && firstMs < retainedFromMs)
         {
-            error.WriteLine($"The first row is from {RecordTimestamp.Format(firstMs)}. Brokers delete records that are older than the topic's retention.ms "
+            error.WriteLine(
+                $"The first row is from {RecordTimestamp.Format(firstMs)}. Brokers delete records that are older than the topic's retention.ms "
                 + "(7 days by default) within minutes. Keep the nodes running while you send, or pass --now.");
         }
 
         // Only the key of a frame names its charger.
-        var hasOtherKey = table is TableRecords && (request.Key is not null || target.Pipeline.FindKafkaTopic(table.Topic) is { Keyed: true });
+        var hasOtherKey = table is TableRecords
+            && (request.Key is not null || target.Pipeline.FindKafkaTopic(table.Topic) is { Keyed: true });
         return hasOtherKey ? table.Records().Select(row => row with { Key = null }) : table.Records();
     }
 
@@ -157,8 +165,8 @@ internal sealed class SendCommand
     }
 
     /// <summary>
-    /// A record that is ready to be produced. A resent result does not carry its original sequence number, so consumers do not treat it as a
-    /// duplicate.
+    /// A record that is ready to be produced. A resent result does not carry its original sequence number, so consumers do not treat it as
+    /// a duplicate.
     /// </summary>
     private sealed record ReadyRecord(
         long Line, TopicPartition To, byte[]? Key, ReadOnlyMemory<byte>? Value, IReadOnlyList<RecordHeader> Headers, long TimestampMs);
@@ -208,7 +216,8 @@ internal sealed class SendCommand
         }
 
         /// <param name="topics">The topics that are known in advance. Other topics are looked up when their first record appears.</param>
-        public async Task<int> RunAsync(IReadOnlyCollection<string> topics, Func<IEnumerable<RecordedLine>> records, CancellationToken cancellation)
+        public async Task<int> RunAsync(
+            IReadOnlyCollection<string> topics, Func<IEnumerable<RecordedLine>> records, CancellationToken cancellation)
         {
             foreach (var topic in topics) partitions[topic] = await FindTopicAsync(topic, cancellation).ConfigureAwait(false);
             Exception? wrong = null;
@@ -289,11 +298,14 @@ internal sealed class SendCommand
         private void Send(RecordedLine record, string topic, int count)
         {
             var key = record.Key ?? ((request.Key ?? StationOf(record, topic)) is { } named ? Encoding.UTF8.GetBytes(named) : null);
-            var partition = record.Partition ?? (key is null ? unkeyed.Next(topic, count, record.Value?.Length ?? 0) : Murmur2.Partition(key, count));
+            var partition = record.Partition
+                ?? (key is null ? unkeyed.Next(topic, count, record.Value?.Length ?? 0) : Murmur2.Partition(key, count));
             var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             var timestampMs = request.IsNow ? nowMs : record.TimestampMs ?? nowMs - (record.AgoMs ?? 0);
-            Send(new ReadyRecord(record.Line, new TopicPartition(topic, partition), key, record.Value is null ? default(ReadOnlyMemory<byte>?) : record.Value,
-                request.IsWarm ? [.. record.Headers.Where(header => header.Name != Header.Warm), WarmHeader] : record.Headers, timestampMs), isAlone: false);
+            Send(new ReadyRecord(record.Line, new TopicPartition(topic, partition), key,
+                record.Value is null ? default(ReadOnlyMemory<byte>?) : record.Value,
+                request.IsWarm ? [.. record.Headers.Where(header => header.Name != Header.Warm), WarmHeader] : record.Headers, timestampMs),
+                isAlone: false);
         }
 
         private void Send(ReadyRecord record, bool isAlone) => producer.Send(
@@ -303,7 +315,8 @@ internal sealed class SendCommand
             {
                 if (outcome.Result == SendResult.Sent) sent[record.To.Topic] = sent.GetValueOrDefault(record.To.Topic) + 1;
                 else if (outcome.Result == SendResult.Impossible && !isAlone) refusedTogether.Add(record);
-                else if (refusedCount++ < NamedMax) refused.Add($"{request.Name}:{record.Line}: Not sent to {record.To.Topic}: {Explain(outcome, record)}");
+                else if (refusedCount++ < NamedMax)
+                    refused.Add($"{request.Name}:{record.Line}: Not sent to {record.To.Topic}: {Explain(outcome, record)}");
             }
 
             capacity.Release();
@@ -328,7 +341,8 @@ internal sealed class SendCommand
         private string? StationOf(RecordedLine record, string topic)
         {
             if (target.Pipeline.FindKafkaTopic(topic) is not { Keyed: true } declared) return null;
-            if (declared.IsDerived) return (derived ??= new SourceItems(target.Pipeline)).Of(topic, record) is [var first, ..] ? first.Id : null;
+            if (declared.IsDerived)
+                return (derived ??= new SourceItems(target.Pipeline)).Of(topic, record) is [var first, ..] ? first.Id : null;
             RecordSplitter.Split(declared, record.Value, split);
             return split.Events.Count == 0 ? null : split.Events[0].StationText;
         }
@@ -365,8 +379,8 @@ internal sealed class SendCommand
             return wanted;
         }
 
-        // A running node reads a newly created topic from its first record. A node that is still starting may find the topic already there, and then begins
-        // at its "start" setting.
+        // A running node reads a newly created topic from its first record. A node that is still starting may find the topic already there,
+        // and then begins at its "start" setting.
         private async Task AwaitReaderAsync(string topic, CancellationToken cancellation)
         {
             if (target.Node is null || target.Pipeline.FindKafkaTopic(topic) is null) return;
@@ -378,7 +392,8 @@ internal sealed class SendCommand
                 await Task.Delay(TimeSpan.FromSeconds(1), cancellation).ConfigureAwait(false);
             }
 
-            await error.WriteLineAsync($"No node reads {topic} yet. The topic's \"start\" setting determines whether these records will be read.")
+            await error.WriteLineAsync(
+                $"No node reads {topic} yet. The topic's \"start\" setting determines whether these records will be read.")
                 .ConfigureAwait(false);
         }
 
@@ -395,14 +410,16 @@ internal sealed class SendCommand
 
             foreach (var line in summaries.DefaultIfEmpty("No records were sent.")) await output.WriteLineAsync(line).ConfigureAwait(false);
             if (skippedCount > 0)
-                await error.WriteLineAsync($"Skipped {skippedCount} lines that apply only to trace (\"advance\", \"answer\").").ConfigureAwait(false);
+                await error.WriteLineAsync($"Skipped {skippedCount} lines that apply only to trace (\"advance\", \"answer\").")
+                    .ConfigureAwait(false);
             foreach (var line in failed) await error.WriteLineAsync(line).ConfigureAwait(false);
             if (more > 0) await error.WriteLineAsync($"{more} more records were not sent.").ConfigureAwait(false);
             if (!isFlushed)
             {
                 await error.WriteLineAsync(
                     $"{producer.InFlightCount} records were not acknowledged within {Limit.TotalSeconds:0} s, but may have been written. "
-                    + $"A broker of {target.Kafka.BootstrapServers} is down, or its advertised address is not reachable from here.").ConfigureAwait(false);
+                    + $"A broker of {target.Kafka.BootstrapServers} is down, or its advertised address is not reachable from here.")
+                    .ConfigureAwait(false);
             }
 
             return failed.Count == 0 && isFlushed ? CommandRoot.Done : CommandRoot.Failed;

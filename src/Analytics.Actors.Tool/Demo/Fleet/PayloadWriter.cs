@@ -4,8 +4,8 @@ using System.Text;
 namespace Analytics.Actors.Tool.Demo.Fleet;
 
 /// <summary>
-/// Writes the JSON payloads of the simulated stations in the format of real stations. All records share one buffer and one JSON writer, so only the
-/// finished bytes are allocated.
+/// Writes the JSON payloads of the simulated stations in the format of real stations. All records share one buffer and one JSON writer, so
+/// only the finished bytes are allocated.
 /// </summary>
 internal sealed class PayloadWriter(int decimals = 0)
 {
@@ -40,7 +40,9 @@ internal sealed class PayloadWriter(int decimals = 0)
         return Take();
     }
 
-    /// <summary>Writes a list with one object per station. If <paramref name="field"/> is given, the list is in that field of an object.</summary>
+    /// <summary>
+    /// Writes a list with one object per station. If <paramref name="field"/> is given, the list is in that field of an object.
+    /// </summary>
     public byte[] List(IEnumerable<SimulatedStation> stations, long nowMs, string? field, Action<SimulatedStation, long> write)
     {
         BeginList(field);
@@ -206,7 +208,8 @@ internal sealed class PayloadWriter(int decimals = 0)
     {
         BeginItem(station);
         json.WriteString("meterId"u8, station.MeterId);
-        json.WriteNumber("meterPower"u8, station.Rounded(station.InstalledKw * station.TypicalLoad(nowMs) * (0.7 + 0.6 * station.Drift(nowMs, 2))));
+        json.WriteNumber(
+            "meterPower"u8, station.Rounded(station.InstalledKw * station.TypicalLoad(nowMs) * (0.7 + 0.6 * station.Drift(nowMs, 2))));
         json.WriteNumber("rmeterLimitPower"u8, (long)station.GridCapacityKw);
         json.WriteEndObject();
     }
@@ -223,7 +226,8 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteEndArray();
         json.WriteStartArray("status"u8);
         foreach (var gun in station.Guns)
-            json.WriteStringValue(gun.Session is not null ? "charging" : station.Drift(nowMs, 20 + gun.Index, 60_000) > 0.93 ? "fault" : "idle");
+            json.WriteStringValue(
+                gun.Session is not null ? "charging" : station.Drift(nowMs, 20 + gun.Index, 60_000) > 0.93 ? "fault" : "idle");
         json.WriteEndArray();
         json.WriteEndObject();
     }
@@ -270,7 +274,8 @@ internal sealed class PayloadWriter(int decimals = 0)
         BeginItem(station);
         json.WriteString("hostCode"u8, station.Hosts[host]);
         json.WriteNumber("acPower"u8,
-            station.Rounded(station.InstalledKw / station.Hosts.Count * station.TypicalLoad(nowMs) * (0.8 + 0.4 * station.Drift(nowMs, 80 + host))));
+            station.Rounded(
+                station.InstalledKw / station.Hosts.Count * station.TypicalLoad(nowMs) * (0.8 + 0.4 * station.Drift(nowMs, 80 + host))));
         json.WriteEndObject();
     }
 
@@ -344,7 +349,8 @@ internal sealed class PayloadWriter(int decimals = 0)
     public const int PastDays = 40;
 
     /// <summary>
-    /// Writes the history that a platform has when a station is connected: sessions that ended on previous days, mostly in the station's busy hours.
+    /// Writes the history that a platform has when a station is connected: sessions that ended on previous days, mostly in the station's
+    /// busy hours.
     /// </summary>
     public void PastOrders(SimulatedStation station, long nowMs)
     {
@@ -354,8 +360,10 @@ internal sealed class PayloadWriter(int decimals = 0)
                 .MaxBy(hour => station.TypicalLoad(hour) * station.Drift(hour, 30));
             var gun = station.Guns[day % station.Guns.Count];
             var serial = string.Create(CultureInfo.InvariantCulture, $"past{station.Index:00000}{day:000}");
-            var session = new ChargingSession(serial, beginsMs, Math.Round(10 + 40 * station.Drift(beginsMs, 31)), 80, 60, gun.RatedKw * 0.6);
-            Order(gun, session, session.TargetSoc, ended: true, beginsMs + (long)((80 - session.BeginSoc) / 100 * 60 / session.PowerKw * 3_600_000));
+            var session = new ChargingSession(
+                serial, beginsMs, Math.Round(10 + 40 * station.Drift(beginsMs, 31)), 80, 60, gun.RatedKw * 0.6);
+            Order(gun, session, session.TargetSoc, ended: true,
+                beginsMs + (long)((80 - session.BeginSoc) / 100 * 60 / session.PowerKw * 3_600_000));
         }
     }
 

@@ -20,8 +20,8 @@ internal sealed class SimulatedGun(SimulatedStation station, int index, string h
 }
 
 /// <summary>
-/// A simulated charging session. The car charges at full power up to 80 % state of charge, then at 40 % of that power until it reaches the driver's
-/// target.
+/// A simulated charging session. The car charges at full power up to 80 % state of charge, then at 40 % of that power until it reaches the
+/// driver's target.
 /// </summary>
 internal sealed record ChargingSession(string Serial, long StartMs, double BeginSoc, double TargetSoc, double BatteryKwh, double PowerKw)
 {
@@ -56,8 +56,8 @@ internal sealed record StationPlan(int Hosts, string HostPrefix, int ModulesPerH
 }
 
 /// <summary>
-/// A simulated station: its equipment, and its load as a function of time. Past hours are a pure function of the seed, so every push of the history
-/// has the same values.
+/// A simulated station: its equipment, and its load as a function of time. Past hours are a pure function of the seed, so every push of the
+/// history has the same values.
 /// </summary>
 internal sealed class SimulatedStation
 {
@@ -81,7 +81,8 @@ internal sealed class SimulatedStation
         this.plan = plan;
         timeZone = options.TimeZone;
         seed = Noise.Mix((ulong)options.Seed * 0x9e3779b97f4a7c15 + (ulong)index);
-        // The ids resemble those of real platforms: many 19-digit integers (written as JSON numbers), short integers, ASCII text and non-ASCII text.
+        // The ids resemble those of real platforms: many 19-digit integers (written as JSON numbers), short integers, ASCII text and
+        // non-ASCII text.
         (IntegerId, Id) = (index % 8) switch
         {
             0 or 3 => (1_734_000_000_000_000_001L + index * 7_919_000_003L, ""),
@@ -126,7 +127,9 @@ internal sealed class SimulatedStation
     /// <summary>The id as the JSON number that this station writes, or 0 if it writes a string.</summary>
     public long IntegerId { get; }
 
-    /// <summary>The expectation for a record that is only about this station. The instance is shared, because most records are of this kind.</summary>
+    /// <summary>
+    /// The expectation for a record that is only about this station. The instance is shared, because most records are of this kind.
+    /// </summary>
     public Expectation SingleEvent { get; }
     public SiteKind Site { get; }
     public IReadOnlyList<SimulatedGun> Guns { get; }
@@ -155,7 +158,8 @@ internal sealed class SimulatedStation
     public const int LagMsMax = 6_000;
 
     /// <summary>
-    /// Turns this instance into another station with the same equipment, so that a caller can simulate a million stations without storing them.
+    /// Turns this instance into another station with the same equipment, so that a caller can simulate a million stations without storing
+    /// them.
     /// </summary>
     public void Reassign(string id, ulong newSeed)
     {
@@ -201,7 +205,8 @@ internal sealed class SimulatedStation
     }
 
     /// <summary>
-    /// Returns the irradiance in W/m2 for an hour counted from 1970. It follows a bell curve over the day, with cloud cover that changes every three hours.
+    /// Returns the irradiance in W/m2 for an hour counted from 1970. It follows a bell curve over the day, with cloud cover that changes
+    /// every three hours.
     /// </summary>
     public (double Direct, double Diffuse) Sun(long hour)
     {

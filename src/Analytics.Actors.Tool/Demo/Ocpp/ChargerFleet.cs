@@ -6,8 +6,8 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
 /// <summary>
-/// Generates the records of a fleet of OCPP chargers, beginning <see cref="PastDays"/> days ago. The seed and the current time determine every byte.
-/// This class is not thread-safe.
+/// Generates the records of a fleet of OCPP chargers, beginning <see cref="PastDays"/> days ago. The seed and the current time determine
+/// every byte. This class is not thread-safe.
 /// </summary>
 internal sealed class ChargerFleet
 {
@@ -34,9 +34,11 @@ internal sealed class ChargerFleet
         Chargers = [.. Enumerable.Range(0, chargers).Select(index =>
         {
             var id = FormattableString.Invariant($"CP{index + 1:0000}");
-            var plan = new StationPlan(Hosts: 1, $"{id}-H", ModulesPerHost: 6, Guns: 2 + index % 2, Storages: 1, Decimals: 1, Load: null) { Id = id };
+            var plan = new StationPlan(
+                Hosts: 1, $"{id}-H", ModulesPerHost: 6, Guns: 2 + index % 2, Storages: 1, Decimals: 1, Load: null) { Id = id };
             var site = new SimulatedStation(options, index, random, plan);
-            return new SimulatedCharger(this, site, ChargerModel.All[index % ChargerModel.All.Count], LiveIncidentOf(index), new Random(random.Next()));
+            return new SimulatedCharger(
+                this, site, ChargerModel.All[index % ChargerModel.All.Count], LiveIncidentOf(index), new Random(random.Next()));
         })];
     }
 
@@ -51,7 +53,9 @@ internal sealed class ChargerFleet
     public IncidentLedger Incidents { get; } = new();
     public IReadOnlyList<SimulatedCharger> Chargers { get; }
 
-    /// <summary>Advances the simulation to the given time, and returns the frames in the order in which the central system sees them.</summary>
+    /// <summary>
+    /// Advances the simulation to the given time, and returns the frames in the order in which the central system sees them.
+    /// </summary>
     public IEnumerable<DemoRecord> FramesUntil(long timeMs)
     {
         while (published.Count > 0 || Timeline.Step(timeMs))
@@ -69,8 +73,8 @@ internal sealed class ChargerFleet
     }
 
     /// <summary>
-    /// Takes all guns out of service, and returns the frames. It must follow <see cref="Finish"/>. The module reliability uploads its figures only with an
-    /// alert or at the end of a day, so this gives a last result for every charger.
+    /// Takes all guns out of service, and returns the frames. It must follow <see cref="Finish"/>. The module reliability uploads its
+    /// figures only with an alert or at the end of a day, so this gives a last result for every charger.
     /// </summary>
     public IReadOnlyList<DemoRecord> ShutDown(long nowMs)
     {
@@ -87,7 +91,8 @@ internal sealed class ChargerFleet
     /// <summary>Returns the records of the topics that OCPP does not cover, except for the station parameters.</summary>
     public IEnumerable<DemoRecord> SiteRecords(long nowMs)
     {
-        yield return new DemoRecord(ScheduleTopics.Calendar, null, nowMs, payloads.Calendar(Chargers[0].Site.LocalTime(nowMs)), Expectation.Global);
+        yield return new DemoRecord(
+            ScheduleTopics.Calendar, null, nowMs, payloads.Calendar(Chargers[0].Site.LocalTime(nowMs)), Expectation.Global);
         foreach (var site in Chargers.Select(charger => charger.Site))
         {
             yield return Record(ScheduleTopics.CarPrice, site, nowMs, payloads.List([site], nowMs, "fee", payloads.Price));
@@ -102,10 +107,12 @@ internal sealed class ChargerFleet
 
     /// <summary>Returns the station parameters. They trigger load_prediction and all modules that depend on it.</summary>
     public IEnumerable<DemoRecord> Parameters(long nowMs) =>
-        Chargers.Select(charger => Record(ScheduleTopics.StationParam, charger.Site, nowMs, payloads.List([charger.Site], nowMs, null, payloads.Param)));
+        Chargers.Select(charger =>
+            Record(ScheduleTopics.StationParam, charger.Site, nowMs, payloads.List([charger.Site], nowMs, null, payloads.Param)));
 
     public void Publish(string charger, string frame) =>
-        published.Enqueue(new DemoRecord(topic, charger, Timeline.NowMs + TransferMs, Encoding.UTF8.GetBytes(frame), Expectation.Of(charger)));
+        published.Enqueue(
+            new DemoRecord(topic, charger, Timeline.NowMs + TransferMs, Encoding.UTF8.GetBytes(frame), Expectation.Of(charger)));
 
     // The second charger model has an offline queue.
     private static Incident? LiveIncidentOf(int index) => (index % (4 * ChargerModel.All.Count)) switch
@@ -115,5 +122,6 @@ internal sealed class ChargerFleet
         _ => null,
     };
 
-    private static DemoRecord Record(string name, SimulatedStation site, long nowMs, byte[] value) => new(name, site.Id, nowMs, value, site.SingleEvent);
+    private static DemoRecord Record(string name, SimulatedStation site, long nowMs, byte[] value) =>
+        new(name, site.Id, nowMs, value, site.SingleEvent);
 }

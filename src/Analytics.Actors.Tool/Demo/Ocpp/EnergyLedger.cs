@@ -15,16 +15,19 @@ internal readonly record struct GunHour(string Charger, string Gun, long StartMs
 /// <param name="InputKwh">Null if the module input had no value.</param>
 internal sealed record EnergyDifference(string Charger, string Gun, string Hour, double? ChargedKwh, double? InputKwh)
 {
-    public override string ToString() => $"{Charger} gun {Gun} at {Hour} charged {Text(ChargedKwh, "nothing")}, but the input has {Text(InputKwh, "no value")}";
+    public override string ToString() =>
+        $"{Charger} gun {Gun} at {Hour} charged {Text(ChargedKwh, "nothing")}, but the input has {Text(InputKwh, "no value")}";
 
     private static string Text(double? kwh, string otherwise) => kwh?.ToString("0.000 'kWh'", CultureInfo.InvariantCulture) ?? otherwise;
 }
 
 /// <summary>The result of comparing the module inputs with the ledger.</summary>
 /// <param name="GunHours">The number of compared values: completed hours times guns.</param>
-/// <param name="OfflineGunHours">The number of values that are rightly missing, because the charger was offline and the gun was idle.</param>
+/// <param name="OfflineGunHours">The number of values that are rightly missing, because the charger was offline and the gun was
+/// idle.</param>
 internal sealed record EnergyComparison(
-    int GunHours, int OfflineGunHours, double ChargedKwh, double InputKwh, double LargestErrorKwh, IReadOnlyList<EnergyDifference> Differences);
+    int GunHours, int OfflineGunHours, double ChargedKwh, double InputKwh, double LargestErrorKwh,
+    IReadOnlyList<EnergyDifference> Differences);
 
 /// <summary>
 /// Records what the simulated guns charge in each hour, as power multiplied by time. It uses neither the registers nor the frames, so it is
@@ -47,11 +50,13 @@ internal sealed class EnergyLedger(long startMs, LocalClock timeZone)
         foreach (var hourMs in Hours(fromMs, toMs))
         {
             var overlapMs = Math.Min(toMs, hourMs + HourMs) - Math.Max(fromMs, hourMs);
-            CollectionsMarshal.GetValueRefOrAddDefault(chargedKwh, new GunHour(charger, NameOf(gun), hourMs), out _) += kw * overlapMs / HourMs;
+            CollectionsMarshal.GetValueRefOrAddDefault(
+                chargedKwh, new GunHour(charger, NameOf(gun), hourMs), out _) += kw * overlapMs / HourMs;
         }
     }
 
-    public void AddOutage(string charger, long fromMs, long toMs) => outages.UnionWith(Hours(fromMs, toMs).Select(hourMs => (charger, hourMs)));
+    public void AddOutage(string charger, long fromMs, long toMs) =>
+        outages.UnionWith(Hours(fromMs, toMs).Select(hourMs => (charger, hourMs)));
 
     /// <summary>Sets the end of the simulation. Only the hours that ended before it are compared.</summary>
     public void Close(long timeMs) => endMs = timeMs;
@@ -74,13 +79,16 @@ internal sealed class EnergyLedger(long startMs, LocalClock timeZone)
             inputSum += input;
             largest = Math.Max(largest, Math.Abs(input - charged));
             if (!hasValue && charged == 0 && outages.Contains((key.Charger, key.StartMs))) offline++;
-            else if (!hasValue || Math.Abs(input - charged) > ToleranceKwh) differences.Add(Difference(key, charged, hasValue ? input : null));
+            else if (!hasValue || Math.Abs(input - charged) > ToleranceKwh)
+                differences.Add(Difference(key, charged, hasValue ? input : null));
         }
 
         // The last hour may still be open, and a closed one after it has no energy.
-        var unknown = inputKwh.Keys.Except(expected).Where(key => key.StartMs + HourMs < endMs || (key.StartMs >= endMs && inputKwh[key] != 0));
+        var unknown = inputKwh.Keys.Except(expected)
+            .Where(key => key.StartMs + HourMs < endMs || (key.StartMs >= endMs && inputKwh[key] != 0));
         differences.AddRange(unknown.Select(key => Difference(key, null, inputKwh[key])));
-        return new EnergyComparison(expected.Count, offline, Math.Round(chargedSum, 3), Math.Round(inputSum, 3), Math.Round(largest, 6), differences);
+        return new EnergyComparison(
+            expected.Count, offline, Math.Round(chargedSum, 3), Math.Round(inputSum, 3), Math.Round(largest, 6), differences);
     }
 
     private EnergyDifference Difference(GunHour key, double? charged, double? input) => new(key.Charger, key.Gun,

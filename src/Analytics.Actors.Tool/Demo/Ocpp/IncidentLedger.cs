@@ -42,7 +42,9 @@ internal sealed class PlantedOutage(GunKey gun, string cause, long fromMs)
     }
 }
 
-/// <summary>Records the outages and attempts of the simulated guns. It does not use the frames, so it is independent of the code under test.</summary>
+/// <summary>
+/// Records the outages and attempts of the simulated guns. It does not use the frames, so it is independent of the code under test.
+/// </summary>
 internal sealed class IncidentLedger
 {
     public const string Offline = "offline";

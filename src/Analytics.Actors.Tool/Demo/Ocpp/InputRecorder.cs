@@ -6,8 +6,8 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
 /// <summary>
-/// Records the hourly energy in the inputs that a module receives from the node. Late samples correct an hour, so the last input that contains the
-/// hour counts.
+/// Records the hourly energy in the inputs that a module receives from the node. Late samples correct an hour, so the last input that
+/// contains the hour counts.
 /// </summary>
 internal sealed class InputRecorder(LocalClock timeZone)
 {
@@ -21,7 +21,8 @@ internal sealed class InputRecorder(LocalClock timeZone)
     // Calls for one station never overlap, so an older input cannot overwrite a newer one.
     private void Record(ModuleInput input)
     {
-        if (!input.TryGetSeries("outputPowerPerGunAvg", out var power) || !input.TryGetTimes("sendTime", out var times) || times.IsEmpty) return;
+        if (!input.TryGetSeries("outputPowerPerGunAvg", out var power) || !input.TryGetTimes("sendTime", out var times) || times.IsEmpty)
+            return;
         var guns = input.GetElement("gunNo").EnumerateArray().Select(gun => gun.ToString()).ToList();
         for (var row = 0; row < power.Rows; row++)
         {

@@ -12,8 +12,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
 /// <summary>
-/// Runs <c>demo --ocpp</c> on a single node. The chargers send their past days as fast as the node accepts them, and then run in real time. At the end,
-/// the demo compares the module inputs with the charged energy, and the results of <c>reliability</c> with the planted incidents.
+/// Runs <c>demo --ocpp</c> on a single node. The chargers send their past days as fast as the node accepts them, and then run in real time.
+/// At the end, the demo compares the module inputs with the charged energy, and the results of <c>reliability</c> with the planted
+/// incidents.
 /// </summary>
 internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeline, TextWriter output)
 {
@@ -46,13 +47,15 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
     public async Task<int> RunAsync(DemoBroker broker, IDemoCluster cluster, CancellationToken cancellation)
     {
         var outputs = new UploadCollector(
-            broker.Topics.DeadLetters, [.. pipeline.Handlers.Select(handler => handler.OutputTopic)], pipeline.Modules[ReliabilityResults.Module].OutputTopic);
+            broker.Topics.DeadLetters, [.. pipeline.Handlers.Select(handler => handler.OutputTopic)],
+            pipeline.Modules[ReliabilityResults.Module].OutputTopic);
         await using var view = new DemoView(cluster, outputs.Progress, pipeline, options.Duration);
         view.Show();
         await cluster.StartAsync(cancellation).ConfigureAwait(false);
         await using var reader = new DataConsumer(broker.Kafka, $"{broker.Group}.read-back", outputs);
         foreach (var (partition, begin) in broker.ReadBackFrom) await reader.Assign(partition, begin).ConfigureAwait(false);
-        // The past days are sent so fast that one partition could be hours ahead of another, and the chargers of the other would seem offline.
+        // The past days are sent so fast that one partition could be hours ahead of another, and the chargers of the other would seem
+        // offline.
         using var producer = new StationProducer(broker.Kafka, topic => topic == Topic ? 1 : broker.SourcePartitions[topic]);
         await producer.PrepareAsync(broker.SourcePartitions.Keys, DemoRunner.PrepareLimit).ConfigureAwait(false);
 
@@ -76,9 +79,11 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
     }
 
     private Dictionary<string, IModule> RecordInputs(IReadOnlyDictionary<string, IModule> modules) =>
-        modules.ToDictionary(module => module.Key, module => module.Key == RecordedModule ? inputs.Wrap(module.Value) : module.Value, StringComparer.Ordinal);
+        modules.ToDictionary(module => module.Key, module => module.Key == RecordedModule ? inputs.Wrap(module.Value) : module.Value,
+            StringComparer.Ordinal);
 
-    // Ctrl-C during the past days ends the demo without a report, because the modules cannot have results yet. Afterwards it only ends the live phase.
+    // Ctrl-C during the past days ends the demo without a report, because the modules cannot have results yet. Afterwards it only ends the
+    // live phase.
     private async Task SimulateAsync(Run run, CancellationToken cancellation)
     {
         var fleet = run.Fleet;
@@ -95,7 +100,8 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
             await feed.SendAsync(fleet.FramesUntil(DemoFeed.NowMs), CancellationToken.None).ConfigureAwait(false);
             if (live.Elapsed >= sitesDue)
             {
-                await feed.SendAsync(fleet.SiteRecords(DemoFeed.NowMs).Concat(fleet.Parameters(DemoFeed.NowMs)), CancellationToken.None).ConfigureAwait(false);
+                await feed.SendAsync(fleet.SiteRecords(DemoFeed.NowMs).Concat(fleet.Parameters(DemoFeed.NowMs)), CancellationToken.None)
+                    .ConfigureAwait(false);
                 sitesDue = live.Elapsed + SiteInterval * Math.Max(1, options.Stations / 100);
             }
 
@@ -135,7 +141,8 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
             var fetched = activity.FetchedByTopic.Values.Sum();
             var uploads = run.Outputs.Progress().UploadsRead;
             var pending = fetched < run.Feed.Records ? $"the node fetched only {fetched} of {run.Feed.Records} records"
-                : uploads < activity.UploadsByTopic.Values.Sum() && run.Outputs.Failures.Count == 0 ? "the demo has not consumed all uploads"
+                : uploads < activity.UploadsByTopic.Values.Sum() && run.Outputs.Failures.Count == 0
+                ? "the demo has not consumed all uploads"
                 : await run.Cluster.PendingWorkAsync().ConfigureAwait(false);
             monitor.Observe(fetched + uploads, pending);
         }
@@ -148,7 +155,8 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
         var notStopped = await run.Cluster.StopAsync().ConfigureAwait(false);
         var energy = run.Fleet.Ledger.Compare(inputs.EnergyKwh);
         var results = run.Outputs.Reliability;
-        var reliability = new ReliabilityComparison(run.Fleet.Incidents, alertsBeforeShutdown ?? results.Alerts, results.Figures, run.Fleet.Timeline.NowMs);
+        var reliability = new ReliabilityComparison(
+            run.Fleet.Incidents, alertsBeforeShutdown ?? results.Alerts, results.Figures, run.Fleet.Timeline.NowMs);
         var withoutResult = pipeline.Modules.Values.Where(module => module is { Enabled: true, Handler: null })
             .Select(module => (module.Name, Chargers: run.Fleet.Chargers
                 .Select(charger => charger.Site.Id).Where(id => !run.Outputs.HasResult(module.OutputTopic, id)).ToList())).ToList();
@@ -168,15 +176,18 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
             Reliability = reliability,
             Checks =
             [
-                Check(FormattableString.Invariant($"the energy of every hour and gun is within {EnergyLedger.ToleranceKwh} kWh of what was charged"),
+                Check(FormattableString.Invariant(
+                    $"the energy of every hour and gun is within {EnergyLedger.ToleranceKwh} kWh of what was charged"),
                     energy.Differences.Select(difference => difference.ToString())),
                 Check($"every planted outage was reported within one heartbeat interval ({ReliabilityComparison.ToleranceMs / MinuteMs} min)",
                     reliability.WrongOutages),
                 Check("no false outage was reported", reliability.FalseOutages),
                 Check("every gun has the planted number of attempts and of failed attempts", reliability.WrongAttempts),
-                Check($"all {withoutResult.Count} modules uploaded a result for every charger", withoutResult.Where(module => module.Chargers.Count > 0)
+                Check($"all {withoutResult.Count} modules uploaded a result for every charger",
+                    withoutResult.Where(module => module.Chargers.Count > 0)
                     .Select(module => $"{module.Name} has no result for {module.Chargers.Count} chargers, such as {module.Chargers[0]}")),
-                Check("no module call failed", failedCalls.Select(calls => $"{calls.Key.Module} has {calls.Value} calls with the outcome {calls.Key.Outcome}")),
+                Check("no module call failed",
+                    failedCalls.Select(calls => $"{calls.Key.Module} has {calls.Value} calls with the outcome {calls.Key.Outcome}")),
                 Check("no record became a dead letter", run.Outputs.DeadLetters),
                 Check("every frame was applied exactly once", run.Feed.Failures.Concat(frameDifferences)),
                 Check("all uploads were readable", run.Outputs.Failures),
@@ -193,5 +204,6 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
         return new LedgerCheck(name, all.Count == 0, string.Join("; ", all.Take(ExamplesShown)) + more);
     }
 
-    private sealed record Run(IDemoCluster Cluster, ChargerFleet Fleet, OcppFeed Feed, UploadCollector Outputs, DemoView View, Stopwatch Time);
+    private sealed record Run(
+        IDemoCluster Cluster, ChargerFleet Fleet, OcppFeed Feed, UploadCollector Outputs, DemoView View, Stopwatch Time);
 }

@@ -49,9 +49,11 @@ internal sealed record OcppReport
         Line($"attempts      {Reliability.PlantedAttempts:N0} planted, {failures.Values.Sum():N0} failed: {Counts(failures)}");
         Line($"              {Reliability.ReportedAttempts:N0} reported, {Reliability.ReportedFailures:N0} failed");
         Line($"modules       {Calls:N0} calls, {Uploads:N0} uploads consumed");
-        foreach (var module in Modules) Line($"              {module.Module}: results for {module.StationsWithResult:N0} of {Stations:N0} chargers");
+        foreach (var module in Modules)
+            Line($"              {module.Module}: results for {module.StationsWithResult:N0} of {Stations:N0} chargers");
         text.AppendLine();
-        foreach (var check in Checks) Line($"{(check.Passed ? "ok    " : "FAILED")} {check.Name}{(check.Detail.Length > 0 ? ": " : "")}{check.Detail}");
+        foreach (var check in Checks)
+            Line($"{(check.Passed ? "ok    " : "FAILED")} {check.Name}{(check.Detail.Length > 0 ? ": " : "")}{check.Detail}");
         return text.AppendLine().AppendLine(Verdict).ToString();
     }
 

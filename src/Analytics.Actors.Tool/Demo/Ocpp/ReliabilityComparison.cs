@@ -3,7 +3,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Demo.Ocpp;
 
-/// <summary>Compares the results of the module <c>reliability</c> with the planted incidents. Its public properties are part of the demo's report.</summary>
+/// <summary>
+/// Compares the results of the module <c>reliability</c> with the planted incidents. Its public properties are part of the demo's report.
+/// </summary>
 internal sealed class ReliabilityComparison
 {
     /// <summary>A silence begins with the charger's last message, which can be one heartbeat interval before the disconnection.</summary>
@@ -16,7 +18,8 @@ internal sealed class ReliabilityComparison
     /// <param name="alerts">The alerts up to <paramref name="endMs"/>.</param>
     /// <param name="figures">The figures at <paramref name="endMs"/>.</param>
     /// <param name="endMs">The end of the simulation.</param>
-    public ReliabilityComparison(IncidentLedger planted, IEnumerable<GunAlert> alerts, IReadOnlyDictionary<GunKey, GunFigures> figures, long endMs)
+    public ReliabilityComparison(
+        IncidentLedger planted, IEnumerable<GunAlert> alerts, IReadOnlyDictionary<GunKey, GunFigures> figures, long endMs)
     {
         this.endMs = endMs;
         var outagesByGun = planted.Outages.ToLookup(outage => outage.Gun);
@@ -71,12 +74,14 @@ internal sealed class ReliabilityComparison
     {
         foreach (var outage in outages) CompareOutage(outage, alerts.FindAll(alert => Explains(outage, alert)));
         var unexplained = alerts.Where(alert => !outages.Exists(outage => Explains(outage, alert)));
-        falseOutages.AddRange(unexplained.Select(alert => $"{alert.Gun} has the alert {alert.Change} ({alert.State}) at {Time(alert.AtMs)}"));
+        falseOutages.AddRange(
+            unexplained.Select(alert => $"{alert.Gun} has the alert {alert.Change} ({alert.State}) at {Time(alert.AtMs)}"));
 
         bool Explains(PlantedOutage outage, GunAlert alert) => Distance(alert.AtMs, outage.FromMs, outage.UntilMs ?? endMs) <= ToleranceMs;
     }
 
-    // The energy of an offline gun is known only after the silence. Depending on when the module runs, its alerts cover the silence or only the idle parts.
+    // The energy of an offline gun is known only after the silence. Depending on when the module runs, its alerts cover the silence or only
+    // the idle parts.
     private void CompareOutage(PlantedOutage outage, List<GunAlert> alerts)
     {
         var parts = outage.DownParts(endMs).ToList();
@@ -115,6 +120,7 @@ internal sealed class ReliabilityComparison
     {
         var failed = attempts.Count(attempt => attempt.Reason is not null);
         if (reported.Attempts == attempts.Count && reported.FailedAttempts == failed) return;
-        wrongAttempts.Add($"{gun} had {failed} failed attempts of {attempts.Count}, but its result has {reported.FailedAttempts} of {reported.Attempts}");
+        wrongAttempts.Add(
+            $"{gun} had {failed} failed attempts of {attempts.Count}, but its result has {reported.FailedAttempts} of {reported.Attempts}");
     }
 }

@@ -38,7 +38,8 @@ internal sealed class SimulatedCharger
         Site = site;
         Model = model;
         // A clock that starts on a quarter of an hour could be mistaken for one in a wrong time zone.
-        var clockErrorMs = model.Has(ChargerQuirks.ClockAhead) ? 2 * HourMs : model.Has(ChargerQuirks.ClockNotSet) ? Year2000Ms - fleet.StartMs + 433_000 : 0;
+        var clockErrorMs = model.Has(ChargerQuirks.ClockAhead) ? 2 * HourMs : model.Has(ChargerQuirks.ClockNotSet)
+            ? Year2000Ms - fleet.StartMs + 433_000 : 0;
         payloads = new ChargerPayloads(model, clockErrorMs);
         link = new ChargerLink(model, timeline, random, frame => fleet.Publish(site.Id, frame));
         registersWh = [.. site.Guns.Select(_ => (double)random.Next(1_000_000, 90_000_000))];
@@ -72,7 +73,9 @@ internal sealed class SimulatedCharger
         incidents.Finish();
     }
 
-    /// <summary>Authorize names no gun, so a driver waits a minute after the last change of any gun. Each id then has one possible gun.</summary>
+    /// <summary>
+    /// Authorize names no gun, so a driver waits a minute after the last change of any gun. Each id then has one possible gun.
+    /// </summary>
     public bool IsReady(int gun) => statuses[gun - 1] == SimulatedStatus.Available && !IsBlocked && NowMs - changedMs >= MinuteMs;
 
     public void SetStatus(int gun, SimulatedStatus status)

@@ -8,7 +8,8 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 /// <summary>Collects the uploads and dead letters that a separate consumer reads from Kafka. This class is thread-safe.</summary>
 /// <param name="customTopics">The output topics of modules with a batch handler. Their uploads are only counted.</param>
 /// <param name="reliabilityTopic">The output topic of the module <c>reliability</c>.</param>
-internal sealed class UploadCollector(string deadLetterTopic, IReadOnlyCollection<string> customTopics, string reliabilityTopic) : IRecordSink
+internal sealed class UploadCollector(string deadLetterTopic, IReadOnlyCollection<string> customTopics, string reliabilityTopic)
+    : IRecordSink
 {
     private readonly Lock gate = new();
     private readonly HashSet<(string Topic, string Station)> results = [];
@@ -46,7 +47,8 @@ internal sealed class UploadCollector(string deadLetterTopic, IReadOnlyCollectio
             foreach (var record in run.Records)
             {
                 if (record.Partition.Topic != deadLetterTopic) ReadUpload(record.Partition, record.Offset, record.Value);
-                else deadLetters.Add(DeadLetterKey.TryRead(record.Value.Span, out var key) ? key.ToString() : $"{record.Partition} offset {record.Offset}");
+                else deadLetters.Add(
+                    DeadLetterKey.TryRead(record.Value.Span, out var key) ? key.ToString() : $"{record.Partition} offset {record.Offset}");
             }
         }
 

@@ -9,10 +9,10 @@ using Analytics.Actors.Tool.Demo.Fleet;
 namespace Analytics.Actors.Tool.Demo.Verification;
 
 /// <summary>
-/// The demo's end-to-end checker. It derives the expected effects from the records that Kafka acknowledged, and compares them with the shards'
-/// applied checksums and with the uploads and dead letters read back from Kafka. Times are milliseconds on the caller's clock. Memory is bounded:
-/// records are evicted after <see cref="KeepMs"/>, and only counters remain. The class is thread-safe, because the producer and the consumers report
-/// from their own threads.
+/// The demo's end-to-end checker. It derives the expected effects from the records that Kafka acknowledged, and compares them with the
+/// shards' applied checksums and with the uploads and dead letters read back from Kafka. Times are milliseconds on the caller's clock.
+/// Memory is bounded: records are evicted after <see cref="KeepMs"/>, and only counters remain. The class is thread-safe, because the
+/// producer and the consumers report from their own threads.
 /// </summary>
 internal sealed class DemoLedger
 {
@@ -71,12 +71,14 @@ internal sealed class DemoLedger
     {
         private readonly ExecutionPlans plans;
 
-        public LedgerModule(ModuleConfiguration configuration, int index, PipelineConfiguration pipeline, Dictionary<string, int> topicIndexes)
+        public LedgerModule(
+            ModuleConfiguration configuration, int index, PipelineConfiguration pipeline, Dictionary<string, int> topicIndexes)
         {
             Configuration = configuration;
             Index = index;
             Required = [.. configuration.RequiredTopics.Select(topic => topicIndexes[topic])];
-            var waitsForTrigger = configuration.OnIncomplete == IncompletePolicy.Wait && !configuration.RequiredTopics.All(configuration.IsTriggeredBy);
+            var waitsForTrigger = configuration.OnIncomplete == IncompletePolicy.Wait
+                && !configuration.RequiredTopics.All(configuration.IsTriggeredBy);
             LaterTriggers = waitsForTrigger ? [.. configuration.Topics.Union(configuration.TriggerTopics ?? [])
                 .Where(configuration.IsTriggeredBy).Select(topic => topicIndexes[topic])] : [];
             plans = pipeline.Plans;
@@ -89,10 +91,14 @@ internal sealed class DemoLedger
         public ulong Bit => 1UL << Index;
         public int[] Required { get; }
 
-        /// <summary>The topics of which the module needs another record once its input is complete. Empty if completing the input calls it.</summary>
+        /// <summary>
+        /// The topics of which the module needs another record once its input is complete. Empty if completing the input calls it.
+        /// </summary>
         public int[] LaterTriggers { get; }
 
-        /// <summary>The source topics that trigger the module, also through dependencies. Their records decide whether its input is complete.</summary>
+        /// <summary>
+        /// The source topics that trigger the module, also through dependencies. Their records decide whether its input is complete.
+        /// </summary>
         public int[] Causes { get; }
 
         public bool IsLegacy => Configuration.UploadFormat == UploadFormat.Legacy;
@@ -136,7 +142,8 @@ internal sealed class DemoLedger
 
             if (expectation.IsGlobal)
             {
-                for (var shard = 0; shard < shardCount; shard++) Expect(new ChecksumKey(shard, record.Topic, partition), new EventOffset(offset, 0, 0));
+                for (var shard = 0; shard < shardCount; shard++)
+                    Expect(new ChecksumKey(shard, record.Topic, partition), new EventOffset(offset, 0, 0));
                 GlobalArrived(record.Topic, ackMs);
             }
 
@@ -208,7 +215,8 @@ internal sealed class DemoLedger
 
             var alone = BatchCheck.CheckFormat(upload, module.Configuration.Name, module.IsLegacy);
             foreach (var found in alone) Fault(found, place);
-            if (upload.Stations is null || upload.Failed is null || upload.Missing is null || upload.BatchId is null || upload.Revision is null) return;
+            if (upload.Stations is null || upload.Failed is null || upload.Missing is null || upload.BatchId is null
+                || upload.Revision is null) return;
             RecordResults(module, record, upload.Stations);
             if (module.Configuration.Batch.Kind != BatchKind.Record)
             {
@@ -248,7 +256,8 @@ internal sealed class DemoLedger
     }
 
     /// <summary>
-    /// The number of dead letters for results that arrived after their batch had expired. They are counted separately from those of invalid records.
+    /// The number of dead letters for results that arrived after their batch had expired. They are counted separately from those of invalid
+    /// records.
     /// </summary>
     public long LateOutcomes
     {
@@ -370,7 +379,8 @@ internal sealed class DemoLedger
             checks.Add(new LedgerCheck(CustomModuleCheck.CheckOf(share), share.CalledShare >= ModuleReport.MinShare,
                 share.ReadyStations == 0
                     ? "no station was ready"
-                    : string.Create(CultureInfo.InvariantCulture, $"{share.CalledStations} of {share.ReadyStations} ({share.CalledShare:P1})")));
+                    : string.Create(
+                        CultureInfo.InvariantCulture, $"{share.CalledStations} of {share.ReadyStations} ({share.CalledShare:P1})")));
         }
 
         if (shares.Length > 0)
@@ -394,7 +404,8 @@ internal sealed class DemoLedger
             var isCalled = (station.Called & module.Bit) != 0;
             // Topics have no common order, so a trigger that is sent just after the required data can be applied before it.
             bool IsLater(int topic) => station.LastArrivalMs[topic] > readyMs + 1_000;
-            var isTriggered = module.LaterTriggers is [] || (module.LaterTriggers.Any(IsLater) && (module.Causes is [] || module.Causes.Any(IsLater)));
+            var isTriggered = module.LaterTriggers is []
+                || (module.LaterTriggers.Any(IsLater) && (module.Causes is [] || module.Causes.Any(IsLater)));
             if (isCalled || isTriggered) ready++;
             if (isCalled) called++;
         }
@@ -404,11 +415,14 @@ internal sealed class DemoLedger
 
     private bool IsSource(string topic) => pipeline.Topics.TryGetValue(topic, out var configuration) && configuration.OutputOf is null;
 
-    private bool IsOrders(string topic) => pipeline.Topics.TryGetValue(topic, out var configuration) && configuration.Mode == UpdateMode.Second;
+    private bool IsOrders(string topic) =>
+        pipeline.Topics.TryGetValue(topic, out var configuration) && configuration.Mode == UpdateMode.Second;
 
-    private static string Trigger(string topic, int partition, long offset) => string.Create(CultureInfo.InvariantCulture, $"{topic}:{partition}:{offset}");
+    private static string Trigger(string topic, int partition, long offset) =>
+        string.Create(CultureInfo.InvariantCulture, $"{topic}:{partition}:{offset}");
 
-    private (IEnumerable<EventOffset> Places, bool AreAll) PlacesOf(ChecksumKey key) => records.TryGetValue((key.Topic, key.Partition), out var log)
+    private (IEnumerable<EventOffset> Places, bool AreAll) PlacesOf(ChecksumKey key) =>
+        records.TryGetValue((key.Topic, key.Partition), out var log)
         ? (log.PlacesOf(key.Shard, shardCount), !log.HasDropped)
         : ([], true);
 
@@ -447,7 +461,8 @@ internal sealed class DemoLedger
         {
             if (station.ReadyAtMs[module.Index] is not null) continue;
             bool Has(int topic) => station.Topics[topic] || globalTopics[topic];
-            if (module.Configuration.RequiresAny ? module.Required.Any(Has) : module.Required.All(Has)) station.ReadyAtMs[module.Index] = atMs;
+            if (module.Configuration.RequiresAny ? module.Required.Any(Has) : module.Required.All(Has))
+                station.ReadyAtMs[module.Index] = atMs;
         }
     }
 
@@ -460,9 +475,11 @@ internal sealed class DemoLedger
             return false;
         }
 
-        ref var highest = ref CollectionsMarshal.GetValueRefOrAddDefault(sequences, (origin.Store, origin.Shard.Value, topic, origin.Partition), out var known);
+        ref var highest = ref CollectionsMarshal.GetValueRefOrAddDefault(
+            sequences, (origin.Store, origin.Shard.Value, topic, origin.Partition), out var known);
         if (known && origin.Sequence <= highest) return true;
-        if (known && origin.Sequence > highest + 1) Fault("the output sequence numbers have a gap", $"{place}: {origin.Sequence} after {highest}");
+        if (known && origin.Sequence > highest + 1)
+            Fault("the output sequence numbers have a gap", $"{place}: {origin.Sequence} after {highest}");
         highest = origin.Sequence;
         return false;
     }
@@ -531,13 +548,15 @@ internal sealed class DemoLedger
         }
 
         var named = record.Expectation.Events;
-        Settle(upload, module, topic, named.Count == 1 ? [named[0].Station] : [.. named.Select(stationEvent => stationEvent.Station)], ref record,
+        Settle(upload, module, topic,
+            named.Count == 1 ? [named[0].Station] : [.. named.Select(stationEvent => stationEvent.Station)], ref record,
             readMs, step.WaitsFor.Length > 0);
         return true;
     }
 
     private void Settle(
-        Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, ref AcknowledgedRecord record, long readMs, bool isChained)
+        Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, ref AcknowledgedRecord record, long readMs,
+        bool isChained)
     {
         var batchId = upload.BatchId!;
         var place = $"{module.Configuration.Name} {batchId}";
@@ -570,7 +589,8 @@ internal sealed class DemoLedger
         Measure(upload, module, topic, named, record, readMs, isChained);
     }
 
-    private void Measure(Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, AcknowledgedRecord record, long readMs, bool isChained)
+    private void Measure(Upload upload, LedgerModule module, string topic, IReadOnlyList<string> named, AcknowledgedRecord record,
+        long readMs, bool isChained)
     {
         var startMs = record.AckMs;
         var isBurst = record.Expectation.IsBurst;
@@ -616,7 +636,8 @@ internal sealed class DemoLedger
         sweptAtMs = nowMs;
         // Records are evicted in steps, so an upload can refer to a record that is somewhat older than KeepMs.
         bursts.EvictBefore(nowMs - 2 * KeepMs);
-        foreach (var key in openBatches.Where(entry => entry.Value.ReadMs < nowMs - KeepMs).Select(entry => entry.Key).ToArray()) openBatches.Remove(key);
+        foreach (var key in openBatches.Where(entry => entry.Value.ReadMs < nowMs - KeepMs).Select(entry => entry.Key).ToArray())
+            openBatches.Remove(key);
     }
 
     private void Fault(string fault, string example)

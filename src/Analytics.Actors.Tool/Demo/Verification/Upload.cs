@@ -23,7 +23,9 @@ internal sealed record Upload
     /// <summary>The station of a single result from a module without batches, or null for a batch.</summary>
     public string? SingleStation { get; init; }
 
-    /// <summary>Parses either upload format: <c>stations</c>, or the legacy <c>results</c>. Returns a fault if the value is neither.</summary>
+    /// <summary>
+    /// Parses either upload format: <c>stations</c>, or the legacy <c>results</c>. Returns a fault if the value is neither.
+    /// </summary>
     public static (Upload? Upload, string? Fault) Read(ReadOnlyMemory<byte> value)
     {
         try
@@ -61,9 +63,11 @@ internal sealed record Upload
             json.TryGetProperty(name, out var field) || json.TryGetProperty(orElse, out field) ? field : default;
     }
 
-    private static string? Text(JsonElement value) => value.ValueKind is JsonValueKind.String or JsonValueKind.Number ? value.ToString() : null;
+    private static string? Text(JsonElement value) =>
+        value.ValueKind is JsonValueKind.String or JsonValueKind.Number ? value.ToString() : null;
 
-    private static int? Number(JsonElement value) => value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var number) ? number : null;
+    private static int? Number(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var number) ? number : null;
 
     // Reads a list of station ids, or of objects with a station_id. Returns null if an element has no id.
     private static IReadOnlyList<string>? StationsOf(JsonElement list)
@@ -73,7 +77,8 @@ internal sealed record Upload
         var count = 0;
         foreach (var entry in list.EnumerateArray())
         {
-            if (Text(entry.ValueKind == JsonValueKind.Object && entry.TryGetProperty("station_id", out var id) ? id : entry) is not { } station) return null;
+            if (Text(entry.ValueKind == JsonValueKind.Object && entry.TryGetProperty("station_id", out var id)
+                ? id : entry) is not { } station) return null;
             stations[count++] = station;
         }
 

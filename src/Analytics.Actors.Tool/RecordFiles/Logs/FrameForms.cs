@@ -24,7 +24,9 @@ internal enum FrameForm
     Marked,
 }
 
-/// <summary>Chooses the form of the records by trying the views' transform. A transform that reads the log is kept, because it may filter or rename.</summary>
+/// <summary>
+/// Chooses the form of the records by trying the views' transform. A transform that reads the log is kept, because it may filter or rename.
+/// </summary>
 internal sealed partial class FrameForms(PipelineConfiguration pipeline, string topic)
 {
     private const int ProbesMax = 1_000, ProbeCharsMax = 8 * 1024;
@@ -44,10 +46,12 @@ internal sealed partial class FrameForms(PipelineConfiguration pipeline, string 
         {
             FrameForm.Frame => frame.Json,
             FrameForm.Entry => [.. frame.Prefix, .. frame.Json],
-            FrameForm.QuotedEntry => JsonSerializer.SerializeToUtf8Bytes(Encoding.UTF8.GetString([.. frame.Prefix, .. frame.Json]), ReadableJson.Compact),
+            FrameForm.QuotedEntry =>
+                JsonSerializer.SerializeToUtf8Bytes(Encoding.UTF8.GetString([.. frame.Prefix, .. frame.Json]), ReadableJson.Compact),
             _ => MarkedFrame.Wrap(frame.Json),
         };
-        return new RecordedLine(frame.Line, topic, value) { Key = frame.Charger.Length > 0 ? frame.Charger : null, TimestampMs = timestampMs };
+        return new RecordedLine(
+            frame.Line, topic, value) { Key = frame.Charger.Length > 0 ? frame.Charger : null, TimestampMs = timestampMs };
     }
 
     public void Observe(LoggedFrame frame)
@@ -66,11 +70,13 @@ internal sealed partial class FrameForms(PipelineConfiguration pipeline, string 
         var items = new SourceItems(pipeline);
         var reader = new OcppReader();
         return ((FrameForm[])[FrameForm.Frame, FrameForm.Entry, FrameForm.QuotedEntry])
-            .FirstOrDefault(form => protocols.TrueForAll(protocol => probes.Values.Any(probe => Reads(protocol, probe, form))), FrameForm.Marked);
+            .FirstOrDefault(
+                form => protocols.TrueForAll(protocol => probes.Values.Any(probe => Reads(protocol, probe, form))), FrameForm.Marked);
 
         // A transform for another format may return a frame of nulls.
         bool Reads(TopicConfiguration protocol, BufferedFrame probe, FrameForm form) => items.Of(topic, ToRecord(probe, form))
-            .Exists(item => item.Reader.Name == protocol.Name && reader.Read(item.Json.Span) is null && reader.Message.Action > OcppAction.Result);
+            .Exists(item =>
+                item.Reader.Name == protocol.Name && reader.Read(item.Json.Span) is null && reader.Message.Action > OcppAction.Result);
     }
 
     [GeneratedRegex("""^\[\s*2\s*,[^,]*,\s*"\w+""")]

@@ -8,8 +8,8 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
 /// <summary>
-/// The frames of a log as records of one topic. A record's key is the charger id, and its timestamp is the time of its line. The records are sorted by
-/// that time. The records of a log without times have no timestamp, and keep their order.
+/// The frames of a log as records of one topic. A record's key is the charger id, and its timestamp is the time of its line. The records
+/// are sorted by that time. The records of a log without times have no timestamp, and keep their order.
 /// </summary>
 internal sealed class FrameRecords : IFileRecords
 {

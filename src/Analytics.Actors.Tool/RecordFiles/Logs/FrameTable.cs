@@ -4,7 +4,9 @@ using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
-/// <summary>The frames in a table. The content of the cells identifies the columns of the frame and the time, and the name identifies the charger's.</summary>
+/// <summary>
+/// The frames in a table. The content of the cells identifies the columns of the frame and the time, and the name identifies the charger's.
+/// </summary>
 internal sealed partial class FrameTable : IFrameSource
 {
     private const int SampleRows = 1_000;
@@ -12,9 +14,11 @@ internal sealed partial class FrameTable : IFrameSource
     // In order of likelihood.
     private static readonly string[] ChargerNames =
     [
-        "CHARGEPOINT", "CHARGINGPOINT", "CHARGEBOX", "CHARGER", "CHARGINGSTATION", "STATION", "CP", "CS", "WALLBOX", "PILE", "DEVICE", "OCPP", "EVSE", "CLIENT",
+        "CHARGEPOINT", "CHARGINGPOINT", "CHARGEBOX", "CHARGER", "CHARGINGSTATION", "STATION", "CP", "CS", "WALLBOX", "PILE", "DEVICE",
+        "OCPP", "EVSE", "CLIENT",
     ];
-    private static readonly string[] IdSuffixes = ["IDENTITY", "IDENTIFIER", "ID", "", "SERIALNUMBER", "SERIAL", "SN", "CODE", "NAME", "NO", "KEY", "PK"];
+    private static readonly string[] IdSuffixes =
+        ["IDENTITY", "IDENTIFIER", "ID", "", "SERIALNUMBER", "SERIAL", "SN", "CODE", "NAME", "NO", "KEY", "PK"];
     private static readonly string[] IdNames = ["IDENTITY", "IDENTIFIER", "ID", "SERIALNUMBER", "SERIAL", "SN", "KEY"];
 
     private readonly ITable table;
@@ -66,7 +70,8 @@ internal sealed partial class FrameTable : IFrameSource
             if (chargerColumn is { } charger && cell is ['[', ..] or ['"', '[', ..])
                 yield return new LoggedFrame(line, time, CsvText.WithoutFormula(cells[charger]), cell);
             else if (hasLogLines && TextLogLine.Parse(cell) is { } logged)
-                yield return new LoggedFrame(line, time.Length > 0 ? time : logged.Time, logged.Charger, logged.Text[logged.FrameStart..], logged.Prefix);
+                yield return new LoggedFrame(
+                    line, time.Length > 0 ? time : logged.Time, logged.Charger, logged.Text[logged.FrameStart..], logged.Prefix);
             else
                 skipped++;
         }
@@ -94,7 +99,8 @@ internal sealed partial class FrameTable : IFrameSource
 
     // Only the name distinguishes Unix time from a numeric id. A date without a time of day is too coarse for a record timestamp.
     private bool IsTime(int column, string cell) => TimeColumn.LooksLikeTime(cell)
-        && (cell.Contains(':', StringComparison.Ordinal) || (UnixTime().IsMatch(cell) && TimeName().IsMatch(TopicFields.Simplify(NameOf(column)))));
+        && (cell.Contains(':', StringComparison.Ordinal)
+            || (UnixTime().IsMatch(cell) && TimeName().IsMatch(TopicFields.Simplify(NameOf(column)))));
 
     private int FindCharger()
     {

@@ -6,7 +6,9 @@ using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
-/// <summary>The frames in a log of SteVe or of the Python library <c>ocpp</c>. Both log a message as the charger sent it, so a frame can span lines.</summary>
+/// <summary>
+/// The frames in a log of SteVe or of the Python library <c>ocpp</c>. Both log a message as the charger sent it, so a frame can span lines.
+/// </summary>
 internal sealed partial class TextLog(string name, Func<IEnumerable<FileValue>> lines) : IFrameSource
 {
     private long skipped;
@@ -46,7 +48,8 @@ internal sealed partial class TextLog(string name, Func<IEnumerable<FileValue>> 
     private OpenFrame Begin(TextLogLine line, long number)
     {
         if (line.Charger.Contains('\uFFFD', StringComparison.Ordinal))
-            throw new BadArgumentsException($"{name}:{number}: the charger id is not UTF-8. Pass the file's --encoding, such as gbk or windows-1252.");
+            throw new BadArgumentsException(
+                $"{name}:{number}: the charger id is not UTF-8. Pass the file's --encoding, such as gbk or windows-1252.");
         writer = line.Writer;
         return new OpenFrame(line, number);
     }
@@ -55,7 +58,9 @@ internal sealed partial class TextLog(string name, Func<IEnumerable<FileValue>> 
     [GeneratedRegex("""^\s*(?:[{}\]",:]|\[\s*(?:$|[{\["\]])|(?:-?[0-9.]+|true|false|null)\s*(?:[,\]}]|$))""")]
     private static partial Regex Continuation();
 
-    /// <summary>Collects the text of a frame up to its closing bracket. It does not validate the text, so that an invalid frame reaches the views.</summary>
+    /// <summary>
+    /// Collects the text of a frame up to its closing bracket. It does not validate the text, so that an invalid frame reaches the views.
+    /// </summary>
     private sealed class OpenFrame
     {
         private readonly LoggedFrame firstLine;

@@ -6,7 +6,8 @@ namespace Analytics.Actors.Tool.RecordFiles.Logs;
 internal enum LogWriter { Steve, PythonOcpp }
 
 /// <summary>
-/// A log line in which an OCPP-J frame begins. Only the message of the line is matched, because operators configure the layout around the message.
+/// A log line in which an OCPP-J frame begins. Only the message of the line is matched, because operators configure the layout around the
+/// message.
 /// </summary>
 /// <param name="Text">The line without color codes.</param>
 /// <param name="Time">The date and time in front of the message. Empty if there is none.</param>
@@ -16,7 +17,9 @@ internal readonly partial record struct TextLogLine(LogWriter Writer, string Tex
     // The charger id and the time are searched only this far from the message.
     private const int PrefixCharsMax = 512;
 
-    /// <summary>False if the frame's quotes are escaped, as in a log line inside a JSON string or a CSV cell. Such a line does not identify a log.</summary>
+    /// <summary>
+    /// False if the frame's quotes are escaped, as in a log line inside a JSON string or a CSV cell. Such a line does not identify a log.
+    /// </summary>
     public bool HasPlainFrame => PlainFrame().IsMatch(Text.AsSpan(FrameStart));
 
     public ReadOnlyMemory<char> Prefix => Text.AsMemory(0, FrameStart);
@@ -40,7 +43,8 @@ internal readonly partial record struct TextLogLine(LogWriter Writer, string Tex
         return new TextLogLine(isSteve ? LogWriter.Steve : LogWriter.PythonOcpp, text, time, charger, message.Index + message.Length);
     }
 
-    public static string WithoutColors(string line) => line.Contains('\u001b', StringComparison.Ordinal) ? ColorCode().Replace(line, "") : line;
+    public static string WithoutColors(string line) =>
+        line.Contains('\u001b', StringComparison.Ordinal) ? ColorCode().Replace(line, "") : line;
 
     // A container runtime puts its own time in front of the program's time. A time with an offset needs no assumption, so it is preferred.
     internal static string TimeIn(string prefix)
@@ -77,7 +81,8 @@ internal readonly partial record struct TextLogLine(LogWriter Writer, string Tex
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Message();
 
-    // An id may contain spaces only in the layouts that show where it begins. Layouts use colons too, so only a MAC address may contain them.
+    // An id may contain spaces only in the layouts that show where it begins. Layouts use colons too, so only a MAC address may contain
+    // them.
     [GeneratedRegex("""
         (?<=\)[ ]\[ocpp\][ ]).+$
         | (?<=INFO:ocpp:|ocpp[ ]-[ ]INFO[ ]-[ ])(?![0-9]+[ ])[^\s:|\])](?:(?![ ]-[ ])[^:|\])])*$

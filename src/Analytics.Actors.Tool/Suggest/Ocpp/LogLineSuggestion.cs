@@ -4,16 +4,20 @@ using Analytics.Actors.Tool.RecordFiles.Logs;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;
 
-/// <summary>Recognizes records that carry the log lines of SteVe or of the Python library <c>ocpp</c>, as a log shipper sends them.</summary>
+/// <summary>
+/// Recognizes records that carry the log lines of SteVe or of the Python library <c>ocpp</c>, as a log shipper sends them.
+/// </summary>
 internal static partial class LogLineSuggestion
 {
     /// <summary>Returns true if enough of the texts are lines with a frame. Most lines of a log may have other content.</summary>
-    public static bool AreLogLines(IEnumerable<string> texts, int count) => texts.Count(text => WriterOf(text) is not null) * 50 >= Math.Max(1, count);
+    public static bool AreLogLines(IEnumerable<string> texts, int count) =>
+        texts.Count(text => WriterOf(text) is not null) * 50 >= Math.Max(1, count);
 
     /// <summary>Returns the transform and the evidence for it, or null if no field has log lines.</summary>
     public static (string Transform, string Evidence)? Find(RecordSample sample)
     {
-        if (sample.Fields.Find(field => AreLogLines(Texts(field), sample.Documents.Count) && IsLog(sample, field)) is not { } found) return null;
+        if (sample.Fields.Find(field => AreLogLines(Texts(field), sample.Documents.Count) && IsLog(sample, field)) is not { } found)
+            return null;
         var (writer, count) = Texts(found).Select(WriterOf).OfType<LogWriter>().CountBy(writer => writer).MaxBy(counted => counted.Value);
         var line = found.Expression == "value" ? "value" : $"{found.Expression} || ''";
         var transform = writer == LogWriter.Steve
@@ -29,12 +33,15 @@ internal static partial class LogLineSuggestion
     private static bool IsLog(RecordSample sample, DocumentField field)
     {
         if (field.Expression == "value") return true;
-        var frames = Texts(field).Select(TextLogLine.Parse).OfType<TextLogLine>().Select(line => line.Text[(line.FrameStart + 1)..].TrimStart()).ToList();
+        var frames = Texts(field).Select(TextLogLine.Parse).OfType<TextLogLine>()
+            .Select(line => line.Text[(line.FrameStart + 1)..].TrimStart()).ToList();
         var hasCallsAndResults = frames.Exists(frame => frame is ['2', ..]) && frames.Exists(frame => frame is ['3', ..]);
-        var hasLogEntries = IsMost(Texts(field).Count(text => WriterOf(text) is not null || LogEntry().IsMatch(TextLogLine.WithoutColors(text))));
+        var hasLogEntries = IsMost(
+            Texts(field).Count(text => WriterOf(text) is not null || LogEntry().IsMatch(TextLogLine.WithoutColors(text))));
         var hasEnergy = sample.Fields.Exists(other => EnergyName().IsMatch(other.PlainName) && IsMost(other.Values.Count)
             && other.Values.Values.Any(value => value.ToString() is [>= '0' and <= '9', ..]));
-        return hasEnergy ? hasLogEntries && hasCallsAndResults : hasLogEntries || (hasCallsAndResults && ShipperName().IsMatch(field.PlainName));
+        return hasEnergy
+            ? hasLogEntries && hasCallsAndResults : hasLogEntries || (hasCallsAndResults && ShipperName().IsMatch(field.PlainName));
 
         bool IsMost(int count) => count * 2 > sample.Documents.Count;
     }
@@ -45,7 +52,8 @@ internal static partial class LogLineSuggestion
         string[] older = ["] Received message: ", "] Sending message: "];
         var isOlder = texts.Any(text => text.Contains("chargeBoxId=", StringComparison.Ordinal)
             && older.Any(marker => text.Contains(marker, StringComparison.Ordinal)));
-        return (isOlder ? older : []).Append("] Sending: ").Aggregate(line, (inner, marker) => $"replace({inner}, '{marker}', '] Received: ', `1`)");
+        return (isOlder ? older : []).Append("] Sending: ")
+            .Aggregate(line, (inner, marker) => $"replace({inner}, '{marker}', '] Received: ', `1`)");
     }
 
     // An id may contain spaces and colons, so the text in front of it is a safer boundary than the last word.

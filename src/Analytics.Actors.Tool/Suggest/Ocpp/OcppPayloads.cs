@@ -11,14 +11,16 @@ internal static class OcppPayloads
     // The first of these fields that a payload has determines its action.
     private static readonly (string Field, string Action)[] Signatures =
     [
-        ("transactionInfo", Transaction), ("meterStart", Start), ("meterStop", Stop), ("meterValue", Meter), ("connectorStatus", Status), ("errorCode", Status),
+        ("transactionInfo", Transaction), ("meterStart", Start), ("meterStop", Stop), ("meterValue", Meter), ("connectorStatus", Status),
+        ("errorCode", Status),
         ("eventData", Event),
     ];
 
     /// <summary>Returns the match, which is null if there are no payloads, and the actions that occur in the sample.</summary>
     public static (OcppMatch? Match, HashSet<string> Seen) Find(RecordSample sample)
     {
-        var (payload, actions) = sample.Fields.Select(field => (Field: field, Actions: ActionsOf(field))).MaxBy(found => found.Actions.Count);
+        var (payload, actions) = sample.Fields.Select(field => (Field: field, Actions: ActionsOf(field)))
+            .MaxBy(found => found.Actions.Count);
         var calls = actions.Where(pair => pair.Value != Result).ToList();
         if (calls.Count == 0 || calls.Count * 20 < sample.Documents.Count) return (null, []);
 
@@ -28,7 +30,8 @@ internal static class OcppPayloads
         var firstCall = Unquoted(payload.Values[calls[0].Key]);
         var isSnakeCase = !Signatures.Any(signature => firstCall.TryGetProperty(signature.Field, out _));
         // A gateway may put the payload of a result into a field of its own.
-        var response = actions.ContainsValue(Result) ? payload : sample.Fields.Find(field => ActionsOf(field).ContainsValue(Result)) ?? payload;
+        var response = actions.ContainsValue(Result)
+            ? payload : sample.Fields.Find(field => ActionsOf(field).ContainsValue(Result)) ?? payload;
         foreach (var (document, action) in ActionsOf(response)) actions.TryAdd(document, action);
         var messageId = FindMessageId(sample, actions);
         // A response that repeats the action of its call must not be read as a call.
@@ -84,7 +87,8 @@ internal static class OcppPayloads
             Start => hasGun && !Has("meterStop"),
             Stop => Has("transactionId"),
             Meter => (hasGun || Has("transactionId")) && Field("meterValue").GetRawText() is var values
-                && (values.Contains("\"sampledValue\"", StringComparison.Ordinal) || values.Contains("\"sampled_value\"", StringComparison.Ordinal)),
+                && (values.Contains("\"sampledValue\"", StringComparison.Ordinal)
+                    || values.Contains("\"sampled_value\"", StringComparison.Ordinal)),
             Status => hasGun && (Has("status") || Has("connectorStatus")),
             Event => Has("generatedAt"),
             _ => false,
@@ -93,7 +97,8 @@ internal static class OcppPayloads
 
         bool Has(string name) => Field(name).ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null);
 
-        JsonElement Field(string name) => payload.TryGetProperty(name, out var value) || payload.TryGetProperty(SnakeCase(name), out value) ? value : default;
+        JsonElement Field(string name) =>
+            payload.TryGetProperty(name, out var value) || payload.TryGetProperty(SnakeCase(name), out value) ? value : default;
     }
 
     private static string SnakeCase(string name) => JsonNamingPolicy.SnakeCaseLower.ConvertName(name);
@@ -107,6 +112,7 @@ internal static class OcppPayloads
         return sample.Fields.Where(field => field.IsScalar && !FieldNameHints.IsTime(field.Name))
             .Where(field => starts.Select(field.TextAt).OfType<string>().ToHashSet(StringComparer.Ordinal) is var ids
                 && results.Count(result => field.TextAt(result) is { } id && ids.Contains(id)) * 2 > results.Count)
-            .Where(field => ChargingHints.ChargerRank(field.Expression) == 0 && !ChargingHints.IsType(field.Name)).MaxBy(field => field.Distinct);
+            .Where(field => ChargingHints.ChargerRank(field.Expression) == 0 && !ChargingHints.IsType(field.Name))
+            .MaxBy(field => field.Distinct);
     }
 }

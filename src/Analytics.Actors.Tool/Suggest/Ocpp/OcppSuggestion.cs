@@ -7,7 +7,9 @@ namespace Analytics.Actors.Tool.Suggest.Ocpp;
 /// <param name="Actions">The actions that the topic carries; null if it may carry any action.</param>
 internal sealed record OcppMatch(Func<string, string> Transform, string Evidence, IReadOnlySet<string>? Actions);
 
-/// <summary>Recognizes OCPP by the structure of its frames and payloads, and declares its views under the names that the shipped modules read.</summary>
+/// <summary>
+/// Recognizes OCPP by the structure of its frames and payloads, and declares its views under the names that the shipped modules read.
+/// </summary>
 internal static class OcppSuggestion
 {
     public const string Start = "StartTransaction", Stop = "StopTransaction", Transaction = "TransactionEvent", Meter = "MeterValues";
@@ -32,7 +34,8 @@ internal static class OcppSuggestion
             if (declarations.Count == 0)
             {
                 declaration.Remark(evidence);
-                declaration.Remark("Each charger is a station. To group chargers by site, set \"station\": { \"lookup\": NAME, \"by\": \"charger\" }.");
+                declaration.Remark(
+                    "Each charger is a station. To group chargers by site, set \"station\": { \"lookup\": NAME, \"by\": \"charger\" }.");
             }
 
             sample.DeclareUnwrap(declaration);
@@ -46,7 +49,8 @@ internal static class OcppSuggestion
 
     /// <summary>Returns the JSON inside a string, or else the value itself.</summary>
     public static JsonElement Unquoted(JsonElement value) =>
-        value.ValueKind == JsonValueKind.String && value.GetString()!.TrimStart() is ['[' or '{', ..] text ? RecordSample.Parse(text) : value;
+        value.ValueKind == JsonValueKind.String && value.GetString()!.TrimStart() is ['[' or '{', ..] text
+            ? RecordSample.Parse(text) : value;
 
     private static (string Transform, string Evidence, IReadOnlySet<string>? Actions)? Find(RecordSample sample, List<MessageType> types)
     {
@@ -72,7 +76,8 @@ internal static class OcppSuggestion
 
     private static OcppMatch? FindFrames(RecordSample sample)
     {
-        var (field, count) = sample.Fields.Select(field => (Field: field, Count: field.Values.Values.Count(IsFrame))).MaxBy(found => found.Count);
+        var (field, count) = sample.Fields.Select(field => (Field: field, Count: field.Values.Values.Count(IsFrame)))
+            .MaxBy(found => found.Count);
         return count * 5 < sample.Documents.Count ? null : new OcppMatch(
             charger => (field.Values.Count < sample.Documents.Count && field.IsInValue ? $"{field.Expression} && " : "")
                 + $"{{charger: {charger}, frame: {field.Expression}}}",
@@ -99,7 +104,8 @@ internal static class OcppSuggestion
 
     private static (string Expression, string Origin) FindCharger(RecordSample sample)
     {
-        var common = sample.Fields.Where(field => field.IsScalar && field.Expression != "value" && field.Values.Count >= sample.Documents.Count * 0.8).ToList();
+        var common = sample.Fields.Where(
+            field => field.IsScalar && field.Expression != "value" && field.Values.Count >= sample.Documents.Count * 0.8).ToList();
         var key = common.Find(field => field.Expression == "key");
         // An id that is the same for different keys belongs to the gateway or to the site.
         var named = common.Where(field => ChargingHints.ChargerRank(field.Expression) > 0)
@@ -107,7 +113,8 @@ internal static class OcppSuggestion
             .MaxBy(field => ChargingHints.ChargerRank(field.Expression));
         // In MQTT, the client that publishes a result is the backend.
         if ((named is null || named.PlainName == "clientid")
-            && common.Where(field => field == key || field.PlainName.EndsWith("topic", StringComparison.Ordinal)).Select(MqttTopics.FindCharger)
+            && common.Where(field => field == key || field.PlainName.EndsWith("topic", StringComparison.Ordinal))
+                .Select(MqttTopics.FindCharger)
                 .FirstOrDefault(found => found is not null) is { } level)
         {
             return level;

@@ -4,9 +4,12 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.Suggest.Sessions;
 
-/// <summary>The values of a session as its row has them, before the time zone is known. A value is null if the row does not give it.</summary>
+/// <summary>
+/// The values of a session as its row has them, before the time zone is known. A value is null if the row does not give it.
+/// </summary>
 /// <param name="Station">The cell of the station, which may be a placeholder.</param>
-internal sealed record SessionCells(long Line, string? Station, string? Gun, string? Id, ParsedTime? Start, ParsedTime? End, ParsedTime? Charged, double? Kwh)
+internal sealed record SessionCells(
+    long Line, string? Station, string? Gun, string? Id, ParsedTime? Start, ParsedTime? End, ParsedTime? Charged, double? Kwh)
 {
     // A larger number is no measurement, and sums of such numbers can overflow.
     private const double KwhMax = 1e9;
@@ -27,7 +30,8 @@ internal sealed record SessionCells(long Line, string? Station, string? Gun, str
         var end = span.End.Read(item);
         return new SessionCells(
             line, place.Station is null ? SessionLayout.OnlyStation : place.Station.TextOf(item),
-            place.Keys.Count == 0 ? null : string.Join('/', place.Keys.Select(key => key.TextOf(item) ?? TableSession.UnknownGun)), layout.Id?.TextOf(item),
+            place.Keys.Count == 0 ? null : string.Join('/', place.Keys.Select(key => key.TextOf(item) ?? TableSession.UnknownGun)),
+            layout.Id?.TextOf(item),
             span.Start.Read(item), end, span.Charged == span.End ? end : span.Charged.Read(item), layout.Energy.KwhOf(item));
     }
 

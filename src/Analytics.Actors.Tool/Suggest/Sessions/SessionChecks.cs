@@ -50,7 +50,8 @@ internal static class SessionChecks
     {
         var rows = layout.Rows;
         var start = layout.Span.Start;
-        var zones = rows.Columns.Find(column => ChargingHints.Has(column.Path, "zone", "timezone", "tz") && SessionLayout.IsAbbreviation(column));
+        var zones = rows.Columns.Find(
+            column => ChargingHints.Has(column.Path, "zone", "timezone", "tz") && SessionLayout.IsAbbreviation(column));
         if (zones is not null && rows.Items.Select(start.Read).FirstOrDefault(time => time is not null) is { IsUtc: true }
             && PipelineZone.OfOffsets(start.Columns.SelectMany(column => column.Values.Take(100))) is null)
         {
@@ -61,7 +62,8 @@ internal static class SessionChecks
         // If day and month are swapped, a session over midnight lasts a month longer.
         var swapped = layout.Lengths.Count(ms => ms is >= 27 * DayMs and <= 32 * DayMs);
         if (swapped >= 3 && swapped > layout.Lengths.Count(ms => ms is >= 7 * DayMs and < 27 * DayMs))
-            yield return Invariant($"{swapped:N0} sessions last about one month. The file probably has dates in which the day and the month are swapped.");
+            yield return Invariant(
+                $"{swapped:N0} sessions last about one month. The file probably has dates in which the day and the month are swapped.");
     }
 
     /// <summary>Returns a sentence if the energies are too small for charging, which suggests a wrong unit or column.</summary>
@@ -69,9 +71,11 @@ internal static class SessionChecks
     {
         var charging = layout.Sessions.FindAll(session => session.Kwh > 0);
         var kwh = SessionRows.Median(charging.Select(session => session.Kwh));
-        var kw = SessionRows.Median(charging.Where(session => session.LengthMs > 0).Select(session => session.Kwh * HourMs / session.LengthMs));
+        var kw = SessionRows.Median(
+            charging.Where(session => session.LengthMs > 0).Select(session => session.Kwh * HourMs / session.LengthMs));
         if (kw is not (> 0 and < TypicalKwMin) && (layout.AreIntervals || kwh is not (> 0 and < TypicalKwhMin))) yield break;
-        yield return Invariant($"A typical row has {kwh:0.####} kWh{(kw > 0 ? Invariant($" and a mean power of {kw * 1000:#,0.#} W") : "")}, ")
+        yield return Invariant(
+            $"A typical row has {kwh:0.####} kWh{(kw > 0 ? Invariant($" and a mean power of {kw * 1000:#,0.#} W") : "")}, ")
             + $"which is implausibly low. {layout.Energy.Label} is read as {layout.Energy.Unit}. If that is wrong, correct the unit in its name.";
     }
 
@@ -83,7 +87,8 @@ internal static class SessionChecks
         SessionFault.NoEnergy => "They add no load.",
         SessionFault.NoEnd => "Their energy counts in the hour of their start.",
         SessionFault.NegativeEnergy => "They lower the load. To ignore them, add \"min\": 0 to the series.",
-        SessionFault.TooLong => "Their energy is missing from the hours before \"lateness\". A row that ends in the future becomes a dead letter.",
+        SessionFault.TooLong =>
+            "Their energy is missing from the hours before \"lateness\". A row that ends in the future becomes a dead letter.",
         _ => "They count as they are. To ignore them, add a \"max\" in kWh to the series.",
     };
 }

@@ -9,7 +9,9 @@ using Analytics.Actors.Tool.RecordFiles;
 
 namespace Analytics.Actors.Tool.Suggest.Sessions;
 
-/// <summary>The rows of a file that may be a table of sessions: a table, a JSON document with a list, or JSON values without Kafka metadata.</summary>
+/// <summary>
+/// The rows of a file that may be a table of sessions: a table, a JSON document with a list, or JSON values without Kafka metadata.
+/// </summary>
 internal sealed class SessionFile : IDisposable
 {
     public const string DefaultTopic = "sessions";
@@ -37,13 +39,15 @@ internal sealed class SessionFile : IDisposable
         using var text = RecordedLines.Edited(Name, file.Text());
         foreach (var line in new RecordedLines(Name, topic).Read(text))
         {
-            isPlain = line is { IsRecord: true, TimestampMs: null, Key: null, Value: not null } && line.Topic == topic && Unwrapping.Find(line.Value) is null;
+            isPlain = line is { IsRecord: true, TimestampMs: null, Key: null, Value: not null } && line.Topic == topic
+                && Unwrapping.Find(line.Value) is null;
             if (!isPlain) return;
             values.Add(line);
         }
 
         // In JSON Lines, a list within an object belongs to that object.
-        if (values.Read().FirstOrDefault() is { } first && (values.Count == 1 || first.Value is [(byte)'[', ..])) document = ListDocument.Of(first);
+        if (values.Read().FirstOrDefault() is { } first && (values.Count == 1 || first.Value is [(byte)'[', ..]))
+            document = ListDocument.Of(first);
     }
 
     /// <summary>The file name for messages.</summary>
@@ -59,7 +63,8 @@ internal sealed class SessionFile : IDisposable
     /// <summary>How a declaration gets the row from one of the <see cref="Records"/>.</summary>
     public Selection Selection => document is null ? new Selection() : new Selection
     {
-        List = new DocumentField(string.Join('.', document.Path.Select(JmesText.Name).Prepend("value")), document.Path is [.., var last] ? last : "value", []),
+        List = new DocumentField(
+            string.Join('.', document.Path.Select(JmesText.Name).Prepend("value")), document.Path is [.., var last] ? last : "value", []),
     };
 
     private static PipelineConfiguration Undeclared { get; } =
@@ -82,7 +87,9 @@ internal sealed class SessionFile : IDisposable
     public bool Has(SessionColumn column) => table?.Paths.Any(path => $"{column.Path}.".StartsWith($"{path}.", StringComparison.Ordinal))
         ?? Records.Any(record => column.TextOf(RowOf(record)) is not null);
 
-    /// <summary>Chooses the columns from the last rows, and reads the sessions of all rows. Returns null if the rows are not sessions.</summary>
+    /// <summary>
+    /// Chooses the columns from the last rows, and reads the sessions of all rows. Returns null if the rows are not sessions.
+    /// </summary>
     /// <param name="error">Receives the reason why rows with a start and an end are not read as sessions.</param>
     /// <exception cref="BadArgumentsException">A choice is open or wrong.</exception>
     public FoundSessions? Find(SessionChoices choices, int? limit, TextWriter error)
@@ -111,7 +118,8 @@ internal sealed class SessionFile : IDisposable
             return null;
         }
 
-        if (count > last.Count) rows.Doubts.Add(FormattableString.Invariant($"The columns were chosen from the last {last.Count:N0} of {count:N0} rows."));
+        if (count > last.Count)
+            rows.Doubts.Add(FormattableString.Invariant($"The columns were chosen from the last {last.Count:N0} of {count:N0} rows."));
         rows.Doubts.AddRange(SessionChecks.TimeDoubts(layout).Concat(SessionChecks.EnergyDoubts(layout)));
         var offsets = PipelineZone.OfOffsets(layout.Span.Start.Columns.SelectMany(column => column.Values));
         return new FoundSessions(layout, [.. last], Selection, layout.NamedZone ?? Zone ?? offsets);

@@ -21,7 +21,8 @@ internal sealed class SessionLayout
         Span = span;
         Energy = energy;
         Place = place;
-        Id = rows.Columns.Except([.. span.Columns, .. energy.Columns, .. place.Keys]).Where(column => column != place.Station && MayBeId(column))
+        Id = rows.Columns.Except([.. span.Columns, .. energy.Columns, .. place.Keys])
+            .Where(column => column != place.Station && MayBeId(column))
             .OrderByDescending(column => column.Has(Hint.Session)).ThenBy(column => column.Path == "id").FirstOrDefault();
         Identity = new RowIdentity([.. rows.Header ?? FieldProfile.Of(rows.Items).Select(found => found.Path)]);
         Sessions = [.. rows.All.Select(row => SessionCells.Of(this, row.Item, row.Line) with { RowHash = Identity.HashOf(row.Item) })];
@@ -56,7 +57,8 @@ internal sealed class SessionLayout
 
     /// <summary>The columns that a further file must have. A missing end of charging is replaced by the end.</summary>
     public IEnumerable<SessionColumn> Required =>
-        new[] { Place.Station, Id }.OfType<SessionColumn>().Concat([.. Place.Keys, .. Span.Start.Columns, .. Span.End.Columns, .. Energy.Columns]).Distinct();
+        new[] { Place.Station, Id }.OfType<SessionColumn>()
+            .Concat([.. Place.Keys, .. Span.Start.Columns, .. Span.End.Columns, .. Energy.Columns]).Distinct();
 
     /// <summary>The lengths of the sessions in milliseconds.</summary>
     public List<long> Lengths { get; }
@@ -66,8 +68,10 @@ internal sealed class SessionLayout
 
     /// <summary>The zone that a column names for all rows, or null.</summary>
     public PipelineZone? NamedZone => Rows.Columns
-        .Where(column => column.Distinct.Count == 1 && ChargingHints.Has(column.Path, "timezone", "zone", "tz", "zeitzone") && !IsAbbreviation(column))
-        .Select(column => LocalClock.TryParse(column.Values[0], out var zone) ? new PipelineZone(zone, $"the value of {column.Path}") : null)
+        .Where(column =>
+            column.Distinct.Count == 1 && ChargingHints.Has(column.Path, "timezone", "zone", "tz", "zeitzone") && !IsAbbreviation(column))
+        .Select(column =>
+            LocalClock.TryParse(column.Values[0], out var zone) ? new PipelineZone(zone, $"the value of {column.Path}") : null)
         .FirstOrDefault(zone => zone is not null);
 
     /// <summary>Returns null if the rows are not sessions.</summary>
@@ -76,9 +80,11 @@ internal sealed class SessionLayout
     public static SessionLayout? Find(SessionRows rows, SessionPlace? known = null)
     {
         var choices = rows.Choices;
-        if (choices.Energy is SessionChoices.None || (!rows.IsTable && choices.Energy is null && !rows.Columns.Exists(SessionEnergy.IsNamed))) return null;
+        if (choices.Energy is SessionChoices.None
+            || (!rows.IsTable && choices.Energy is null && !rows.Columns.Exists(SessionEnergy.IsNamed))) return null;
         if (new SpanFinder(rows).Find() is not { } span) return null;
-        if (SessionEnergy.Find(rows, span) is { } energy) return new SessionLayout(rows, span, energy, new PlaceFinder(rows, span, energy).Find(known));
+        if (SessionEnergy.Find(rows, span) is { } energy)
+            return new SessionLayout(rows, span, energy, new PlaceFinder(rows, span, energy).Find(known));
         rows.Doubts.Add($"The rows last from {span.Start.Label} to {span.End.Label}, but no column looks like an energy. "
             + "For sessions, pass --energy COLUMN, or --energy STOP-START with the columns of two meter readings.");
         return null;
@@ -91,7 +97,8 @@ internal sealed class SessionLayout
         var count = Sessions.Count(session => session.HasTime);
         yield return Invariant($"Read {count:N0} {(AreIntervals ? "interval" : "session")}{(count == 1 ? "" : "s")}")
             + $" of {Rows.Name} with these columns:";
-        yield return Invariant($"  --station  {Place.Station?.Label ?? SessionChoices.None} ({stations:N0} station{(stations == 1 ? "" : "s")})")
+        yield return Invariant(
+            $"  --station  {Place.Station?.Label ?? SessionChoices.None} ({stations:N0} station{(stations == 1 ? "" : "s")})")
             + (Place.Others.Count > 0 ? $". Other candidates: {SessionRows.List(Place.Others)}" : "");
         yield return $"  --gun      {(Place.Keys.Count == 0 ? SessionChoices.None : string.Join(" / ", Place.Keys.Select(key => key.Label)))}";
         yield return $"  --start    {Span.Start.Label}";
@@ -106,12 +113,15 @@ internal sealed class SessionLayout
     private bool AreContiguous(long lengthMs)
     {
         var steps = Sessions.GroupBy(session => (session.Station, session.Gun), session => session.Start?.Ms)
-            .Select(gun => gun.OfType<long>().Distinct().Order().ToList()).SelectMany(starts => starts.Zip(starts.Skip(1), (one, next) => next - one)).ToList();
+            .Select(gun => gun.OfType<long>().Distinct().Order().ToList())
+            .SelectMany(starts => starts.Zip(starts.Skip(1), (one, next) => next - one)).ToList();
         var gaps = steps.Count(stepMs => stepMs != lengthMs);
         var areContiguous = gaps == 0 || gaps * 2 < steps.Count;
-        if (!areContiguous) Rows.Doubts.Add("All rows have the same length, but most are not contiguous. They are read as sessions, so a gap has no load.");
+        if (!areContiguous)
+            Rows.Doubts.Add("All rows have the same length, but most are not contiguous. They are read as sessions, so a gap has no load.");
         else if (gaps * 10 > steps.Count)
-            Rows.Doubts.Add(Invariant($"The rows are read as the intervals of a meter, so their {gaps:N0} gaps are missing values, not idle time."));
+            Rows.Doubts.Add(
+                Invariant($"The rows are read as the intervals of a meter, so their {gaps:N0} gaps are missing values, not idle time."));
         return areContiguous;
     }
 
@@ -121,7 +131,8 @@ internal sealed class SessionLayout
         Dictionary<(string? Station, string Id), SessionCells> known = [];
         return Sessions.Where(session => session.HasTime).FirstOrDefault(session => session.Id is null || TimeParts.IsMissing(session.Id)
             || (!known.TryAdd((session.Station, session.Id), session)
-                && known[(session.Station, session.Id)] is var first && (first.Start?.Ms != session.Start?.Ms || first.Gun != session.Gun)))?.Line;
+                && known[(session.Station, session.Id)] is var first
+                && (first.Start?.Ms != session.Start?.Ms || first.Gun != session.Gun)))?.Line;
     }
 
     // In a table, an id that two different sessions share would make one replace the other.

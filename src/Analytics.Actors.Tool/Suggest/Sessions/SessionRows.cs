@@ -28,7 +28,8 @@ internal sealed class SessionRows
 {
     private const int ColumnsMax = 300;
 
-    /// <param name="isTable">True for the rows of a file. A Kafka topic is less likely to hold sessions, and may send a session several times.</param>
+    /// <param name="isTable">True for the rows of a file. A Kafka topic is less likely to hold sessions, and may send a session several
+    /// times.</param>
     public SessionRows(string name, IReadOnlyList<JsonElement> items, SessionChoices choices, bool isTable)
     {
         Name = name;
@@ -46,7 +47,9 @@ internal sealed class SessionRows
 
     public IReadOnlyList<JsonElement> Items { get; }
 
-    /// <summary>All rows with their lines. For a long file, <see cref="Items"/> has only the last ones, and the file must still be open.</summary>
+    /// <summary>
+    /// All rows with their lines. For a long file, <see cref="Items"/> has only the last ones, and the file must still be open.
+    /// </summary>
     public IEnumerable<(JsonElement Item, long Line)> All { get; init; }
 
     /// <summary>The path of each column of a table's header, or null if the rows have no header.</summary>
@@ -74,5 +77,6 @@ internal sealed class SessionRows
     public static string List(IEnumerable<SessionColumn> columns) => string.Join(", ", columns.Select(column => column.Label));
 
     /// <summary>Returns the median of the values that are not null, or 0 if there are none.</summary>
-    public static double Median(IEnumerable<double?> values) => values.OfType<double>().Order().ToList() is [_, ..] sorted ? sorted[sorted.Count / 2] : 0;
+    public static double Median(IEnumerable<double?> values) =>
+        values.OfType<double>().Order().ToList() is [_, ..] sorted ? sorted[sorted.Count / 2] : 0;
 }

@@ -5,7 +5,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Tool.Suggest.Sessions;
 
-/// <summary>Declares the energy per hour of items with a start, an end and an amount of energy, and orders if the items are sessions.</summary>
+/// <summary>
+/// Declares the energy per hour of items with a start, an end and an amount of energy, and orders if the items are sessions.
+/// </summary>
 internal sealed class SessionSuggestion
 {
     private const long LatenessMinMs = 7 * DayMs;
@@ -32,7 +34,8 @@ internal sealed class SessionSuggestion
         foreach (var (name, key) in KeyNames.Zip(place.Keys))
         {
             var isComplete = !key.Cells.Contains(null) && !(lacksGuns && layout.Sessions.Count > layout.Rows.Count);
-            parts.Add((name, isComplete ? key.Expression : $"not_null({key.Expression}, '{TableSession.UnknownGun}')", isComplete ? key.Path : null));
+            parts.Add((name, isComplete ? key.Expression : $"not_null({key.Expression}, '{TableSession.UnknownGun}')", isComplete
+                ? key.Path : null));
         }
 
         parts.Add(("start", span.Start.Expression, span.Start.Path));
@@ -60,11 +63,14 @@ internal sealed class SessionSuggestion
             ? new SessionPlace(column, [.. readings.Keys.Select(key => rows.Find(key.Path)).OfType<SessionColumn>()])
             : null;
         if (SessionLayout.Find(rows, known) is not { } layout) return [];
-        if (readings.Items[0].Record == readings.Items[^1].Record) rows.Doubts.Add("This declaration is based on a single record. Sample more records.");
+        if (readings.Items[0].Record == readings.Items[^1].Record)
+            rows.Doubts.Add("This declaration is based on a single record. Sample more records.");
         if (layout.Place.Station is { } chosen && choices.Station is null && ChargingHints.IsGun(chosen.Path))
             rows.Doubts.Add(Readings.AdviseLookup(chosen.Path));
-        var zone = layout.Span.End.Path is { } end ? ZoneSuggestion.Infer(readings.Sample, readings.Items, new FieldProfile(end), 0, readings.Clock) : null;
-        var sent = readings.Time is { } time && FieldNameHints.TimeRank(time.Path) > 0 && layout.Span.Columns.All(used => used.Path != time.Path)
+        var zone = layout.Span.End.Path is { } end
+            ? ZoneSuggestion.Infer(readings.Sample, readings.Items, new FieldProfile(end), 0, readings.Clock) : null;
+        var sent = readings.Time is { } time && FieldNameHints.TimeRank(time.Path) > 0
+            && layout.Span.Columns.All(used => used.Path != time.Path)
             ? time.Path
             : null;
         return new SessionSuggestion(readings.Topic, layout, readings.Sample, readings.Selection, zone, sent).Declare([]);
@@ -82,7 +88,8 @@ internal sealed class SessionSuggestion
         if (layout.Place.Station is not { } station) return ("station", $"'{SessionLayout.OnlyStation}'", null);
         var tests = layout.Sessions.Where(session => !session.HasStation).Select(session => session.Station).OfType<string>().Distinct()
             .Select(cell => $"{station.Expression} != {JmesText.Literal(JsonSerializer.SerializeToElement(cell))} && ").ToList();
-        return tests.Count == 0 ? ("station", station.Expression, station.Path) : ("station", $"{string.Concat(tests)}{station.Expression} || `null`", null);
+        return tests.Count == 0
+            ? ("station", station.Expression, station.Path) : ("station", $"{string.Concat(tests)}{station.Expression} || `null`", null);
     }
 
     private List<Declaration> Declare(List<string> faults)
@@ -102,12 +109,14 @@ internal sealed class SessionSuggestion
         DeclareZone(grid);
         if (!layout.AreIntervals)
         {
-            if (PathOf("id") is not { } id) grid.Remark("Uncertain: no field identifies a session, so sessions with the same gun and start count once.");
+            if (PathOf("id") is not { } id)
+                grid.Remark("Uncertain: no field identifies a session, so sessions with the same gun and start count once.");
             else if (layout.Id is null) grid.Set("id", id, "Rows that are equal in all columns count once.");
             else grid.Set("id", id, "A session that is sent again replaces its earlier version.");
             var longestMs = layout.Lengths.Where(ms => ms <= SessionLayout.PlausibleMs).DefaultIfEmpty().Max();
             grid.Set("lateness", DurationText.Of(Math.Max(LatenessMinMs, (longestMs / DayMs + 2) * DayMs)),
-                FormattableString.Invariant($"A session arrives at its end. The longest plausible session lasts {(double)longestMs / HourMs:0.#} hours."));
+                FormattableString.Invariant(
+                    $"A session arrives at its end. The longest plausible session lasts {(double)longestMs / HourMs:0.#} hours."));
             grid.Set("fill", "zero", "An hour without a session has no load.");
             grid.Set("triggers", "clock", "Modules are called every hour, also while a station is idle.");
         }
@@ -130,13 +139,15 @@ internal sealed class SessionSuggestion
         orders.Set("mode", "second");
         orders.Set("window", 2);
         orders.Set("shape", Declaration.Shape("orders").With("member", "car_order").Inline());
-        List<FieldEntry> fields = [new(PathOf("id") ?? PathOf("start")!, "transactionSerialNo") { Type = PathOf("id") is null ? "localTime" : null }];
+        List<FieldEntry> fields =
+            [new(PathOf("id") ?? PathOf("start")!, "transactionSerialNo") { Type = PathOf("id") is null ? "localTime" : null }];
         if (PathOf("gun") is { } gun) fields.Add(new(gun, "gunNo"));
         if (PathOf("charger") is { } charger) fields.Add(new(charger, "hostCode"));
         fields.Add(new(PathOf("start")!, "startChargeTime") { Type = "localTime" });
         fields.Add(new(PathOf("end")!, "endChargeTime") { Type = "localTime" });
         fields.Add(new(PathOf("energy")!, "chargedEnergy") { Type = "number", Scale = layout.Energy.Scale });
-        orders.Set("fields", DeclaredValue.Lines(fields.Select(entry => entry.ToValue())), "The fields that customer_mining reads, with the energy in kWh.");
+        orders.Set("fields", DeclaredValue.Lines(fields.Select(entry => entry.ToValue())),
+            "The fields that customer_mining reads, with the energy in kWh.");
         return orders;
     }
 
@@ -168,5 +179,6 @@ internal sealed class SessionSuggestion
     }
 
     // Returns where the declarations find a part of a session, or null if the sessions lack that part.
-    private string? PathOf(string name) => parts.Find(part => part.Name == name) is { Name: not null } found ? IsPlain ? found.Path : name : null;
+    private string? PathOf(string name) =>
+        parts.Find(part => part.Name == name) is { Name: not null } found ? IsPlain ? found.Path : name : null;
 }

@@ -4,7 +4,9 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.Suggest.Sessions;
 
-/// <summary>A time of each session: one column, or a value that is computed from columns. It gives the same times as its expression does.</summary>
+/// <summary>
+/// A time of each session: one column, or a value that is computed from columns. It gives the same times as its expression does.
+/// </summary>
 internal sealed class SessionTime
 {
     private readonly Func<JsonElement, string?> textOf;
@@ -41,7 +43,8 @@ internal sealed class SessionTime
     public bool IsDate => rows.Items.Select(textOf).OfType<string>().All(text =>
         TimeParts.Read(text, out var offsetMs) is not { } time || (time.Ms + offsetMs) % Milliseconds.DayMs == 0);
 
-    public static SessionTime Of(SessionRows rows, SessionColumn column) => new(rows, column.Label, column.Expression, [column], column.TextOf);
+    public static SessionTime Of(SessionRows rows, SessionColumn column) =>
+        new(rows, column.Label, column.Expression, [column], column.TextOf);
 
     public static SessionTime OnDate(SessionRows rows, SessionColumn date, SessionColumn clock) =>
         new(rows, $"{date.Label} + {clock.Label}", $"date_time({date.Expression}, {clock.Expression})", [date, clock],
@@ -49,7 +52,8 @@ internal sealed class SessionTime
 
     /// <summary>Returns the first time after this time that has the time of day in a column.</summary>
     public SessionTime Next(SessionColumn clock) =>
-        new(rows, $"{clock.Label} on the day of the start or the next day", $"next_time({Expression}, {clock.Expression})", [.. Columns, clock],
+        new(rows, $"{clock.Label} on the day of the start or the next day", $"next_time({Expression}, {clock.Expression})",
+            [.. Columns, clock],
             item => textOf(item) is { } from && clock.TextOf(item) is { } time ? Format(TimeParts.Next(from, time)) : null);
 
     /// <summary>Returns this time plus or minus the duration in a column.</summary>
@@ -65,12 +69,14 @@ internal sealed class SessionTime
     public SessionTime Or(SessionTime other) => new(
         rows, $"{Label}, else {other.Label}", $"{(Path is null ? Expression : $"add_seconds({Expression}, `0`)")} || {other.Expression}",
         [.. Columns, .. other.Columns],
-        item => textOf(item) is { } text && !TimeParts.IsMissing(text) && !TimeParts.IsUnset(text) ? text : other.textOf(item)) { Doubt = Doubt };
+        item => textOf(item) is { } text && !TimeParts.IsMissing(text) && !TimeParts.IsUnset(text)
+            ? text : other.textOf(item)) { Doubt = Doubt };
 
     public bool Has(Hint any) => Columns.Any(column => column.Has(any));
 
     /// <summary>Returns null if the item has no valid time.</summary>
-    public ParsedTime? Read(JsonElement item) => textOf(item) is { } text && TimeParts.Read(text, out _) is { Ms: >= Milliseconds.DayMs } time ? time : null;
+    public ParsedTime? Read(JsonElement item) =>
+        textOf(item) is { } text && TimeParts.Read(text, out _) is { Ms: >= Milliseconds.DayMs } time ? time : null;
 
     /// <summary>Returns the milliseconds from this time to another time, for the rows that have both.</summary>
     public List<long> LengthsTo(SessionTime end) => [.. Values.Zip(end.Values, (from, to) => to - from).OfType<long>()];

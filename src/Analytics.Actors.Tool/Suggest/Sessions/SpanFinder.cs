@@ -12,7 +12,9 @@ internal sealed record SessionSpan(SessionTime Start, SessionTime End, SessionTi
     public IEnumerable<SessionColumn> Columns => Start.Columns.Concat(End.Columns).Concat(Charged.Columns);
 }
 
-/// <summary>Finds the start and the end of sessions. Two times are a start and an end if their differences are plausible lengths of sessions.</summary>
+/// <summary>
+/// Finds the start and the end of sessions. Two times are a start and an end if their differences are plausible lengths of sessions.
+/// </summary>
 internal sealed class SpanFinder
 {
     // Digits alone are a time only in the years 2005 to 2099.
@@ -33,7 +35,8 @@ internal sealed class SpanFinder
         {
             var clock = !time.IsDate || time.Has(Hint.OtherTime) ? null : clocks
                 .Where(other => time.Role == Hint.None || other.Role == Hint.None || other.Role == time.Role)
-                .OrderByDescending(other => other.Role == time.Role && other.Role != Hint.None).ThenBy(other => other.Role == Hint.Stop).FirstOrDefault();
+                .OrderByDescending(other => other.Role == time.Role && other.Role != Hint.None).ThenBy(other => other.Role == Hint.Stop)
+                .FirstOrDefault();
             times.Add(clock is not null && clocks.Remove(clock) ? SessionTime.OnDate(rows, time.Columns[0], clock) : time);
         }
     }
@@ -60,17 +63,21 @@ internal sealed class SpanFinder
         }
 
         rows.Doubts.AddRange(new[] { span.Start.Doubt, span.End.Doubt, span.Charged.Doubt }.OfType<string>());
-        if (spans.Count > 1) rows.Doubts.Add($"The start could also be {string.Join(" or ", spans.Skip(1).Select(other => other.Start.Label))}.");
-        if (span.Start.IsDate && rows.Count > 2) rows.Doubts.Add($"{span.Start.Label} has no time of day, so the load is not in the right hours.");
+        if (spans.Count > 1)
+            rows.Doubts.Add($"The start could also be {string.Join(" or ", spans.Skip(1).Select(other => other.Start.Label))}.");
+        if (span.Start.IsDate && rows.Count > 2)
+            rows.Doubts.Add($"{span.Start.Label} has no time of day, so the load is not in the right hours.");
         return span;
     }
 
     /// <summary>Returns true for a column whose name says that it is a length of time.</summary>
     public static bool IsDuration(SessionColumn column) => column.Has(Hint.Duration) || (column.Role == Hint.None && column.Has(Hint.Time)
-        && (column.Has(Hint.Charging | Hint.Total | Hint.Idle) || (column.IsNumeric && SessionWords.DurationUnit(column.Name) is not (null or "ms"))));
+        && (column.Has(Hint.Charging | Hint.Total | Hint.Idle)
+            || (column.IsNumeric && SessionWords.DurationUnit(column.Name) is not (null or "ms"))));
 
     private static bool IsTime(SessionColumn column) => column.Mostly(cell => TimeParts.Read(cell, out _) is { Ms: >= 0 } time
-        && (TimeParts.ReadNumber(cell) is null || (time.Ms is >= DigitsFromMs and < DigitsUntilMs && !column.Has(Hint.Energy | Hint.Meter | Hint.Id))));
+        && (TimeParts.ReadNumber(cell) is null
+            || (time.Ms is >= DigitsFromMs and < DigitsUntilMs && !column.Has(Hint.Energy | Hint.Meter | Hint.Id))));
 
     private List<SessionTime> Starts()
     {
@@ -86,9 +93,11 @@ internal sealed class SpanFinder
 
     private SessionSpan? From(SessionTime start)
     {
-        if (Choices.Duration is { } duration) return Checked(start, Shifted(start, rows.Named("--duration", duration), isForward: true), "--duration");
+        if (Choices.Duration is { } duration)
+            return Checked(start, Shifted(start, rows.Named("--duration", duration), isForward: true), "--duration");
         if (Choices.End is { } name) return Checked(start, ChosenEnd(start, name), "--end");
-        var others = times.FindAll(time => time != start && time.Role != Hint.Start && !time.Has(Hint.OtherTime) && (start.IsDate || !time.IsDate));
+        var others = times.FindAll(
+            time => time != start && time.Role != Hint.Start && !time.Has(Hint.OtherTime) && (start.IsDate || !time.IsDate));
         if (others.FindAll(time => time.Role == Hint.Stop && IsAfter(start, time)) is [_, ..] named) return WithNamedEnds(start, named);
         if (start.IsDate || (!rows.IsTable && start.Role == Hint.None && !HasId)) return null;
         if (clocks.Find(clock => clock.Role == Hint.Stop && !clock.Has(Hint.OtherTime)) is { } clock) return Span(start, start.Next(clock));
@@ -101,7 +110,8 @@ internal sealed class SpanFinder
         if (unnamed.Count > 0) return Span(start, unnamed.MaxBy(time => MedianMs(start, time))!);
         // A time that follows another time of the row is an end.
         if (!rows.IsTable || times.Exists(time => time != start && LooksLikeSessions(time, start))) return null;
-        return WithDuration(start) ?? rows.Columns.Where(column => IsUnnamedClock(start, column)).Select(column => ClockOrDuration(start, column))
+        return WithDuration(start)
+            ?? rows.Columns.Where(column => IsUnnamedClock(start, column)).Select(column => ClockOrDuration(start, column))
             .Where(end => LooksLikeSessions(start, end)).Select(end => Span(start, end)).FirstOrDefault();
     }
 
@@ -127,10 +137,12 @@ internal sealed class SpanFinder
         if (durations.Count == 0) return null;
         var whole = durations.Find(column => !column.Has(Hint.Charging)) ?? durations[0];
         // In progress reports, the time minus the duration is the same in all rows of a session.
-        if (start.Role == Hint.None && !Choices.AreSessions && !AreMostlyDistinct(start.Shift(whole, UnitOf(whole), isForward: false))) return null;
+        if (start.Role == Hint.None && !Choices.AreSessions && !AreMostlyDistinct(start.Shift(whole, UnitOf(whole), isForward: false)))
+            return null;
         if (!IsAfter(start, start.Shift(whole, UnitOf(whole), isForward: true))) return null;
         var end = Shifted(start, whole, isForward: true);
-        if (start.Role == Hint.None) rows.Doubts.Add($"{start.Label} is read as the start of a session. If it is the end, pass --end with this column.");
+        if (start.Role == Hint.None)
+            rows.Doubts.Add($"{start.Label} is read as the start of a session. If it is the end, pass --end with this column.");
         var charging = durations.Find(column => column != whole && column.Has(Hint.Charging));
         return new SessionSpan(start, end, charging is null ? end : Shifted(start, charging, isForward: true).Or(end));
     }
@@ -140,22 +152,26 @@ internal sealed class SpanFinder
     {
         if (Choices.Start is not null || (Choices.End is null && times.Exists(time => time.Role == Hint.Start))) return null;
         if (!rows.IsTable && !Choices.AreSessions) return null;
-        var end = Choices.End is { } name ? Chosen("--end", name) : times.Find(time => time.Role == Hint.Stop && !time.IsDate && !time.Has(Hint.OtherTime));
+        var end = Choices.End is { } name
+            ? Chosen("--end", name) : times.Find(time => time.Role == Hint.Stop && !time.IsDate && !time.Has(Hint.OtherTime));
         var duration = Choices.Duration is { } given ? rows.Named("--duration", given) : Durations().FirstOrDefault();
         return end is null || duration is null ? null : Span(Shifted(end, duration, isForward: false), end);
     }
 
-    private List<SessionColumn> Durations() => rows.Columns.FindAll(column => IsDuration(column) && !column.Has(Hint.Idle | Hint.OtherTime | Hint.NotDelivered)
+    private List<SessionColumn> Durations() =>
+        rows.Columns.FindAll(column => IsDuration(column) && !column.Has(Hint.Idle | Hint.OtherTime | Hint.NotDelivered)
         && !IsTime(column) && column.Mostly(cell => TimeParts.Seconds(cell, "s") >= 0));
 
     private static SessionTime Shifted(SessionTime time, SessionColumn duration, bool isForward)
     {
         var unit = UnitOf(duration);
         var guess = duration.IsNumeric ? $"in the unit \"{unit}\". Add the unit"
-            : duration.Values.Exists(cell => Colons(cell) == 1) ? unit == "h" ? "as hours and minutes. Add (mm:ss)" : "as minutes and seconds. Add (hh:mm)"
+            : duration.Values.Exists(cell => Colons(cell) == 1) ? unit == "h"
+            ? "as hours and minutes. Add (mm:ss)" : "as minutes and seconds. Add (hh:mm)"
             : null;
         return time.Shift(duration, unit, isForward,
-            guess is null || NamedUnit(duration) is not null ? null : $"Because of its values, {duration.Label} is read {guess} to its name if that is wrong.");
+            guess is null || NamedUnit(duration) is not null
+                ? null : $"Because of its values, {duration.Label} is read {guess} to its name if that is wrong.");
     }
 
     // A typical session takes between 15 minutes and 15 hours. Beside 1:05:30, a cell such as 45:12 has minutes and seconds.
@@ -174,7 +190,8 @@ internal sealed class SpanFinder
 
     private static int Colons(string cell) => cell.AsSpan().Count(':');
 
-    private static bool IsUnnamedClock(SessionTime start, SessionColumn column) => !start.Columns.Contains(column) && column.Role == Hint.None
+    private static bool IsUnnamedClock(SessionTime start, SessionColumn column) =>
+        !start.Columns.Contains(column) && column.Role == Hint.None
         && !column.Has(Hint.Idle | Hint.OtherTime) && !column.IsNumeric && column.Mostly(cell => TimeParts.Seconds(cell, "h") is not null);
 
     // A cell such as 01:30 is a time of day or a duration. The wrong reading gives far longer sessions.
@@ -188,13 +205,15 @@ internal sealed class SpanFinder
         if (clockMs * 2 < durationMs) return asClock;
         if (durationMs * 2 < clockMs) return asDuration;
         return rows.Columns.Exists(other => other.Has(Hint.Energy))
-            ? throw new BadArgumentsException($"{rows.Name}: {column.Label} can be the time of day at which a session ends, or its duration. "
+            ? throw new BadArgumentsException(
+                $"{rows.Name}: {column.Label} can be the time of day at which a session ends, or its duration. "
                 + "Pass this column with --end or with --duration.")
             : start;
     }
 
     private SessionTime ChosenEnd(SessionTime start, string name) =>
-        rows.Find(name) is not { } column || IsTime(column) || times.Exists(time => time.Columns.Contains(column) && !start.Columns.Contains(column))
+        rows.Find(name) is not { } column || IsTime(column)
+            || times.Exists(time => time.Columns.Contains(column) && !start.Columns.Contains(column))
             ? Chosen("--end", name)
             : IsDuration(column) || !column.Mostly(TimeParts.IsTimeOfDay) ? Shifted(start, column, isForward: true)
             : start.Next(column);
@@ -209,7 +228,8 @@ internal sealed class SpanFinder
             if (pairs.FirstOrDefault(pair => pair is (not null, not null)) is ({ } date, { } clock))
             {
                 return !IsTime(date) ? throw NoTime(date)
-                    : !clock.Mostly(TimeParts.IsTimeOfDay) ? throw new BadArgumentsException($"{option} {name}: {clock.Label} has no times such as 08:30.")
+                    : !clock.Mostly(TimeParts.IsTimeOfDay)
+                    ? throw new BadArgumentsException($"{option} {name}: {clock.Label} has no times such as 08:30.")
                     : SessionTime.OnDate(rows, date, clock);
             }
 
@@ -221,7 +241,8 @@ internal sealed class SpanFinder
 
     private SessionSpan? Checked(SessionTime start, SessionTime end, string option) => IsAfter(start, end) ? Span(start, end)
         : Choices.Start is null ? null
-        : throw new BadArgumentsException($"{option}: In most rows of {rows.Name}, {end.Label} is not a time after {start.Label}. Check both options.");
+        : throw new BadArgumentsException(
+            $"{option}: In most rows of {rows.Name}, {end.Label} is not a time after {start.Label}. Check both options.");
 
     // Without this error, a table of sessions would silently get a declaration without times.
     private void RequireReadableTimes()
@@ -230,8 +251,10 @@ internal sealed class SpanFinder
         var unreadable = rows.Columns.FindAll(column => !IsTime(column) && !column.IsNumeric && column.Mostly(TimeColumn.LooksLikeTime));
         if (times.Count == 0 && rows.Columns.Exists(column => column.Has(Hint.Energy)))
         {
-            var named = rows.Columns.FindAll(column => column.Role != Hint.None && !column.Has(Hint.Energy | Hint.Meter | Hint.NotDelivered));
-            if (unreadable.Count == 0 && named.Exists(column => column.Role == Hint.Stop)) unreadable = named.FindAll(column => column.Role == Hint.Start);
+            var named = rows.Columns.FindAll(
+                column => column.Role != Hint.None && !column.Has(Hint.Energy | Hint.Meter | Hint.NotDelivered));
+            if (unreadable.Count == 0 && named.Exists(column => column.Role == Hint.Stop))
+                unreadable = named.FindAll(column => column.Role == Hint.Start);
         }
         else if (unreadable.Count < 2 && !unreadable.Exists(column => column.Role != Hint.None))
         {
@@ -251,12 +274,16 @@ internal sealed class SpanFinder
         && lengths.Exists(ms => ms > 0) && lengths.Count(ms => ms >= 0) * 2 > lengths.Count;
 
     // Without names, the lengths must differ from a transmission delay and from the offset between two time zones.
-    private bool LooksLikeSessions(SessionTime start, SessionTime end) => start.LengthsTo(end) is var lengths && lengths.Count * 2 >= rows.Count
-        && lengths.Count(ms => ms is >= 0 and <= 7 * DayMs) * 5 >= lengths.Count * 4 && MedianMs(start, end) is >= 3 * MinuteMs and <= 2 * DayMs
+    private bool LooksLikeSessions(SessionTime start, SessionTime end) =>
+        start.LengthsTo(end) is var lengths && lengths.Count * 2 >= rows.Count
+        && lengths.Count(ms => ms is >= 0 and <= 7 * DayMs) * 5 >= lengths.Count * 4
+        && MedianMs(start, end) is >= 3 * MinuteMs and <= 2 * DayMs
         && (lengths.Count < 5 || lengths.Distinct().Count() > 2) && AreMostlyDistinct(start);
 
     private static bool AreMostlyDistinct(SessionTime time) =>
-        time.Values.OfType<long>().ToList() is var known && known.DistinctBy(ms => ms / MinuteMs).Count() * 2 >= Math.Min(known.Count, 1_000);
+        time.Values.OfType<long>().ToList() is var known
+            && known.DistinctBy(ms => ms / MinuteMs).Count() * 2 >= Math.Min(known.Count, 1_000);
 
-    private static double MedianMs(SessionTime start, SessionTime end) => SessionRows.Median(start.LengthsTo(end).Select(ms => (double?)ms));
+    private static double MedianMs(SessionTime start, SessionTime end) =>
+        SessionRows.Median(start.LengthsTo(end).Select(ms => (double?)ms));
 }

@@ -11,12 +11,13 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Workshop.Bench.History;
 
 /// <summary>
-/// Measures how fast a node stores a backlog of uploads in its result history, and how long the HTTP route takes for 90 days of hourly results.
-/// The results pass through the whole path: Kafka, the stream, the shard region, the actors and the journal.
+/// Measures how fast a node stores a backlog of uploads in its result history, and how long the HTTP route takes for 90 days of hourly
+/// results. The results pass through the whole path: Kafka, the stream, the shard region, the actors and the journal.
 /// </summary>
 internal sealed class HistoryScenario : IBenchScenario
 {
-    private const int DefaultResults = 30_000, DefaultStations = 1_000, StationsPerUpload = 1_000, Partitions = 64, Hours = (90 * 24) - 1, Queries = 9;
+    private const int DefaultResults = 30_000, DefaultStations = 1_000, StationsPerUpload = 1_000, Partitions = 64,
+        Hours = (90 * 24) - 1, Queries = 9;
     private const double SqliteGoal = 1_000, PostgreSqlGoal = 5_000, QueryGoalMs = 200;
     private const string QueriedStation = "queried";
 
@@ -47,7 +48,8 @@ internal sealed class HistoryScenario : IBenchScenario
             for (var run = options.FirstRun; run <= options.Runs; run++)
             {
                 await using var database = await BenchDatabase.CreateAsync(address, cancellation).ConfigureAwait(false);
-                var one = await RunAsync(node, broker, pipeline, database, ((long)stations * rounds) + Hours, cancellation).ConfigureAwait(false);
+                var one = await RunAsync(node, broker, pipeline, database, ((long)stations * rounds) + Hours, cancellation)
+                    .ConfigureAwait(false);
                 progress.Report(string.Create(
                     CultureInfo.InvariantCulture,
                     $"{Runs.Label(run, options)}, {name}: {one.PerSecond:#,0} results/s, {one.Microseconds:0} us of CPU time each, "
@@ -55,9 +57,11 @@ internal sealed class HistoryScenario : IBenchScenario
                 if (run > 0) runs.Add(one);
             }
 
-            figures.Add(Medians.Figure(Name, $"{name}, stored", [.. runs.Select(run => run.PerSecond)], "results/s", BenchGoal.AtLeast(goal)));
+            figures.Add(Medians.Figure(
+                Name, $"{name}, stored", [.. runs.Select(run => run.PerSecond)], "results/s", BenchGoal.AtLeast(goal)));
             figures.Add(Medians.Figure(Name, $"{name}, CPU time of the node", [.. runs.Select(run => run.Microseconds)], "us/result"));
-            figures.Add(Medians.Figure(Name, $"{name}, query of 90 days", [.. runs.Select(run => run.QueryMs)], "ms", BenchGoal.AtMost(QueryGoalMs)));
+            figures.Add(Medians.Figure(
+                Name, $"{name}, query of 90 days", [.. runs.Select(run => run.QueryMs)], "ms", BenchGoal.AtMost(QueryGoalMs)));
         }
 
         return figures;
@@ -71,8 +75,10 @@ internal sealed class HistoryScenario : IBenchScenario
         var partitions = await broker.AddOutputAsync(Echo.ModuleName, cancellation).ConfigureAwait(false);
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         var fleet = Enumerable.Range(0, stations).Select(Workload.StationId).Chunk(StationsPerUpload).ToList();
-        var uploads = Enumerable.Range(0, Hours).Select(hour => (TimeMs: nowMs - ((Hours - 1 - hour) * HourMs), Stations: (string[])[QueriedStation]))
-            .Concat(Enumerable.Range(0, rounds).SelectMany(round => fleet.Select(part => (TimeMs: nowMs - ((rounds - round) * HourMs), Stations: part))));
+        var uploads = Enumerable.Range(0, Hours)
+            .Select(hour => (TimeMs: nowMs - ((Hours - 1 - hour) * HourMs), Stations: (string[])[QueriedStation]))
+            .Concat(Enumerable.Range(0, rounds)
+                .SelectMany(round => fleet.Select(part => (TimeMs: nowMs - ((rounds - round) * HourMs), Stations: part))));
         string? refused = null;
         using var producer = new PartitionProducer(broker.Kafka);
         foreach (var (number, (timeMs, ids)) in uploads.Index())
@@ -92,7 +98,8 @@ internal sealed class HistoryScenario : IBenchScenario
         if (broker.Raw.Count(partitions) != Hours + ((long)rounds * fleet.Count))
             throw new BenchFailedException("The broker has not kept all uploads. Lower --records, or pass --bootstrap.");
         return BenchPipelines.Edit(
-            BenchPipelines.WithEcho(workload.Pipeline(keyed: true), workload.Topics[0]), root => root["modules"]![Echo.ModuleName]!["history"] = "90d");
+            BenchPipelines.WithEcho(workload.Pipeline(keyed: true), workload.Topics[0]),
+            root => root["modules"]![Echo.ModuleName]!["history"] = "90d");
     }
 
     private static byte[] Upload(int number, long timeMs, string[] stations) => Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $$"""

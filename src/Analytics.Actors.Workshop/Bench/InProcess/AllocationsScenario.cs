@@ -5,8 +5,8 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench.InProcess;
 
 /// <summary>
-/// Measures the exact number of bytes allocated per record of the mixed workload in steady state. Allocations of the Kafka client library are
-/// excluded.
+/// Measures the exact number of bytes allocated per record of the mixed workload in steady state. Allocations of the Kafka client library
+/// are excluded.
 /// </summary>
 internal sealed class AllocationsScenario : InProcessScenario
 {
@@ -23,7 +23,8 @@ internal sealed class AllocationsScenario : InProcessScenario
         var clock = new SteppedClock(workload.TimeOf((options.Runs + 3L) * records), recordsPerMs: 1_000);
         var core = new CoreDriver(workload.Configuration(keyed: true), clock.NowMs, new CoreDriverOptions());
         var keyed = Measurements.Standalone(
-            Name, "keyed by station", "bytes/record", options.Runs, () => Bytes(() => ring.Read(core, records, clock)), BenchGoal.AtMost(64), cancellation);
+            Name, "keyed by station", "bytes/record", options.Runs, () => Bytes(() => ring.Read(core, records, clock)),
+            BenchGoal.AtMost(64), cancellation);
 
         var unkeyed = new UnkeyedFeed(workload, 100_000);
         var notKeyed = Measurements.Standalone(

@@ -30,8 +30,8 @@ internal sealed record CoreDriverOptions
 }
 
 /// <summary>
-/// Runs the production core of one node on the caller's thread and clock, without Kafka. It executes effects synchronously in place of the host.
-/// Effects of up to 64 reads are executed together, as in the host's loop under load.
+/// Runs the production core of one node on the caller's thread and clock, without Kafka. It executes effects synchronously in place of the
+/// host. Effects of up to 64 reads are executed together, as in the host's loop under load.
 /// </summary>
 internal sealed class CoreDriver : IAsyncDisposable
 {
@@ -60,7 +60,8 @@ internal sealed class CoreDriver : IAsyncDisposable
         // The caller's clock advances with the record count, so record timestamps may be far ahead of it.
         Settings = options.Adjust(new ShardSettings
         {
-            Pipeline = pipeline, Group = Group, ShardCount = options.Shards, StoreId = identity?.StoreId ?? StoreId, TimestampAheadMaxMs = Never,
+            Pipeline = pipeline, Group = Group, ShardCount = options.Shards, StoreId = identity?.StoreId ?? StoreId,
+            TimestampAheadMaxMs = Never,
         });
         reader = new RunBuilder(_ => Settings);
         Core = new NodeCore(new NodeSettings
@@ -144,7 +145,8 @@ internal sealed class CoreDriver : IAsyncDisposable
                 break;
             case SendMessage send: Core.Handle(new MessageArrived(send.Message), nowMs, effects); break;
             case SendOutputs send:
-                foreach (var entry in send.Entries) Core.Handle(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence), nowMs, effects);
+                foreach (var entry in send.Entries)
+                    Core.Handle(new OutputsSent(send.Shard, send.Epoch, entry.Destination, entry.Sequence), nowMs, effects);
                 break;
             case Warn warn: throw new BenchFailedException(warn.Text);
         }

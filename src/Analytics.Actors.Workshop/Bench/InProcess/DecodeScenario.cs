@@ -4,8 +4,8 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench.InProcess;
 
 /// <summary>
-/// Measures the production core on the mixed workload, keyed by station: parsing, window updates, and tracking of positions and deduplication
-/// offsets. The baseline decodes the same charging orders with the .NET JSON reader alone.
+/// Measures the production core on the mixed workload, keyed by station: parsing, window updates, and tracking of positions and
+/// deduplication offsets. The baseline decodes the same charging orders with the .NET JSON reader alone.
 /// </summary>
 internal sealed class DecodeScenario : InProcessScenario
 {
@@ -35,7 +35,8 @@ internal sealed class DecodeScenario : InProcessScenario
             var clock = new SteppedClock(workload.TimeOf((options.Runs + 3L) * records), RecordsPerMs);
             var store = isStored ? stores.Open("decode.db") : null;
             var core = new CoreDriver(
-                workload.Configuration(keyed: true), clock.NowMs, new CoreDriverOptions { Store = store, CheckpointIntervalMs = isStored ? 1_000 : null });
+                workload.Configuration(keyed: true), clock.NowMs,
+                new CoreDriverOptions { Store = store, CheckpointIntervalMs = isStored ? 1_000 : null });
             try
             {
                 ring.Read(core, ring.Count, clock);
@@ -44,7 +45,8 @@ internal sealed class DecodeScenario : InProcessScenario
                     () => Measurements.Rate(() => ring.Read(core, records, clock)),
                     () => Measurements.Rate(() => Decode(orders)),
                     isStored ? null : Goal, cancellation));
-                if (core.Applied != clock.Count) throw new BenchFailedException($"{clock.Count} records were read, but {core.Applied} were applied.");
+                if (core.Applied != clock.Count)
+                    throw new BenchFailedException($"{clock.Count} records were read, but {core.Applied} were applied.");
                 if (isStored) progress.Report($"{core.Commits} commits, {core.RowsWritten} rows");
             }
             finally

@@ -8,7 +8,8 @@ internal sealed class GridScenario : InProcessScenario
 {
     public override string Name => "grid";
 
-    public override string Description => "Decoding and storing hourly pushes of 69.7 KB, compared with only parsing their tokens and numbers.";
+    public override string Description =>
+        "Decoding and storing hourly pushes of 69.7 KB, compared with only parsing their tokens and numbers.";
 
     protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
@@ -27,7 +28,8 @@ internal sealed class GridScenario : InProcessScenario
             () => megabytes * Measurements.Rate(() => ring.Read(core, pushes, clock)),
             () => megabytes * Measurements.Rate(() => ReadNumbers(values)),
             BenchGoal.AtLeast(300), cancellation);
-        if (core.Applied != clock.Count) throw new BenchFailedException($"{clock.Count} pushes were read, but {core.Applied} were applied.");
+        if (core.Applied != clock.Count)
+            throw new BenchFailedException($"{clock.Count} pushes were read, but {core.Applied} were applied.");
         return [figure];
     }
 

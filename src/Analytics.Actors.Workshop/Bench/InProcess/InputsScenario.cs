@@ -10,8 +10,8 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench.InProcess;
 
 /// <summary>
-/// Measures building inputs for load_prediction without running the model. It covers two cases: after a new push that has not been shaped yet, and
-/// after a change of only the parameters. Each case is measured for an in-process module and for a worker process.
+/// Measures building inputs for load_prediction without running the model. It covers two cases: after a new push that has not been shaped
+/// yet, and after a change of only the parameters. Each case is measured for an in-process module and for a worker process.
 /// </summary>
 internal sealed class InputsScenario : InProcessScenario
 {
@@ -44,8 +44,10 @@ internal sealed class InputsScenario : InProcessScenario
             }
 
             var hasGoal = reader == InputReader.Module;
-            figures.Add(Medians.Figure(Name, "after a new hourly push" + suffix, afterPush, "inputs/s", hasGoal ? BenchGoal.AtLeast(10_000) : null));
-            figures.Add(Medians.Figure(Name, "when only another topic changed" + suffix, afterOther, "inputs/s", hasGoal ? BenchGoal.AtLeast(200_000) : null));
+            figures.Add(Medians.Figure(
+                Name, "after a new hourly push" + suffix, afterPush, "inputs/s", hasGoal ? BenchGoal.AtLeast(10_000) : null));
+            figures.Add(Medians.Figure(
+                Name, "when only another topic changed" + suffix, afterOther, "inputs/s", hasGoal ? BenchGoal.AtLeast(200_000) : null));
         }
 
         // The baseline pushes the whole week again.
@@ -73,8 +75,9 @@ internal enum InputReader
 }
 
 /// <summary>
-/// Requests load_prediction inputs for a set of stations. A parameter record triggers the module, and the core captures the input. The input is
-/// complete when all its series can be read as numbers. The measured cost includes the record, its window and the trigger, but not storing the push.
+/// Requests load_prediction inputs for a set of stations. A parameter record triggers the module, and the core captures the input. The
+/// input is complete when all its series can be read as numbers. The measured cost includes the record, its window and the trigger, but not
+/// storing the push.
 /// </summary>
 internal sealed class InputFeed
 {
@@ -116,7 +119,9 @@ internal sealed class InputFeed
         parameters = [.. Enumerable.Range(0, workload.Stations).Select(station => workload.Parameters(station, hour))];
     }
 
-    /// <summary>Creates the pushes of the next hours for <see cref="Push(List{WorkloadRecord})"/>. Each push holds its latest rows.</summary>
+    /// <summary>
+    /// Creates the pushes of the next hours for <see cref="Push(List{WorkloadRecord})"/>. Each push holds its latest rows.
+    /// </summary>
     public List<WorkloadRecord> CreatePushes(int hours, int rows)
     {
         var pushes = new List<WorkloadRecord>(hours * workload.Stations);
@@ -190,15 +195,18 @@ internal sealed class InputFeed
         }
     }
 
-    // Pushes trigger no call, so that the input can be measured separately from the push. Batching is disabled, so that no batch is collected.
+    // Pushes trigger no call, so that the input can be measured separately from the push. Batching is disabled, so that no batch is
+    // collected.
     private static PipelineConfiguration ByParameters(GridWorkload workload)
     {
         var all = workload.Configuration(keyed: true);
         return all with
         {
             Topics = all.Topics.ToDictionary(
-                topic => topic.Key, topic => topic.Key == ScheduleTopics.RealtimeData ? topic.Value with { Triggers = false } : topic.Value),
-            Modules = all.Modules.ToDictionary(module => module.Key, module => module.Value with { Batch = module.Value.Batch with { Kind = BatchKind.None } }),
+                topic => topic.Key,
+                topic => topic.Key == ScheduleTopics.RealtimeData ? topic.Value with { Triggers = false } : topic.Value),
+            Modules = all.Modules.ToDictionary(
+                module => module.Key, module => module.Value with { Batch = module.Value.Batch with { Kind = BatchKind.None } }),
         };
     }
 }

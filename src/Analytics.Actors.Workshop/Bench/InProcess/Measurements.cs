@@ -4,8 +4,8 @@ namespace Analytics.Actors.Workshop.Bench.InProcess;
 internal static class Measurements
 {
     /// <summary>
-    /// Returns the CPU time in seconds that the whole process needs for the work, including the garbage collector's threads and the database. Other load on
-    /// the machine affects it only through the caches.
+    /// Returns the CPU time in seconds that the whole process needs for the work, including the garbage collector's threads and the
+    /// database. Other load on the machine affects it only through the caches.
     /// </summary>
     public static double ProcessorSeconds(Action work)
     {
@@ -24,11 +24,12 @@ internal static class Measurements
     }
 
     /// <summary>
-    /// Measures a value and its baseline alternately, so that both see the same machine conditions. Each ratio compares the two measurements of one round.
-    /// One unmeasured warm-up round comes first.
+    /// Measures a value and its baseline alternately, so that both see the same machine conditions. Each ratio compares the two
+    /// measurements of one round. One unmeasured warm-up round comes first.
     /// </summary>
     public static BenchFigure Compare(
-        string scenario, string variant, string unit, int runs, Func<double> value, Func<double> limit, BenchGoal? goal, CancellationToken cancellation)
+        string scenario, string variant, string unit, int runs, Func<double> value, Func<double> limit, BenchGoal? goal,
+        CancellationToken cancellation)
     {
         List<double> values = [], limits = [];
         for (var run = -1; run < runs; run++)

@@ -6,9 +6,9 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench.InProcess;
 
 /// <summary>
-/// Holds pre-generated records in the layout that the Kafka client delivers: runs of one partition, each with its keys and values in one contiguous
-/// block. The records exceed the CPU cache, like those in a node's full mailbox. They are replayed in rounds with increasing offsets and timestamps,
-/// so a measurement can process more records than fit in memory.
+/// Holds pre-generated records in the layout that the Kafka client delivers: runs of one partition, each with its keys and values in one
+/// contiguous block. The records exceed the CPU cache, like those in a node's full mailbox. They are replayed in rounds with increasing
+/// offsets and timestamps, so a measurement can process more records than fit in memory.
 /// </summary>
 internal sealed class RecordRing
 {
@@ -61,7 +61,8 @@ internal sealed class RecordRing
     public IEnumerable<ReadOnlyMemory<byte>> Values => runs.SelectMany(run => run.Records).Select(record => record.Value);
 
     /// <summary>
-    /// Reads at least this many records, resuming where the previous call stopped and continuing into further rounds. Returns the number read.
+    /// Reads at least this many records, resuming where the previous call stopped and continuing into further rounds. Returns the number
+    /// read.
     /// </summary>
     public int Read(CoreDriver core, int records, SteppedClock clock)
     {

@@ -8,8 +8,8 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench.InProcess;
 
 /// <summary>
-/// Measures the time from a shard's assignment to its first applied record, including loading the station from SQLite, for several station counts. It
-/// uses wall-clock time, because the database's share is waiting time.
+/// Measures the time from a shard's assignment to its first applied record, including loading the station from SQLite, for several station
+/// counts. It uses wall-clock time, because the database's share is waiting time.
 /// </summary>
 internal sealed class RecoveryScenario : InProcessScenario
 {
@@ -56,7 +56,8 @@ internal sealed class RecoveryScenario : InProcessScenario
         var clock = new SteppedClock(workload.At(0).TimestampMs, recordsPerMs: 20);
         var ends = new Dictionary<TopicPartition, long>();
         var core = new CoreDriver(
-            workload.Configuration(keyed: true), clock.NowMs, new CoreDriverOptions { Shards = 1, Store = stores.Open(name), CheckpointIntervalMs = 1_000 });
+            workload.Configuration(keyed: true), clock.NowMs,
+            new CoreDriverOptions { Shards = 1, Store = stores.Open(name), CheckpointIntervalMs = 1_000 });
         for (var from = 0; from < stations; from += 10_000)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -83,7 +84,8 @@ internal sealed class RecoveryScenario : InProcessScenario
                 workload.Configuration(keyed: true), record.TimestampMs,
                 new CoreDriverOptions { Shards = 1, Store = stores.Open(name), CheckpointIntervalMs = 1_000 });
             var shard = core.Core.Running.Single();
-            core.Read(partition, [new LogRecord(partition, ends[partition]++, record.TimestampMs, record.Value, record.Key)], record.TimestampMs);
+            core.Read(partition, [new LogRecord(partition, ends[partition]++, record.TimestampMs, record.Value, record.Key)],
+                record.TimestampMs);
             while (core.Applied == 0) core.Settle(record.TimestampMs);
             var taken = Stopwatch.GetElapsedTime(begun);
             if (shard.StationCount != workload.Stations)

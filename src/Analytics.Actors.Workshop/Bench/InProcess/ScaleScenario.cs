@@ -5,9 +5,9 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench.InProcess;
 
 /// <summary>
-/// Measures the cost per record with 1,000, 100,000 and 1,000,000 stations in memory. Each station has little state, and consecutive records belong
-/// to different stations. The scenario runs without checkpoints, and with one SQLite checkpoint per second at 20,000 records/s. Ratios are relative
-/// to 1,000 stations.
+/// Measures the cost per record with 1,000, 100,000 and 1,000,000 stations in memory. Each station has little state, and consecutive
+/// records belong to different stations. The scenario runs without checkpoints, and with one SQLite checkpoint per second at 20,000
+/// records/s. Ratios are relative to 1,000 stations.
 /// </summary>
 internal sealed class ScaleScenario : InProcessScenario
 {
@@ -77,7 +77,8 @@ internal sealed class ScaleScenario : InProcessScenario
             // Use huge pages, as a node with a large heap does.
             var collections = GC.CollectionCount(GC.MaxGeneration);
             var hugePages = new HugePages();
-            if (hugePages.IsDue(GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes, collections)) hugePages.CollapseHeap(TimeSpan.MaxValue, collections);
+            if (hugePages.IsDue(GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes, collections))
+                hugePages.CollapseHeap(TimeSpan.MaxValue, collections);
         }
 
         public double BytesPerStation { get; }

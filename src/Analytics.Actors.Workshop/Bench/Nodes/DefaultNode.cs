@@ -58,7 +58,8 @@ internal sealed partial class DefaultNode : IAsyncDisposable
     /// <summary>Returns the total duration of all commits in seconds, and the cumulative buckets of their histogram.</summary>
     public async Task<(double Seconds, List<(double Limit, double Count)> Buckets)> CommitDurationsAsync(CancellationToken cancellation)
     {
-        static double Number(Group group) => group.Value == "+Inf" ? double.PositiveInfinity : double.Parse(group.Value, CultureInfo.InvariantCulture);
+        static double Number(Group group) =>
+            group.Value == "+Inf" ? double.PositiveInfinity : double.Parse(group.Value, CultureInfo.InvariantCulture);
         var samples = CommitSample().Matches(await MetricsAsync(cancellation).ConfigureAwait(false))
             .ToLookup(sample => sample.Groups[1].Success, sample => sample.Groups);
         return (samples[false].Sum(sum => Number(sum[2])), [.. samples[true].Select(bucket => (Number(bucket[1]), Number(bucket[2])))]);

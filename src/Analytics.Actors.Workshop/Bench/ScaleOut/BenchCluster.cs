@@ -4,7 +4,9 @@ using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Workshop.Bench.ScaleOut;
 
-/// <summary>Runs the nodes of one cluster, each in its own process. The processes outlive a stop of the nodes, so they keep their compiled code.</summary>
+/// <summary>
+/// Runs the nodes of one cluster, each in its own process. The processes outlive a stop of the nodes, so they keep their compiled code.
+/// </summary>
 internal sealed class BenchCluster : IAsyncDisposable
 {
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(180), PollInterval = TimeSpan.FromMilliseconds(250);
@@ -28,7 +30,8 @@ internal sealed class BenchCluster : IAsyncDisposable
                 ["nodeId"] = $"node-{index + 1}",
                 ["store"] = store.DeepClone(),
                 ["cluster"] = new JsonObject { ["host"] = "127.0.0.1", ["port"] = 0 },
-                // The embedded broker never ends a fetch early. With the usual 5 ms, empty fetches would be a large share of the measured work.
+                // The embedded broker never ends a fetch early. With the usual 5 ms, empty fetches would be a large share of the measured
+                // work.
                 ["kafka"] = new JsonObject
                 {
                     ["bootstrapServers"] = broker.Kafka.BootstrapServers,
@@ -69,7 +72,8 @@ internal sealed class BenchCluster : IAsyncDisposable
         // A shard that is moving appears in no response, so the check is repeated until the shards have settled.
         await AwaitAsync("apply every record exactly once", async () =>
         {
-            var marks = (await GetAsync("marks?scope=node&limit=10000", cancellation).ConfigureAwait(false)).SelectMany(ofNode => ofNode?.AsArray() ?? []);
+            var marks = (await GetAsync("marks?scope=node&limit=10000", cancellation).ConfigureAwait(false)).SelectMany(
+                ofNode => ofNode?.AsArray() ?? []);
             var difference = log.Difference(marks.Select(mark => AppliedChecksum.Of(mark!)));
             return (difference.Length == 0, difference);
         }, cancellation).ConfigureAwait(false);
@@ -102,7 +106,8 @@ internal sealed class BenchCluster : IAsyncDisposable
             .Select(shards => (shards?.AsArray() ?? []).OfType<JsonNode>().Where(shard => (string?)shard["phase"] == "running").ToList()),
     ];
 
-    private Task<JsonNode?[]> GetAsync(string route, CancellationToken cancellation) => Task.WhenAll(nodes.Select(node => node.GetAsync(route, cancellation)));
+    private Task<JsonNode?[]> GetAsync(string route, CancellationToken cancellation) =>
+        Task.WhenAll(nodes.Select(node => node.GetAsync(route, cancellation)));
 
     // Fails if the reported state does not change for the stall timeout.
     private async Task AwaitAsync(string goal, Func<Task<(bool IsDone, string State)>> poll, CancellationToken cancellation)

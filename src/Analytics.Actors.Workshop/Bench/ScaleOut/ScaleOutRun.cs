@@ -10,19 +10,22 @@ internal sealed record ScaleOutRun(long Records, long Bytes, IReadOnlyList<Proce
 {
     private const int DefaultRecords = 3_000_000, DefaultStations = 10_000, WarmUpRecordsMax = 300_000;
 
-    // The runtime optimizes a method in several steps, each of which needs further calls. One burst would leave the last step to the measurement.
+    // The runtime optimizes a method in several steps, each of which needs further calls. One burst would leave the last step to the
+    // measurement.
     private const int WarmUpRounds = 8;
 
     public double BusiestSeconds => Nodes.Max(node => node.Seconds);
 
     /// <summary>The bytes that all nodes received from the brokers per byte in the topics, or null if they could not be counted.</summary>
-    public double? FetchedRatio => Nodes.All(node => node.BrokerBytes is not null) ? Nodes.Sum(node => node.BrokerBytes) / (double)Bytes : null;
+    public double? FetchedRatio =>
+        Nodes.All(node => node.BrokerBytes is not null) ? Nodes.Sum(node => node.BrokerBytes) / (double)Bytes : null;
 
     public static int RecordsOf(BenchOptions options) => options.Records ?? DefaultRecords;
 
     public static int WarmUpRecordsOf(BenchOptions options) => options.WarmUp ? Math.Min(RecordsOf(options), WarmUpRecordsMax) : 0;
 
-    public static async Task<ScaleOutRun> MeasureAsync(ScaleOutCase measured, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
+    public static async Task<ScaleOutRun> MeasureAsync(
+        ScaleOutCase measured, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
         await using var database = await BenchDatabase.CreateAsync(options.PostgreSqlUrl, cancellation).ConfigureAwait(false);
@@ -31,14 +34,16 @@ internal sealed record ScaleOutRun(long Records, long Bytes, IReadOnlyList<Proce
         var ports = broker.Ports();
         await using var cluster = new BenchCluster(measured.Nodes, new NodeLaunch(options.NodeBuild, measured.Processors));
         await cluster.FormAsync(broker, workload.Pipeline(measured.IsKeyed), database.StoreSettings, cancellation).ConfigureAwait(false);
-        for (var round = 1; round <= WarmUpRounds; round++) await ProcessAsync(WarmUpRecordsOf(options) * round / WarmUpRounds).ConfigureAwait(false);
+        for (var round = 1; round <= WarmUpRounds; round++)
+            await ProcessAsync(WarmUpRecordsOf(options) * round / WarmUpRounds).ConfigureAwait(false);
 
         var records = feed.Log.Records;
         var bytes = feed.Bytes;
         // The embedded broker has no transactions.
         using var gate = measured.IsCatchUp || broker.IsEmbedded ? null : new BacklogGate(broker.Kafka, $"{broker.GroupPrefix}-gate");
         if (measured.IsCatchUp) await cluster.StopAsync(cancellation).ConfigureAwait(false);
-        if (measured.IsCatchUp || gate is not null) await feed.ProduceRoundAsync(records + RecordsOf(options), gate, cancellation).ConfigureAwait(false);
+        if (measured.IsCatchUp || gate is not null)
+            await feed.ProduceRoundAsync(records + RecordsOf(options), gate, cancellation).ConfigureAwait(false);
 
         var before = await UsageAsync().ConfigureAwait(false);
         gate?.Open();
@@ -47,7 +52,8 @@ internal sealed record ScaleOutRun(long Records, long Bytes, IReadOnlyList<Proce
         await cluster.CheckAsync(feed.Log, cancellation).ConfigureAwait(false);
         return new ScaleOutRun(feed.Log.Records - records, feed.Bytes - bytes, [.. after.Zip(before, (end, start) => end.Since(start))]);
 
-        Task<ProcessUsage[]> UsageAsync() => Task.WhenAll(cluster.Processes.Select(process => ProcessUsage.OfAsync(process, ports, cancellation)));
+        Task<ProcessUsage[]> UsageAsync() =>
+            Task.WhenAll(cluster.Processes.Select(process => ProcessUsage.OfAsync(process, ports, cancellation)));
 
         async Task ProcessAsync(long until)
         {

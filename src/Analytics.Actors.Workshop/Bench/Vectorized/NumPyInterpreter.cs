@@ -16,7 +16,8 @@ internal static class NumPyInterpreter
         {
             try
             {
-                return await RunAsync(candidate, ["-c", "import numpy, sys; print(sys.executable)"], [], cancellation).ConfigureAwait(false);
+                return await RunAsync(candidate, ["-c", "import numpy, sys; print(sys.executable)"], [], cancellation)
+                    .ConfigureAwait(false);
             }
             catch (Exception absent) when (absent is Win32Exception or BenchFailedException)
             {
@@ -31,7 +32,8 @@ internal static class NumPyInterpreter
     public static async Task<string> RunAsync(string python, IEnumerable<string> arguments, byte[] input, CancellationToken cancellation)
     {
         using var process = Process.Start(
-            new ProcessStartInfo(python, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true })!;
+            new ProcessStartInfo(
+                python, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true })!;
         var output = process.StandardOutput.ReadToEndAsync(cancellation);
         var errors = process.StandardError.ReadToEndAsync(cancellation);
         await process.StandardInput.BaseStream.WriteAsync(input, cancellation).ConfigureAwait(false);

@@ -30,7 +30,8 @@ internal sealed class UploadReader : IDisposable
             var count = upload.RootElement.GetProperty("station_count").GetInt32();
             return sender == module && count == stations
                 ? arrivedAt
-                : throw new BenchFailedException($"Expected {stations} results of module {module}, but the upload has {count} results of module {sender}.");
+                : throw new BenchFailedException(
+                    $"Expected {stations} results of module {module}, but the upload has {count} results of module {sender}.");
         }
 
         throw new BenchFailedException($"Module {module} sent no upload within {Limit.TotalSeconds:0} s.");

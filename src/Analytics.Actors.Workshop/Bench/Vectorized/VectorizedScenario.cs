@@ -7,8 +7,9 @@ using static Analytics.Actors.Workshop.Bench.Vectorized.VectorizedWorkload;
 namespace Analytics.Actors.Workshop.Bench.Vectorized;
 
 /// <summary>
-/// Measures the time from sending one record with many stations to reading its upload. One node runs all variants, and they take turns. The baseline
-/// of the empty function is its variant with single calls. The baseline of the model is the same function on ready arrays in plain Python.
+/// Measures the time from sending one record with many stations to reading its upload. One node runs all variants, and they take turns. The
+/// baseline of the empty function is its variant with single calls. The baseline of the model is the same function on ready arrays in plain
+/// Python.
 /// </summary>
 internal sealed class VectorizedScenario : IBenchScenario
 {
@@ -57,7 +58,8 @@ internal sealed class VectorizedScenario : IBenchScenario
 
         await using var node = new BenchNode();
         var code = new JsonObject { ["folders"] = new JsonArray(folder), ["pythons"] = new JsonArray(python) };
-        await node.StartAsync(broker, Pipeline(), cancellation, new JsonObject { ["code"] = code, ["shards"] = Shards }).ConfigureAwait(false);
+        await node.StartAsync(broker, Pipeline(), cancellation, new JsonObject { ["code"] = code, ["shards"] = Shards })
+            .ConfigureAwait(false);
         await node.AwaitShardsAsync(cancellation).ConfigureAwait(false);
         using var uploads = new UploadReader(broker, outputs);
         using var feed = new BenchFeed(broker.Kafka, ("linger.ms", "0"), ("compression.type", "none"));
@@ -72,13 +74,17 @@ internal sealed class VectorizedScenario : IBenchScenario
             for (var round = 0; round < (run == 0 ? WarmUpRounds : RoundsPerRun); round++)
             {
                 var record = Record(stations, number++);
-                foreach (var variant in Variants) rounds[variant].Add(await RoundAsync(variant, record, isMeasured: run > 0).ConfigureAwait(false));
+                foreach (var variant in Variants)
+                    rounds[variant].Add(await RoundAsync(variant, record, isMeasured: run > 0).ConfigureAwait(false));
             }
 
-            var printed = await NumPyInterpreter.RunAsync(python, [Path.Combine(folder, CodeFile)], Record(stations, 0), cancellation).ConfigureAwait(false);
+            var printed = await NumPyInterpreter.RunAsync(python, [Path.Combine(folder, CodeFile)], Record(stations, 0), cancellation)
+                .ConfigureAwait(false);
             var plainMs = double.Parse(printed, CultureInfo.InvariantCulture);
-            var times = Variants.Select(variant => string.Create(CultureInfo.InvariantCulture, $"{variant.Name} {Round.Of(rounds[variant]).Ms:0.0} ms"));
-            progress.Report(string.Create(CultureInfo.InvariantCulture, $"{Runs.Label(run, options)}: {string.Join("; ", times)}; plain {plainMs:0.0} ms"));
+            var times = Variants.Select(
+                variant => string.Create(CultureInfo.InvariantCulture, $"{variant.Name} {Round.Of(rounds[variant]).Ms:0.0} ms"));
+            progress.Report(string.Create(
+                CultureInfo.InvariantCulture, $"{Runs.Label(run, options)}: {string.Join("; ", times)}; plain {plainMs:0.0} ms"));
             if (run == 0) continue;
             plain.Add(plainMs);
             foreach (var variant in Variants) runs[variant].Add(Round.Of(rounds[variant]));
@@ -106,7 +112,8 @@ internal sealed class VectorizedScenario : IBenchScenario
     {
         List<double> Times(CallVariant variant) => runs[variant].ConvertAll(run => run.Ms);
         yield return Medians.Figure(Name, SingleNothing.Name, Times(SingleNothing), "ms");
-        yield return Medians.Figure(Name, VectorizedNothing.Name, Times(VectorizedNothing), "ms", Times(SingleNothing), BenchGoal.AtMost(GoalNothingMs));
+        yield return Medians.Figure(
+            Name, VectorizedNothing.Name, Times(VectorizedNothing), "ms", Times(SingleNothing), BenchGoal.AtMost(GoalNothingMs));
         yield return Medians.Figure(Name, "model, plain Python", plain, "ms");
         yield return Medians.Figure(Name, SingleModel.Name, Times(SingleModel), "ms", plain);
         yield return Medians.Figure(Name, VectorizedModel.Name, Times(VectorizedModel), "ms", plain);
@@ -125,6 +132,7 @@ internal sealed class VectorizedScenario : IBenchScenario
     {
         // The system counts CPU time in steps of 10 ms, so a mean is more precise than a median.
         public static Round Of(List<Round> rounds) =>
-            new(Medians.Of(rounds.Select(round => round.Ms)), rounds.Average(round => round.NodeMs), rounds.Average(round => round.PythonMs));
+            new(Medians.Of(rounds.Select(round => round.Ms)), rounds.Average(round => round.NodeMs),
+                rounds.Average(round => round.PythonMs));
     }
 }

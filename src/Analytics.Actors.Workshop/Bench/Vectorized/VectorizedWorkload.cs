@@ -83,7 +83,9 @@ internal static class VectorizedWorkload
         return new JsonObject { ["topics"] = topics, ["modules"] = modules }.ToJsonString();
     }
 
-    /// <summary>Returns a record with a week of hourly values for each station. For 1,000 stations it has 870 KB, which Kafka accepts by default.</summary>
+    /// <summary>
+    /// Returns a record with a week of hourly values for each station. For 1,000 stations it has 870 KB, which Kafka accepts by default.
+    /// </summary>
     public static byte[] Record(int stations, int round)
     {
         var random = new Random(round);

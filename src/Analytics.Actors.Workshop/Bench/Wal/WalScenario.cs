@@ -10,8 +10,8 @@ using Npgsql;
 namespace Analytics.Actors.Workshop.Bench.Wal;
 
 /// <summary>
-/// Measures the WAL that one node writes to PostgreSQL per record, with the shipped pipeline and the demo's traffic. It runs once, on an embedded
-/// broker. A busy machine commits less often and therefore writes less, so the commit rate is part of the result.
+/// Measures the WAL that one node writes to PostgreSQL per record, with the shipped pipeline and the demo's traffic. It runs once, on an
+/// embedded broker. A busy machine commits less often and therefore writes less, so the commit rate is part of the result.
 /// </summary>
 internal sealed class WalScenario : IBenchScenario
 {
@@ -22,7 +22,8 @@ internal sealed class WalScenario : IBenchScenario
     private const int DemoNodes = 4;
 
     // The warm-up covers the burst in which all stations send their first records.
-    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(20), ReadInterval = TimeSpan.FromSeconds(5), Step = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(20), ReadInterval = TimeSpan.FromSeconds(
+        5), Step = TimeSpan.FromMilliseconds(5);
 
     public string Name => "wal";
 
@@ -101,7 +102,8 @@ internal sealed class WalScenario : IBenchScenario
         }
 
         var after = await node.CommitDurationsAsync(cancellation).ConfigureAwait(false);
-        var buckets = after.Buckets.Select((bucket, index) => (bucket.Limit, Count: bucket.Count - before.Buckets.ElementAtOrDefault(index).Count)).ToList();
+        var buckets = after.Buckets.Select(
+            (bucket, index) => (bucket.Limit, Count: bucket.Count - before.Buckets.ElementAtOrDefault(index).Count)).ToList();
         var commits = buckets[^1].Count;
         return
         [

@@ -3,10 +3,11 @@ using Analytics.Actors.Tool.Demo.Fleet;
 namespace Analytics.Actors.Workshop.Bench.Workloads;
 
 /// <summary>
-/// A workload that fills the windows of each station: 168 hours of 8 guns, 4 DCDC hosts with 20 modules, 2 storage devices, 8 orders in each of two
-/// seconds, and a tariff with 48 positions. Time does not advance, and the stations are filled one after another.
+/// A workload that fills the windows of each station: 168 hours of 8 guns, 4 DCDC hosts with 20 modules, 2 storage devices, 8 orders in
+/// each of two seconds, and a tariff with 48 positions. Time does not advance, and the stations are filled one after another.
 /// </summary>
-internal sealed class FullWorkload(int stations, WorkloadOptions? options = null) : StationWorkload(stations, options ?? new WorkloadOptions())
+internal sealed class FullWorkload(int stations, WorkloadOptions? options = null)
+    : StationWorkload(stations, options ?? new WorkloadOptions())
 {
     private const int AfterHosts = 1 + Hosts, AfterStorages = AfterHosts + Storages, AfterOrders = AfterStorages + (2 * Guns);
 

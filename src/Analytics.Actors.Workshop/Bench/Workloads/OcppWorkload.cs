@@ -4,10 +4,11 @@ using System.Text.Unicode;
 namespace Analytics.Actors.Workshop.Bench.Workloads;
 
 /// <summary>
-/// A workload of OCPP 1.6 MeterValues frames with five measurands. Each charger has two guns, and each gun reports once per minute during one long
-/// transaction. The pipeline builds the hourly grid of the view <c>power</c>.
+/// A workload of OCPP 1.6 MeterValues frames with five measurands. Each charger has two guns, and each gun reports once per minute during
+/// one long transaction. The pipeline builds the hourly grid of the view <c>power</c>.
 /// </summary>
-internal sealed class OcppWorkload(int stations = 200, WorkloadOptions? options = null) : Workload(stations, options ?? new WorkloadOptions())
+internal sealed class OcppWorkload(int stations = 200, WorkloadOptions? options = null)
+    : Workload(stations, options ?? new WorkloadOptions())
 {
     public const string Topic = "OCPP-FRAMES", View = "POWER";
     public const int Guns = 2;
