@@ -110,7 +110,7 @@ internal sealed class BatchHandlers : IBatchHandlers
     /// </summary>
     public void Restore(IEnumerable<EntityState> entities, long nowMs)
     {
-        foreach (var call in HandlerRows.Load(entities.Where(row => row.Kind == EntityKind.HandlerCall), register.NextTrigger))
+        foreach (var call in rows.Load(entities.Where(row => row.Kind == EntityKind.HandlerCall), register))
             Enqueue(call, nowMs);
     }
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Stations;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Handlers;
@@ -32,7 +33,7 @@ internal sealed class HandlerRows(bool hasStore)
         key.EndsWith(AttemptsSuffix, StringComparison.Ordinal) ? (key[..^AttemptsSuffix.Length], true) : (key, false);
 
     /// <summary>Reads rows in any order, and returns the calls in the order in which they were queued.</summary>
-    public static List<HandlerCall> Load(IEnumerable<EntityState> rows, Func<long> nextTrigger)
+    public List<HandlerCall> Load(IEnumerable<EntityState> rows, CallRegister register)
     {
         var states = rows.ToDictionary(row => row.Key, row => row.State!, StringComparer.Ordinal);
         List<HandlerCall> calls = [];
@@ -41,13 +42,11 @@ internal sealed class HandlerRows(bool hasStore)
             .OrderBy(row => row.State.Sequence).ThenBy(row => row.Key, StringComparer.Ordinal))
         {
             // Calls that resharding has merged may have the same sequence, so each owner numbers the calls again.
-            var call = new HandlerCall(key, state, nextTrigger()) { HasRow = true, IsCommitted = true };
+            var call = new HandlerCall(key, state, register.NextTrigger()) { HasRow = true, IsCommitted = true };
             calls.Add(call);
             if (!states.TryGetValue(key + AttemptsSuffix, out var bytes)) continue;
             var attempts = HandlerAttemptsState.Parser.ParseFrom(bytes);
-            call.Trigger.Attempts = attempts.Attempts;
-            call.Trigger.Failures = attempts.Failures;
-            call.Trigger.Crashes = attempts.Attempts - attempts.Failures;
+            if (AttemptPolicy.Restore(register, call.Trigger, attempts.Attempts, attempts.Failures, attempts.Crashes)) Change(call);
             call.HasAttemptsRow = true;
         }
 
@@ -79,7 +78,10 @@ internal sealed class HandlerRows(bool hasStore)
             call.HasRow = true;
             call.HasAttemptsRow |= call.Trigger.Attempts > 0;
             if (!call.HasAttemptsRow) continue;
-            var attempts = new HandlerAttemptsState { Attempts = call.Trigger.Attempts, Failures = call.Trigger.Failures };
+            var attempts = new HandlerAttemptsState
+            {
+                Attempts = call.Trigger.Attempts, Failures = call.Trigger.Failures, Crashes = call.Trigger.Crashes,
+            };
             entities.Add(new EntityState(EntityKind.HandlerCall, call.Key + AttemptsSuffix, attempts.ToByteArray()));
         }
 

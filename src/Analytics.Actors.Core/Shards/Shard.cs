@@ -36,6 +36,9 @@ internal sealed class Shard
     private readonly ShardBacklog backlog;
     private readonly SourceProgress progress;
     private readonly ISourceObserver[] observers;
+
+    // The value of MayRelease at the last checkpoint that was taken, and at the last one that has committed.
+    private (bool Taken, bool Committed) couldRelease;
     private readonly ShardStations stations;
     private readonly PartitionCursors cursors;
     private readonly EventDispatcher dispatcher;
@@ -426,6 +429,7 @@ internal sealed class Shard
             Version = settings.ConfigurationVersion,
         };
         committing = (checkpoint, Outputs.Outbox.TakeHeld());
+        couldRelease.Taken = MayRelease;
         Calls.CheckpointTaken();
         receiver.CheckpointTaken();
         Commands.CheckpointTaken(checkpoint.Number);
@@ -443,6 +447,7 @@ internal sealed class Shard
         Outputs.Outbox.Committed(taken.Checkpoint.OutboxAdded, taken.Held);
         receiver.CheckpointCommitted();
         Commands.Committed(number);
+        couldRelease.Committed = couldRelease.Taken;
         Handlers.Committed();
         Calls.CheckpointCommitted(stations.IsScanned);
         stations.Committed(number);
@@ -476,7 +481,8 @@ internal sealed class Shard
             DedupOffsets = [],
             OutboxAdded = [],
             OutboxRemoved = Outputs.Outbox.AllAcknowledged(),
-            Release = MayRelease,
+            // This checkpoint stores no counts of crashes, so an earlier one must have stored them.
+            Release = couldRelease.Committed || !Calls.IsWriteAhead,
             Version = long.MaxValue,
         };
         committing = (checkpoint, []);

@@ -177,18 +177,14 @@ internal static class StationRows
         station.Entry.SavedWakeMs = state.WakeMs > 0 ? state.WakeMs : null;
         foreach (var saved in state.Triggers.OrderBy(trigger => trigger.Id))
         {
-            // After a graceful release, an unfinished attempt was interrupted and does not count.
-            var crashes = station.Context.Calls.IsWriteAhead ? saved.Attempts - saved.Failures : saved.Crashes;
             var trigger = new Trigger(saved.Id, saved.Module)
             {
-                Attempts = saved.Failures + crashes,
-                Crashes = crashes,
-                Failures = saved.Failures,
                 Span = SpanOf(saved),
                 IsRequested = !saved.Unrequested,
                 IsPlanned = saved.Planned,
                 RecordMs = saved.RecordMs,
             };
+            station.CoreIsDirty |= AttemptPolicy.Restore(station.Context.Calls, trigger, saved.Attempts, saved.Failures, saved.Crashes);
             trigger.Awaits.AddRange(saved.Awaits);
             foreach (var batch in saved.Batches) trigger.AddBatch(BatchStateMessage.FromMessage(batch));
             station.Context.Calls.Add(trigger, station);

@@ -37,6 +37,16 @@ internal static class AttemptPolicy
         return true;
     }
 
+    /// <summary>Restores the stored counts. Returns true if they have changed, so that the next checkpoint must store them again.</summary>
+    public static bool Restore(CallRegister register, Trigger trigger, int attempts, int failures, int crashes)
+    {
+        // After a graceful release, an unfinished attempt was interrupted and does not count.
+        trigger.Crashes = register.IsWriteAhead ? attempts - failures : crashes;
+        trigger.Failures = failures;
+        trigger.Attempts = failures + trigger.Crashes;
+        return trigger.Crashes != crashes || trigger.Attempts != attempts;
+    }
+
     /// <summary>Takes back the running attempt for a graceful stop.</summary>
     public static void Interrupt(Trigger trigger) => trigger.Attempts--;
 

@@ -290,6 +290,18 @@ public class TriggerTests
     }
 
     [Fact]
+    public void A_call_that_waits_for_isolation_keeps_its_crashes_across_a_graceful_stop()
+    {
+        var node = new CoreNode(OneModule("\"retries\": 1, \"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }")).Hold("m");
+        node.Produce(Meters, Values(1, "S1", "S2", "S3"));
+        node.Restart();
+        node.Send(new StopRequested());
+        node.Advance(6_000);
+        node.Restart();
+        node.WaitingCalls.ShouldHaveSingleItem("each last attempt runs alone").Call.Id.Attempt.ShouldBe(2);
+    }
+
+    [Fact]
     public void A_trigger_that_repeatedly_crashes_the_process_becomes_an_error_and_a_dead_letter()
     {
         var node = new CoreNode(OneModule("\"retries\": 2, \"batch\": { \"kind\": \"record\", \"deadline\": \"1h\" }")).Hold("m");
