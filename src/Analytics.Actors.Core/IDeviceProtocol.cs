@@ -22,6 +22,9 @@ internal interface IDeviceProtocol
     /// <summary>The key that declares a view in the pipeline. It is also part of the names of stored windows.</summary>
     public string Key { get; }
 
+    /// <summary>The further keys of views whose changes apply to new records.</summary>
+    public IReadOnlyList<string> SettingKeys { get; }
+
     /// <summary>The field of an item that holds the device id. Messages also use it as the word for a device.</summary>
     public string DeviceField { get; }
 

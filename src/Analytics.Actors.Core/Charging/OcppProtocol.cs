@@ -19,6 +19,8 @@ internal sealed class OcppProtocol : IDeviceProtocol
 
     public string Key => "ocpp";
 
+    public IReadOnlyList<string> SettingKeys { get; } = ["idTag", "offlineAfter"];
+
     public string DeviceField => OcppPresets.ChargerField;
 
     /// <summary>Returns true for a JSON object that does not wrap a frame.</summary>

@@ -31,15 +31,7 @@ internal sealed record DeclaredView(OcppView Kind) : ProtocolView
     public override bool NamesStation => Kind is OcppView.Sessions or OcppView.Errors;
     public override bool IsState => Kind is not (OcppView.Power or OcppView.Sessions);
     public override bool MovesWithDevice => IsState && Kind != OcppView.Attempts;
-
-    public override IEnumerable<(string Key, object Value)> Settings
-    {
-        get
-        {
-            if (IncludesIdTag) yield return ("idTag", true);
-            if (OfflineAfterMs is { } ms) yield return ("offlineAfter", ms);
-        }
-    }
+    public override object? Settings => IncludesIdTag || OfflineAfterMs is not null ? (IncludesIdTag, OfflineAfterMs) : null;
 
     public override TopicConfiguration Complete(TopicConfiguration topic, ConfigurationObject section) =>
         OcppPresets.Complete(this, topic, section);

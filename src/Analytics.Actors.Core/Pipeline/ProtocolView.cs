@@ -28,8 +28,8 @@ internal abstract record ProtocolView
     /// <summary>True if the next station of a device receives that state.</summary>
     public abstract bool MovesWithDevice { get; }
 
-    /// <summary>The keys of the view whose values differ from their defaults. A change applies to new records.</summary>
-    public abstract IEnumerable<(string Key, object Value)> Settings { get; }
+    /// <summary>The values of <see cref="IDeviceProtocol.SettingKeys"/> for a comparison, or null for the defaults.</summary>
+    public abstract object? Settings { get; }
 
     /// <summary>Adds the settings that the pipeline file cannot express.</summary>
     public abstract TopicConfiguration Complete(TopicConfiguration topic, ConfigurationObject section);

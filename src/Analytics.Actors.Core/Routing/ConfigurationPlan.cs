@@ -132,12 +132,11 @@ internal sealed record ConfigurationPlan(
                 "takes effect at a specific offset in each partition"));
         }
 
-        var (viewBefore, viewAfter) = (before.View?.Settings ?? [], after.View?.Settings ?? []);
         if ((before.IdField, before.LatenessMs, before.IncludesOpenPeriod, before.TriggersOnPeriod, before.ClosesByClock)
             != (after.IdField, after.LatenessMs, after.IncludesOpenPeriod, after.TriggersOnPeriod, after.ClosesByClock)
-            || !viewBefore.SequenceEqual(viewAfter))
+            || !Equals(before.View?.Settings, after.View?.Settings))
         {
-            var viewKeys = viewBefore.Concat(viewAfter).Select(setting => setting.Key).Distinct();
+            var viewKeys = IDeviceProtocol.Instance.SettingKeys;
             changes.Add(new(what, written.Of(["id", "lateness", "openPeriod", "triggers", .. viewKeys]), "applies to new records"));
         }
 
