@@ -27,7 +27,7 @@ internal sealed class WeightedSamples(int capacity)
         isSorted = false;
         count++;
         total += weight;
-        sum = sum + weight * value;
+        sum += weight * value;
     }
 
     /// <summary>Returns the lowest value up to which the samples have this share of the weight, or NaN without samples.</summary>

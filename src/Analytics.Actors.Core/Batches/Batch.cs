@@ -306,7 +306,7 @@ internal sealed class Batch(PendingBatch opening, string module)
         if (isTail)
         {
             tailRows++;
-            tailBytes = tailBytes + bytes + TailRowBytes;
+            tailBytes += bytes + TailRowBytes;
         }
         else
         {

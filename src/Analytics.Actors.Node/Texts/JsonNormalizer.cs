@@ -31,7 +31,7 @@ internal static partial class JsonNormalizer
             if (pending.Append(chunk).Length < retryAt) continue;
             var whole = NormalizePending(out var length)[..length];
             pending.Remove(0, length);
-            lines = lines + whole.AsSpan().Count('\n');
+            lines += whole.AsSpan().Count('\n');
             retryAt = Math.Min(2L * pending.Length, limit.BytesMax + 1L);
             yield return whole;
             if (pending.Length > limit.BytesMax) throw new NotReadableException(lines + 1, 1, limit.Problem);

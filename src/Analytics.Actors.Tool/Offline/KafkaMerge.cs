@@ -54,7 +54,7 @@ internal static class KafkaMerge
         {
             var laterMs = RecordTimestamp.Read(timestamp);
             if (laterMs < floorMs || laterMs > nowMs + AheadMaxMs) continue;
-            nextMs = nextMs ?? laterMs;
+            nextMs ??= laterMs;
             witnesses++;
             newestMs = Math.Max(newestMs, laterMs);
         }

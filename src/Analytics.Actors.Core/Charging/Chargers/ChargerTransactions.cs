@@ -98,7 +98,7 @@ internal readonly struct ChargerTransactions(TrackedState state)
     /// </summary>
     public TransactionState? MatchResult(string messageId, string id)
     {
-        // Chargers reuse message ids after a reboot.
+        // Chargers reuse message ids after a reboot. A repeated result also counts as a change, so that held messages are tried again.
         var calls = state.Transactions.Edit().Where(known => known.MessageIds.Contains(messageId)).ToList();
         if (calls.Exists(call => call.Id == id || call.FormerId == id)) return null;
         if (state.EarlyResults.Any(early => early.Id == id && early.MessageIds[0] == messageId)) return null;

@@ -69,7 +69,7 @@ internal sealed class SpanWindow : TopicWindow
     {
         closedUntilMs = Math.Max(closedUntilMs, endMs);
         if (Find(startMs) is not { } span || span.StartMs != startMs) return null;
-        span.ClosedMs = span.ClosedMs ?? nowMs;
+        span.ClosedMs ??= nowMs;
         span.CorrectionDueMs = null;
         span.Revision = span.Revision + (isCalled ? 1 : 0);
         if (Configuration.CorrectionMs is null) Evict(span);

@@ -102,7 +102,7 @@ internal sealed class SessionFile : IDisposable
         foreach (var record in timed.Any() ? timed : Records)
         {
             last.Enqueue(record);
-            bytes = bytes + record.Value!.Length;
+            bytes += record.Value!.Length;
             count++;
             while (last.Count > (limit ?? RowsMax) || (bytes > BytesMax && last.Count > 1)) bytes -= last.Dequeue().Value!.Length;
         }
