@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records.Binary;
 
 namespace Analytics.Actors.Storage;
@@ -12,8 +13,6 @@ namespace Analytics.Actors.Storage;
 /// </summary>
 internal static class OutboxHeaders
 {
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     // The characters that JSON does not escape.
     private static readonly SearchValues<char> Plain = SearchValues.Create(
         [.. Enumerable.Range(' ', '~' - ' ' + 1).Select(code => (char)code).Except(['"', '\\'])]);
@@ -34,7 +33,7 @@ internal static class OutboxHeaders
             return;
         }
 
-        using var json = new Utf8JsonWriter(text, Options);
+        using var json = new Utf8JsonWriter(text, ReadableJson.Writer);
         json.WriteStartArray();
         foreach (var (name, value) in headers)
         {

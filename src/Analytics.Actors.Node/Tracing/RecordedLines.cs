@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -80,7 +81,7 @@ internal sealed class RecordedLines(string name, string? topic = null, RecordedF
     public static string Write(in LogRecord record, IReadOnlyList<RecordHeader> headers)
     {
         using var line = new MemoryStream();
-        using (var writer = new Utf8JsonWriter(line, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        using (var writer = new Utf8JsonWriter(line, ReadableJson.Writer))
         {
             writer.WriteStartObject();
             writer.WriteString("topic", record.Partition.Topic);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Timestamps;
@@ -60,8 +61,7 @@ internal static class TraceFile
     private static void Write(ArrayBufferWriter<byte> buffer, TextWriter output, IReadOnlyList<(string Name, object Value)> fields)
     {
         buffer.Clear();
-        using (var writer =
-            new Utf8JsonWriter(buffer, new JsonWriterOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        using (var writer = new Utf8JsonWriter(buffer, ReadableJson.Writer))
         {
             writer.WriteStartObject();
             foreach (var (name, value) in fields)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core;
 using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Tool.Demo;
@@ -50,11 +51,9 @@ internal sealed record DemoReport
     public const int SteadyFromSecond = 10;
     private const int NamedInBrief = 3;
 
-    internal static readonly JsonSerializerOptions Format = new()
+    internal static readonly JsonSerializerOptions Format = new(ReadableJson.Indented)
     {
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        WriteIndented = true,
-        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
     /// <summary>The number of records that Kafka acknowledged.</summary>

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
@@ -146,7 +147,7 @@ internal sealed class RecordSample
     {
         var key = record.Key is null ? null : Encoding.UTF8.GetString(Unwrapping.ValueOfConnect(record.Key).Span);
         var document = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(document, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping }))
+        using (var writer = new Utf8JsonWriter(document, ReadableJson.Writer))
         {
             writer.WriteStartObject();
             writer.WritePropertyName("key");

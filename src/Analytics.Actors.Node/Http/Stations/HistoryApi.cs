@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.History;
@@ -18,8 +19,6 @@ internal static class HistoryApi
 
     // Leaves time for a station command and its forwarding within the 30 s that clients wait.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
-    private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
     public static bool IsKept(INodeInfo node) => node.Pipeline.Modules.Values.Any(module => module.HistoryMs is not null);
 
     /// <summary>Responds with the newest results that match, oldest first. <c>next</c> is the value of <c>before</c> for the page of older results.</summary>
@@ -103,7 +102,7 @@ internal static class HistoryApi
     private static ReadOnlyMemory<byte> Write(string station, LocalClock zone, IReadOnlyList<HistoryEntry> entries, HistoryCursor? next)
     {
         var buffer = new ArrayBufferWriter<byte>();
-        using var json = new Utf8JsonWriter(buffer, Readable);
+        using var json = new Utf8JsonWriter(buffer, ReadableJson.Writer);
         json.WriteStartObject();
         json.WriteString("station", station);
         json.WriteString("time_zone", zone.IsFixed
