@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Globalization;
-using System.Text.Encodings.Web;
 using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Configuration;
