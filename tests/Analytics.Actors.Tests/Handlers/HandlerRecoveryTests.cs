@@ -157,8 +157,9 @@ public class HandlerRecoveryTests
             Upload = ByteString.CopyFromUtf8(Upload), CreatedMs = 5, TraceParents = { "t" }, OutputTopic = "O", Station = "A", ReplayOf = "0-1",
             ExpectedCount = 1, ReportedCount = 1,
         }.ToByteArray().ShouldBe(stored);
-        var call = Core.Handlers.HandlerRows.Load(
-            [new EntityState((EntityKind)5, "0.9\u001fattempts", [0x08, 2, 0x10, 1]), new EntityState((EntityKind)5, "0.9", stored)], () => 1)
+        var afterCrash = new Core.Stations.CallRegister(new CoreNode(Handled()).Shard.Outputs, writeAheadCheckpoints: 1);
+        var call = new Core.Handlers.HandlerRows(hasStore: true).Load(
+            [new EntityState((EntityKind)5, "0.9\u001fattempts", [0x08, 2, 0x10, 1]), new EntityState((EntityKind)5, "0.9", stored)], afterCrash)
             .ShouldHaveSingleItem();
         (call.Trigger.Attempts, call.Trigger.Failures, call.ToInput().GetElement("results").GetRawText()).ShouldBe((2, 1, """[{"station_id":"A"}]"""));
 
