@@ -9,7 +9,7 @@ internal enum ChargerWarningKind
         UnusedReading,
     MissingStart, MissingStop, UnmatchedStop, ForeignId, OverlappingTransactions, OverlappingIntervals, UnknownEnergy, LateCorrection,
         WrongClock, ClockLag,
-    AmbiguousGun,
+    AmbiguousGun, HeartbeatInterval, BootLoop, ChargingWhileDown, TooManyEvents,
 }
 
 /// <summary>Something that a charger sent and that was ignored, corrected or found doubtful.</summary>
@@ -21,9 +21,14 @@ internal sealed record ChargerWarning(ChargerWarningKind Kind, string Gun, long 
     private static readonly string[] Names = Array.ConvertAll(
         Enum.GetNames<ChargerWarningKind>(), JsonNamingPolicy.KebabCaseLower.ConvertName);
 
-    public string Name => Names[(int)Kind];
+    public string Name => NameOf(Kind);
+
+    /// <summary>True for the kinds that concern the uptime, and not the energy.</summary>
+    public bool AffectsUptime => Kind >= ChargerWarningKind.HeartbeatInterval;
 
     public uint Bit => BitOf(Kind);
+
+    public static string NameOf(ChargerWarningKind kind) => Names[(int)kind];
 
     public static uint BitOf(ChargerWarningKind kind) => 1u << (int)kind;
 

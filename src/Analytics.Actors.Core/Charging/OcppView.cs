@@ -43,10 +43,13 @@ internal sealed record DeclaredView(OcppView Kind) : ProtocolView
         _ => "\"gunNo\""u8,
     });
 
-    public override (byte[] Key, long TimeMs) LocateState(ReadOnlySpan<byte> item) => (
-        Gun.First(item).Of(item).ToArray(),
-        Kind == OcppView.Status && Time.First(item) is { HasValue: true } time && EventTime.TryRead(time.Of(item), out var own)
-            ? own.Ms : 0);
+    // The judgment of an earlier silence is not a present state.
+    public override (byte[] Key, long TimeMs) LocateState(ReadOnlySpan<byte> item) => (Gun.First(item).Of(item).ToArray(), Kind switch
+    {
+        OcppView.Status when Time.First(item) is { HasValue: true } time && EventTime.TryRead(time.Of(item), out var own) => own.Ms,
+        OcppView.Availability when ItemFields.Has(item, "\"until\""u8) => -1,
+        _ => 0,
+    });
 
     // At the old station, the charger's guns become unavailable, its errors are cleared, and its availability and attempts are removed.
     public override ReadOnlySpan<byte> ClearState(ReadOnlySpan<byte> item)

@@ -26,10 +26,13 @@ internal sealed class GunHistory(long observedFromMs, Totals totals, FleetHours 
 
     public Occupancy Occupancy { get; } = new(observedFromMs);
 
-    /// <summary>Replaces the timeline from the start of the first interval on.</summary>
-    public void Set(IReadOnlyList<GunInterval> intervals)
+    /// <summary>The offline limit of the gun's charger, and the warnings that affect its uptime.</summary>
+    public UptimeBasis? Basis { get; private set; }
+
+    public void Apply(AvailabilityItem item)
     {
-        foreach (var interval in intervals) GunIntervals.Set(recent, interval);
+        GunIntervals.Replace(recent, item.Intervals, item.UntilMs);
+        Basis = item.Basis ?? Basis;
     }
 
     public void Inherit(GunHistory other) => recent.AddRange(other.recent.Select(interval => interval.Clone()));

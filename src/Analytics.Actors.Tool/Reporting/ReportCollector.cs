@@ -87,7 +87,7 @@ internal sealed class ReportCollector : IOfflineObserver
             case ViewItemDiverted { Topic.Ocpp: OcppView.Errors } item:
                 errors.Take(item.Device, item.Item, isCounted: item.RecordMs >= sinceMs);
                 break;
-            case ChargerWarned { Warning: var warning, Charger: var charger } when runner.NowMs >= sinceMs:
+            case ChargerWarned { Warning: var warning, Charger: var charger } when runner.NowMs >= sinceMs && !(isFrozen && warning.AffectsUptime):
                 Warnings.Add(warning.Name, () => warning.Describe(charger), charger, warning.Kwh);
                 break;
             case WarningsRaised { Station: var station } raised when runner.NowMs >= sinceMs:
@@ -214,14 +214,14 @@ internal sealed class ReportCollector : IOfflineObserver
         {
             gun.Timeline = new GunHistory(Math.Max(sinceMs, firstMessageMs[item.Charger]), gun.Totals, hours);
             // The first named gun inherits the outages of the gun that has stood for the charger.
-            if (item.Gun != ChargerAttempts.WholeCharger
-                && guns.GetValueOrDefault((item.Charger, ChargerAttempts.WholeCharger))?.Timeline is { } whole)
+            if (item.Gun != ChargerIds.WholeCharger
+                && guns.GetValueOrDefault((item.Charger, ChargerIds.WholeCharger))?.Timeline is { } whole)
                 gun.Timeline.Inherit(whole);
         }
 
-        gun.Timeline.Set(item.Intervals);
+        gun.Timeline.Apply(item);
         // The gun that stands for the charger can still be removed, so it is counted only at the end.
-        if (item.Gun != ChargerAttempts.WholeCharger) gun.Timeline.Settle(finalUntilMs);
+        if (item.Gun != ChargerIds.WholeCharger) gun.Timeline.Settle(finalUntilMs);
     }
 
     private void TakeAttempt(AttemptItem item)
@@ -230,7 +230,7 @@ internal sealed class ReportCollector : IOfflineObserver
         if (item.IsWithdrawn && undecided.Remove((item.Charger, attempt))) return;
         // The driver may have plugged in after the last record.
         if (isFrozen && !item.IsWithdrawn && attempt.Failure == AttemptFailure.NoTransaction
-            && attempt.EndMs + ChargerAttempts.IdTimeoutMs > lastMs)
+            && attempt.EndMs + ChargerIds.TimeoutMs > lastMs)
         {
             undecided.Add((item.Charger, attempt));
             return;

@@ -126,7 +126,7 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
             page.WriteLine(index > 0 ? "</table></div></details>" : "</table></div>");
         }
 
-        if (report.Guns.Any(gun => gun.Gun == ChargerAttempts.WholeCharger))
+        if (report.Guns.Any(gun => gun.Gun == ChargerIds.WholeCharger))
             page.WriteLine("<p class=\"note\">Gun 0 stands for the charger, where its messages name no connector.</p>");
     }
 

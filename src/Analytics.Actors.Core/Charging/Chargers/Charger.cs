@@ -29,6 +29,9 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     /// <summary>The value of <see cref="ChargerState.CallsWithoutResult"/> once a result has been seen.</summary>
     public const int ResultSeen = -1;
 
+    /// <summary>The most guns of a charger. Some of the work for a message grows with their number.</summary>
+    public const int GunsMax = 256;
+
     /// <summary>How long a decision waits for messages that may have been overtaken.</summary>
     public const long ReorderWaitMs = 10_000;
 
@@ -40,6 +43,9 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     public ItemOrigin Origin { get; set; }
     public IDeviceOutput Output { get; set; } = null!;
     public long NowMs { get; set; }
+
+    /// <summary>A gun of the current message that exceeds <see cref="GunsMax"/>, or null.</summary>
+    public int? FurtherGun { get; set; }
 
     public WindowContext Context => context;
     public OcppItems Items { get; } = (OcppItems)(context.ProtocolBuffers ??= new OcppItems(context.Topic.Views));
@@ -72,6 +78,13 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     public void Learn(ChargerTraits trait)
     {
         if (!Has(trait)) State.Traits |= trait;
+    }
+
+    public bool HasRoomFor(int number)
+    {
+        if (State.Guns.Count < GunsMax || number == 0 || State.Guns.Contains(NameOf(number))) return true;
+        FurtherGun ??= number;
+        return false;
     }
 
     /// <summary>Returns the name of a connector or EVSE, and remembers that the charger has it.</summary>

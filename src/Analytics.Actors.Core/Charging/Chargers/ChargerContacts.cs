@@ -1,24 +1,29 @@
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
 /// <summary>Finds the silences between the messages that a charger has sent, by their record timestamps.</summary>
 /// <remarks>
-/// Invariant: a timer only anticipates a silence. The charger's next message replaces it, so the result does not depend on when timers
-/// fire.
+/// Invariant: a timer only anticipates a silence, and the charger's next message replaces it. A silence is kept until it has been judged,
+/// however many events follow. The result therefore depends neither on when timers fire nor on lag.
 /// </remarks>
 internal readonly struct ChargerContacts(Charger charger, ChargerReliability views)
 {
-    /// <summary>When a silence begins to count, or must be judged again.</summary>
+    // A longer limit can hide outages that matter to an operator.
+    private const long LongLimitMs = 3 * HourMs;
+
+    /// <summary>When a silence begins to count, must be judged again, or needs a warning.</summary>
     public long DueMs
     {
         get
         {
             if (!charger.Items.HasAvailability) return DueTimes.Never;
-            var dueMs = IsSilent ? DueTimes.Never : State.LastMs + LimitMs + 1;
+            var dueMs = Math.Min(DoubtDueMs, IsSilent ? DueTimes.Never : State.LastMs + Limit.Ms + 1);
             for (var index = 0; index < State.Silences.Count; index++)
                 if (State.Silences[index].DueMs > 0) dueMs = Math.Min(dueMs, State.Silences[index].DueMs);
             return dueMs;
@@ -26,89 +31,141 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     }
 
     private ReliabilityState State => views.State;
-    private long LimitMs => charger.Items.OfflineAfterMs ?? Silences.LimitOf(State.Heartbeat);
+    private OfflineLimit Limit => views.Limit;
     private bool IsSilent => State.Silences is [.., { UntilMs: 0 }];
 
-    /// <summary>Takes the current message. Returns true if it shows that the charger is online, or gives its heartbeat interval.</summary>
+    private long DoubtDueMs => State.LastMs + Limit.DoubtMs + 1 is { } dueMs && views.MayWarn(ChargerWarningKind.HeartbeatInterval, dueMs)
+        ? dueMs
+        : DueTimes.Never;
+
+    /// <summary>Takes the current message. Returns true if it shows that the charger is online, or answers its boot.</summary>
     public bool Receive()
     {
         var message = charger.Message;
         var recordMs = charger.RecordMs;
         // A backend also logs its calls to a charger that is offline.
         if (message.Sender == OcppSender.Backend) views.Edit().BackendCall = message.IdHash;
-        if (message.HeartbeatMs > 0 && recordMs >= State.LastMs)
+        var isAnnounced = message.HeartbeatMs > 0 && recordMs >= State.LastMs;
+        if (isAnnounced) new OfflineLimit(views.Edit(), null).Announce(message.HeartbeatMs, recordMs);
+
+        var isResponse = message is { Action: OcppAction.Result, CurrentTimeMs: null } && message.IdHash == State.BackendCall && State.BackendCall != 0;
+        if (message.Sender != OcppSender.Charger && !isResponse) return isAnnounced || message.IsBootResult;
+        if (recordMs < State.LastMs)
         {
-            // A charger may refuse a new configuration, so a shorter interval must show in its heartbeats.
-            var leastMs = message.Sender == OcppSender.Backend ? State.Heartbeat.IntervalMs : 0;
-            views.Edit().Heartbeat = new Cadence { IntervalMs = Math.Max(leastMs, message.HeartbeatMs) };
+            InsertLate(recordMs);
             return true;
         }
 
-        var isResponse = message is { Action: OcppAction.Result, CurrentTimeMs: null } && message.IdHash == State.BackendCall
-            && State.BackendCall != 0;
-        if (message.Sender != OcppSender.Charger && !isResponse) return false;
-
+        State.AsOfMs = recordMs;
         if (State.FirstMs == 0) Begin(recordMs);
-        else if (recordMs < State.LastMs) InsertLate(recordMs);
-        else if (IsSilent || recordMs - State.LastMs > LimitMs) EndSilence(recordMs);
-        if (message.Action == OcppAction.Heartbeat) State.Heartbeat.Observe(recordMs);
-        if (recordMs < State.LastMs) return true;
-        if (message.Action == OcppAction.BootNotification) views.Observations.Boot();
+        else EndSilence(recordMs);
         views.Edit().LastMs = recordMs;
+        if (message.Action == OcppAction.Heartbeat && Limit.Observe(recordMs) is { } sinceMs) ApplyInterval(sinceMs);
         views.NoteWarm(charger.Origin.IsWarm);
         views.Advance(recordMs, charger.PresentMs);
+        views.Trim();
+        if (message.Action == OcppAction.BootNotification) views.Observations.Boot(charger.State.BootMs);
         return true;
     }
 
     public void TimePassed(long clockMs)
     {
         if (DueMs > clockMs) return;
-        if (!IsSilent && clockMs - State.LastMs > LimitMs)
-            State.Silences.Add(new ChargerSilence { FromMs = State.LastMs, LimitMs = LimitMs, DueMs = clockMs });
+        WarnIfInDoubt(clockMs);
+        if (!IsSilent && clockMs - State.LastMs > Limit.Ms)
+            views.Edit().Silences.Add(new ChargerSilence { FromMs = State.LastMs, LimitMs = Limit.Ms, DueMs = clockMs });
         for (var index = 0; index < State.Silences.Count; index++)
         {
             var silence = State.Silences[index];
             if (silence.DueMs == 0 || silence.DueMs > clockMs) continue;
-            var judged = Silences.Judge(silence, ChargerSource.ActivityOf(charger.Context.Topic, charger.Output), clockMs);
-            if (judged.IsOffline != silence.IsOffline || !judged.Unknown.Equals(silence.Unknown)) views.BeginChange();
-            State.Silences[index] = judged;
+            var judged = Judge(silence, clockMs);
+            if (judged.IsOffline == silence.IsOffline && judged.Unknown.Equals(silence.Unknown)) State.Silences[index] = judged;
+            else Replace(index, 1, [judged], new TimelinePart(silence.FromMs, silence.FromMs, Silences.EndOf(silence)));
         }
     }
 
     private void Begin(long recordMs)
     {
-        views.BeginChange().FirstMs = recordMs;
+        State.FirstMs = recordMs;
         State.Source = charger.Origin.Source.Topic;
         State.Partition = charger.Origin.Source.Partition;
     }
 
     private void EndSilence(long recordMs)
     {
-        views.BeginChange();
-        var wasOffline = IsSilent && State.Silences[^1].IsOffline;
-        if (IsSilent) State.Silences.RemoveAt(State.Silences.Count - 1);
-        Insert(State.Silences.Count, State.LastMs, recordMs, LimitMs, wasOffline);
+        if (!charger.Items.HasAvailability || (!IsSilent && recordMs - State.LastMs <= Limit.SuspectMs)) return;
+        WarnIfInDoubt(recordMs);
+        var open = IsSilent ? State.Silences[^1] : null;
+        var ended = new ChargerSilence { FromMs = State.LastMs, UntilMs = recordMs, LimitMs = Limit.Ms, IsOffline = open?.IsOffline == true };
+        var count = open is null ? 0 : 1;
+        Replace(State.Silences.Count - count, count, [Judge(ended)], new TimelinePart(ended.FromMs, ended.FromMs));
     }
 
     private void InsertLate(long recordMs)
     {
-        for (var index = State.Silences.Count - 1; index >= 0; index--)
+        for (var index = State.Silences.Count - 1; index >= 0 && recordMs > State.FloorMs; index--)
         {
             var silence = State.Silences[index];
             if (recordMs <= silence.FromMs || recordMs >= silence.UntilMs) continue;
-            views.BeginChange().Silences.RemoveAt(index);
-            Insert(index, recordMs, silence.UntilMs, silence.LimitMs);
-            Insert(index, silence.FromMs, recordMs, silence.LimitMs);
+            List<ChargerSilence> parts = [];
+            foreach (var (fromMs, untilMs) in (ReadOnlySpan<(long, long)>)[(silence.FromMs, recordMs), (recordMs, silence.UntilMs)])
+            {
+                if (untilMs - fromMs > Math.Min(silence.LimitMs, Limit.SuspectMs))
+                    parts.Add(Judge(new ChargerSilence { FromMs = fromMs, UntilMs = untilMs, LimitMs = silence.LimitMs }));
+            }
+
+            Replace(index, 1, parts, new TimelinePart(State.FloorMs, silence.FromMs));
             return;
         }
     }
 
-    private void Insert(int index, long fromMs, long untilMs, long limitMs, bool wasOffline = false)
+    // The interval that the heartbeats have just shown also decides the silences since it began to apply.
+    private void ApplyInterval(long sinceMs)
     {
-        if (untilMs - fromMs <= limitMs || !charger.Items.HasAvailability) return;
-        var output = charger.Output;
+        if (!charger.Items.HasAvailability) return;
+        for (var index = State.Silences.Count - 1; index >= 0 && State.Silences[index].UntilMs > sinceMs; index--)
+        {
+            var silence = State.Silences[index];
+            if (silence.FromMs < State.FloorMs || silence.LimitMs == Limit.Ms) continue;
+            var again = new ChargerSilence { FromMs = silence.FromMs, UntilMs = silence.UntilMs, LimitMs = Limit.Ms };
+            Replace(index, 1, again.UntilMs - again.FromMs > Limit.Ms ? [Judge(again)] : [], new TimelinePart(State.FloorMs, silence.FromMs));
+        }
+
+        var interval = $"The charger sends a heartbeat every {Format(State.Heartbeat.IntervalMs)}";
+        var limit = $"It counts as offline after a silence of {Format(Limit.Ms)}";
+        if (Limit.Source == LimitSource.Setting && Limit.Ms < State.Heartbeat.IntervalMs) Warn($"{interval}. {limit}, so \"offlineAfter\" is too short.");
+        else if (Limit.Source == LimitSource.Setting) return;
+        else if (Limit.Source == LimitSource.Observed && State.AnnouncedMs > 0) Warn($"{interval}, but was told {Format(State.AnnouncedMs)}. {limit}.");
+        else if (Limit.Ms > LongLimitMs) Warn($"{interval}. {limit}, so shorter outages are missing.");
+    }
+
+    private void WarnIfInDoubt(long timeMs)
+    {
+        if (DoubtDueMs is var dueMs && dueMs > timeMs) return;
+        views.Warn(ChargerWarningKind.HeartbeatInterval, "", dueMs,
+            $"The charger was silent for more than {Format(dueMs - 1 - State.LastMs)}, and no heartbeat has shown its interval so far. "
+            + $"Until then, it counts as offline only after {Format(Limit.Ms)}. If the input has no heartbeats, set the limit yourself.");
+    }
+
+    private void Warn(string text) => views.Warn(ChargerWarningKind.HeartbeatInterval, "", charger.RecordMs, text);
+
+    private static string Format(long ms) => DurationText.Of(ms < 10 * MinuteMs ? (ms + 500) / 1_000 * 1_000 : (ms + 30_000) / MinuteMs * MinuteMs);
+
+    private ChargerSilence Judge(ChargerSilence silence, long? clockMs = null)
+    {
+        if (silence.UntilMs > 0 && silence.UntilMs - silence.FromMs <= silence.LimitMs)
+            return new ChargerSilence(silence) { IsOffline = false };
         var protocol = charger.Context.Topic;
-        var silence = new ChargerSilence { FromMs = fromMs, UntilMs = untilMs, LimitMs = limitMs, IsOffline = wasOffline };
-        State.Silences.Insert(index, Silences.Judge(silence, ChargerSource.ActivityOf(protocol, output), output.SourceClockMs(protocol)));
+        return Silences.Judge(silence, ChargerSource.ActivityOf(protocol, charger.Output), clockMs ?? charger.Output.SourceClockMs(protocol));
+    }
+
+    private void Replace(int index, int count, List<ChargerSilence> added, TimelinePart part)
+    {
+        var silences = State.Silences;
+        views.ChangeTimelines("", part, () =>
+        {
+            for (var removed = 0; removed < count; removed++) silences.RemoveAt(index);
+            foreach (var (offset, silence) in added.Index()) silences.Insert(index + offset, silence);
+        });
     }
 }

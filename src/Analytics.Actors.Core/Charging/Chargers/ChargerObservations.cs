@@ -2,56 +2,81 @@ using Analytics.Actors.Core.Charging.Metering;
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Windows.Samples;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
-/// <summary>
-/// Records the statuses, ids, transactions and errors of a charger as the events from which its availability and its attempts are derived.
-/// </summary>
+/// <summary>Records a charger's boots, statuses, ids, transactions, energy and errors as the events from which its views are derived.</summary>
 internal sealed class ChargerObservations(Charger charger, ChargerReliability views)
 {
+    private const long StatusAfterBootMs = 5 * MinuteMs, BootLoopMs = 30 * MinuteMs;
+    private const int BootsInLoop = 4, IdsPerTimeoutMax = 4, ReassignedIdsMax = 16;
+
+    // Few guns deliver more, so more energy than this power allows before a status must have flowed after it.
+    private const double UsualPowerMaxKw = 400;
+
     private ReliabilityState State => views.State;
     private ChargerEvents Events => new(State);
     private OcppMessage Message => charger.Message;
 
-    public void Boot()
+    // True for a record that is read again, or that a newer record has overtaken.
+    private bool IsOldRecord => charger.RecordMs < State.LastMs;
+
+    /// <param name="previousMs">The record timestamp of the previous boot.</param>
+    public void Boot(long previousMs)
     {
-        State.Unreported.Clear();
-        State.Unreported.AddRange(State.Events.Where(known => known.Kind == ChargerEventKind.Status).Select(known => known.Gun).Distinct());
+        var state = views.Edit();
+        var bootMs = charger.RecordMs;
+        if (bootMs > previousMs) state.BootCount = bootMs - previousMs <= BootLoopMs ? state.BootCount + 1 : 1;
+        if (state.BootCount >= BootsInLoop)
+        {
+            views.Warn(ChargerWarningKind.BootLoop, "", bootMs,
+                $"The charger has booted {state.BootCount} times in short succession. It may not work although it sends messages.");
+        }
+
+        if (state.UnreportedDueMs == 0) state.UnreportedSinceMs = charger.PresentMs;
+        state.Unreported.Clear();
+        state.Unreported.AddRange(state.Events.Where(known => known.Kind == ChargerEventKind.Status).Select(known => known.Gun).Distinct());
+        if (state.UnreportedDueMs == 0 && state.Unreported.Count > 0) state.UnreportedDueMs = bootMs + StatusAfterBootMs;
+    }
+
+    /// <summary>Ends the up statuses that the charger has not reported again after its boot. Down statuses stay.</summary>
+    public void ForgetUnreported()
+    {
+        views.Edit().UnreportedDueMs = 0;
+        foreach (var gun in State.Unreported)
+        {
+            if (Events.Newest(ChargerEventKind.Status, gun) is { Status: not (GunStatus.Faulted or GunStatus.Unavailable or GunStatus.Unknown) } stale)
+                Insert(new ChargerEvent { Gun = gun, Status = GunStatus.Unknown, TimeMs = Math.Max(State.UnreportedSinceMs, stale.TimeMs) });
+        }
     }
 
     /// <param name="gun">Empty for the charger itself.</param>
-    /// <param name="orderedMs">The time that keeps statuses with and without a time in the order of their arrival.</param>
-    public void Status(string gun, string status, long orderedMs)
+    /// <param name="ownMs">The time in the message.</param>
+    /// <param name="orderedMs">The time that keeps the statuses in the order of their arrival.</param>
+    public void Status(string gun, string status, long ownMs, long orderedMs)
     {
-        var ownMs = Message.Action == OcppAction.StatusNotification ? charger.TimeMs : orderedMs;
+        if (StatusOf(status) is not { } known) return;
         // A record that is read again must not replace the statuses that followed it.
-        var timeMs = charger.RecordMs < State.LastMs ? ownMs : AfterBoot(gun, orderedMs);
-        Add(new ChargerEvent { Gun = gun, Status = StatusOf(status), TimeMs = timeMs, ShiftMs = timeMs - ownMs, Message = Message.IdHash });
+        var timeMs = IsOldRecord ? ownMs : AfterBoot(gun, orderedMs);
+        Add(new ChargerEvent { Gun = gun, Status = known, TimeMs = timeMs, ShiftMs = timeMs - ownMs, Message = Message.IdHash });
     }
 
     public void Error(string gun, string code, long timeMs)
     {
         if (code is "" or "Faulted") return;
-        if (Message.Action == OcppAction.StatusNotification && charger.RecordMs < State.LastMs) timeMs = charger.TimeMs;
+        if (Message.Action == OcppAction.StatusNotification) timeMs = IsOldRecord ? charger.TimeMs : Math.Max(timeMs, State.FloorMs);
         Add(new ChargerEvent { Kind = ChargerEventKind.Error, Gun = gun, Code = code, TimeMs = timeMs });
     }
 
-    /// <summary>Takes an id or its rejection from the current message.</summary>
+    /// <summary>Takes an id from the current message, or the result for an id or a boot.</summary>
     public void Authorization()
     {
-        if (!Message.PresentsId && !Message.RejectsId) return;
-        var transaction = Message.RejectsId ? null : charger.Transactions.Find(Message.TransactionId, charger.TimeMs);
-        // Some chargers repeat the id in every event of its transaction.
-        if (transaction is not null && transaction.IdTagHash == ChargerTransactions.HashOf(Message.IdTag)) return;
-        var gun = Message.Gun > 0 ? Charger.NameOf(Message.Gun.Value) : transaction?.Gun ?? "";
-        Add(new ChargerEvent
-        {
-            Kind = Message.RejectsId ? ChargerEventKind.Rejection : ChargerEventKind.Id, Gun = gun, TimeMs = charger.TimeMs,
-            Message = Message.IdHash,
-        });
+        if (Message.IsBootResult) BootResult();
+        else if (Message.RejectsId || Message.IsRefusal) Refusal();
+        else if (Message.PresentsId) Id();
     }
 
     public void Start(TransactionState transaction)
@@ -66,28 +91,40 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         Add(new ChargerEvent { Kind = ChargerEventKind.Transaction, Gun = gun, TimeMs = timeMs, Message = message });
     }
 
-    public void Session(string gun, EndedSession session, double kwh, string stopReason)
+    /// <param name="whole">The ids and the stop reason of the session's transaction.</param>
+    public void Session(string gun, EndedSession session, double kwh, TransactionState whole)
     {
-        if (!IsFollowed(gun)) return;
         var ended = new ChargerEvent
         {
-            Kind = ChargerEventKind.Transaction, Gun = gun, TimeMs = session.State.BeginMs, UntilMs = session.EndMs, Code = stopReason,
+            Kind = ChargerEventKind.Transaction, Gun = gun, TimeMs = session.State.BeginMs, UntilMs = session.EndMs, Code = whole.StopReason,
         };
         if (!double.IsNaN(kwh)) ended.Kwh = kwh + (session.ExportKwh > 0 ? session.ExportKwh : 0);
-        new ChargerEvents(views.BeginChange()).End(ended);
+        // An OCPP 2 transaction can begin at the plug-in. Without an id and without the state Charging, it has delivered nothing.
+        else if (session.State is { HasStart: true, ChargingMs: 0, HasReadings: false } && whole.IdTagHash == 0) ended.Kwh = 0;
+        if (ended.Kwh >= GunVisits.SuccessKwh) WarnIfDown(gun, ended.TimeMs, ended.UntilMs);
+
+        var events = Events;
+        var starts = events.StartsOf(ended);
+        var own = starts.Find(start => start.TimeMs == ended.TimeMs);
+        ended.Message = own?.Message ?? 0;
+        ended.IsRejected = own?.IsRejected == true;
+        Apply(ended, Math.Min(ended.TimeMs, starts.FirstOrDefault()?.TimeMs ?? ended.TimeMs), () =>
+        {
+            // The position among the events of the same time must not change.
+            if (own is not null) State.Events[State.Events.IndexOf(own)] = ended;
+            foreach (var start in starts.Where(start => !ReferenceEquals(start, own))) events.Remove(start);
+            if (!events.Contains(ended)) events.Insert(ended);
+        });
     }
 
-    /// <summary>
-    /// Takes a sample of the corrected register, and notes the energy that the gun delivered while the charger was silent.
-    /// </summary>
+    /// <summary>Takes a sample of the corrected register, and notes energy that the gun delivered while it did not count as up.</summary>
     public void Sample(string gun, in GridSample sample)
     {
         if (!charger.Items.HasAvailability || sample.Kwh == SampleLayout.Withdrawn) return;
         var isStart = sample.Phase == SamplePhase.Start;
         // The start of the export register can follow the first readings of the import register.
         var isImportStart = isStart && double.IsNaN(sample.ExportKwh);
-        if (double.IsNaN(sample.Kwh) && double.IsNaN(sample.IntervalKwh) && (!isImportStart || sample.TimeMs == LastSampleOf(gun).TimeMs))
-            return;
+        if (double.IsNaN(sample.Kwh) && double.IsNaN(sample.IntervalKwh) && (!isImportStart || sample.TimeMs == LastSampleOf(gun).TimeMs)) return;
         var last = LastSampleOf(gun);
         if (!isStart && sample.TimeMs <= last.TimeMs) return;
 
@@ -96,12 +133,58 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         // The samples of a queue can alternate with those of a newer session.
         var isSameSession = !isStart && last.TimeMs >= charger.Timelines.Find(gun, sample.TimeMs - 1)?.State.StartMs;
         var kw = isSameSession && last.TimeMs > 0 ? kwh * HourMs / stepMs : double.NaN;
+        if (!(last.Kw >= MeteringLimits.ChargingKw)) last.ActiveFromMs = last.TimeMs;
         // After a power failure, the stop has the energy of the few minutes before the failure.
-        if (stepMs > Plausibility.DenseMs && kw < last.Kw / 2) NoteDelivery(gun, last.TimeMs, last.TimeMs + (long)(kwh / last.Kw * HourMs));
-        else if (kw >= MeteringLimits.ChargingKw) NoteDelivery(gun, last.TimeMs, sample.TimeMs);
+        var untilMs = stepMs > Plausibility.DenseMs && kw < last.Kw / 2 ? last.TimeMs + (long)(kwh / last.Kw * HourMs)
+            : kw >= MeteringLimits.ChargingKw ? sample.TimeMs : 0;
+        if (untilMs > last.TimeMs) NoteDelivery(last, untilMs, kwh);
+
+        // A status can end a session before an offline queue brings its remaining readings.
+        if (sample.Phase == SamplePhase.Stop) return;
         last.TimeMs = sample.TimeMs;
-        last.Kwh = sample.Phase == SamplePhase.Stop ? double.NaN : sample.Kwh;
+        last.Kwh = sample.Kwh;
         last.Kw = kw;
+    }
+
+    private void BootResult()
+    {
+        var wasRefused = Events.Newest(ChargerEventKind.Registration, "") is { Status: GunStatus.Unavailable };
+        if (!Message.IsRefusal && !wasRefused) return;
+        var status = Message.IsRefusal ? GunStatus.Unavailable : GunStatus.Available;
+        Add(new ChargerEvent { Kind = ChargerEventKind.Registration, Status = status, TimeMs = charger.PresentMs, Message = Message.IdHash });
+        // A charger that is not accepted must repeat its boot.
+        if (!IsOldRecord) State.BootCount = 0;
+    }
+
+    private void Id()
+    {
+        var transaction = charger.Transactions.Find(Message.TransactionId, charger.TimeMs);
+        // Some chargers repeat the id in every event of its transaction.
+        if (transaction is not null && transaction.IdTagHash == ChargerTransactions.HashOf(Message.IdTag)) return;
+        var gun = Message.Gun > 0 ? Charger.NameOf(Message.Gun.Value) : transaction?.Gun ?? "";
+        var id = new ChargerEvent { Kind = ChargerEventKind.Id, Gun = gun, IsUnaddressed = gun.Length == 0, TimeMs = charger.TimeMs, Message = Message.IdHash };
+        if (!Add(id)) return;
+
+        // A card that lies on the reader is presented every few seconds. The first ids and the newest one show the attempt.
+        var alike = ChargerIds.Near(State.Events, id.TimeMs).Where(known => known.Kind == ChargerEventKind.Id && known.Gun == id.Gun).ToList();
+        if (alike.Count <= IdsPerTimeoutMax || !alike.Contains(id)) return;
+        var dropped = ReferenceEquals(alike[^1], id) ? alike[^2] : id;
+        views.Change(dropped, alike[0].TimeMs, () => Events.Remove(dropped));
+    }
+
+    // The backend has rejected an id, or the charger has refused a call, which may be a remote start.
+    private void Refusal()
+    {
+        var isRejection = Message.RejectsId;
+        if (ChargerIds.CallOf(State.Events, Message.IdHash, charger.TimeMs) is { } call)
+        {
+            if (isRejection) Apply(call, call.TimeMs, () => call.IsRejected = true);
+            else if (call.Kind == ChargerEventKind.Id) Apply(call, call.TimeMs, () => call.IsRefused = true);
+        }
+        else if (isRejection && State.LastMs - charger.RecordMs <= ChargerIds.TimeoutMs)
+        {
+            Add(new ChargerEvent { Kind = ChargerEventKind.Rejection, TimeMs = charger.TimeMs, Message = Message.IdHash });
+        }
     }
 
     // A boot can set the clock back, and a charger need not report connector 0 again. Returns the time of the gun's status.
@@ -109,15 +192,13 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     {
         if (State.Unreported.Count == 0) return timeMs;
         var unreported = views.Edit().Unreported;
-        if (unreported.Remove(gun) && NewestStatusOf(gun)?.TimeMs is { } newestMs && newestMs > timeMs)
+        if (unreported.Remove(gun) && Events.Newest(ChargerEventKind.Status, gun)?.TimeMs is { } newestMs && newestMs > timeMs)
             timeMs = Math.Max(newestMs, charger.PresentMs);
-        if (unreported.Remove("") && NewestStatusOf("") is { Status: GunStatus.Faulted or GunStatus.Unavailable } stale)
+        if (unreported.Remove("") && Events.Newest(ChargerEventKind.Status, "") is { } stale && GunEvidence.IsDownStatus(stale.Status))
             Add(new ChargerEvent { Status = GunStatus.Unknown, TimeMs = Math.Max(timeMs, stale.TimeMs) });
+        if (unreported.Count == 0) State.UnreportedDueMs = 0;
         return timeMs;
     }
-
-    private ChargerEvent? NewestStatusOf(string gun) =>
-        State.Events.LastOrDefault(known => known.Kind == ChargerEventKind.Status && known.Gun == gun);
 
     private RegisterSample LastSampleOf(string gun)
     {
@@ -127,37 +208,88 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         return State.Samples[^1];
     }
 
-    private void NoteDelivery(string gun, long fromMs, long untilMs)
+    private void NoteDelivery(RegisterSample last, long untilMs, double kwh)
     {
+        // A status between two readings may have ended the charging, unless the energy cannot have flowed before it.
+        var maxKw = Math.Max(UsualPowerMaxKw, last.Kw > 0 ? Plausibility.PowerMargin * last.Kw : 0);
+        var certainMs = last.TimeMs + (long)(kwh / maxKw * HourMs);
+        var upUntilMs = GunEvidence.Before(State.Events, last.Gun, untilMs).UpUntilMs;
+        if (upUntilMs <= certainMs && upUntilMs < untilMs)
+        {
+            WarnIfDown(last.Gun, Math.Min(certainMs, untilMs - 1), untilMs);
+            AddDelivery(last.Gun, Math.Max(last.ActiveFromMs, upUntilMs), untilMs);
+            return;
+        }
+
         var isInSilence = false;
-        for (var index = 0; index < State.Silences.Count; index++)
-            isInSilence |= State.Silences[index].FromMs < untilMs && State.Silences[index].UntilMs > fromMs;
-        if (!isInSilence || untilMs <= fromMs) return;
-        views.BeginChange();
-        if (State.Events.LastOrDefault(
-            known => known.Kind == ChargerEventKind.Delivery && known.Gun == gun && known.UntilMs == fromMs) is { } previous)
-            previous.UntilMs = untilMs;
-        else
-            Add(new ChargerEvent { Kind = ChargerEventKind.Delivery, Gun = gun, TimeMs = fromMs, UntilMs = untilMs });
+        for (var index = State.Silences.Count - 1; index >= 0 && State.Silences[index].UntilMs > last.TimeMs; index--)
+            isInSilence |= State.Silences[index].FromMs < untilMs;
+        if (isInSilence) ExtendDelivery(last.Gun, last.TimeMs, untilMs);
     }
 
-    private void Add(ChargerEvent added)
+    private void AddDelivery(string gun, long fromMs, long untilMs) =>
+        Insert(new ChargerEvent { Kind = ChargerEventKind.Delivery, Gun = gun, TimeMs = fromMs, UntilMs = untilMs }, mayBeOld: false);
+
+    private void ExtendDelivery(string gun, long fromMs, long untilMs)
     {
+        if (Events.Newest(ChargerEventKind.Delivery, gun) is not { } previous || previous.TimeMs > fromMs || previous.UntilMs < fromMs)
+            AddDelivery(gun, fromMs, untilMs);
+        else if (previous.UntilMs < untilMs)
+            views.Change(previous, fromMs, () => previous.UntilMs = untilMs);
+    }
+
+    private void WarnIfDown(string gun, long fromMs, long untilMs)
+    {
+        var state = GunEvidence.Before(State.Events, gun, fromMs + 1).State;
+        if (!state.IsDown() || GunEvidence.Before(State.Events, gun, untilMs).UpUntilMs > fromMs) return;
+        views.Warn(ChargerWarningKind.ChargingWhileDown, gun, fromMs,
+            $"The gun delivered energy while it was {ReliabilityJson.NameOf(state)}. That state has ended. "
+            + "The gun counts as occupied, and afterwards as unknown until it reports a status.");
+    }
+
+    // Returns false for a repeat, and for an event that is too old to change anything.
+    private bool Add(ChargerEvent added)
+    {
+        if (Events.Contains(added)) return false;
+        // A result can overtake its call.
+        added.IsRejected = added.Kind is ChargerEventKind.Id or ChargerEventKind.Transaction && ChargerIds.Near(State.Events, added.TimeMs)
+            .Any(known => known.Kind == ChargerEventKind.Rejection && known.Message == added.Message);
         // An older event may be a repeat of a dropped one. A charger also reports a lasting status again with the time at which it began.
-        added.IsBaseline = Math.Max(added.TimeMs, added.UntilMs) < State.FloorMs;
-        if ((added.IsBaseline && added.Kind != ChargerEventKind.Status) || Events.Contains(added) || !IsFollowed(added.Gun)) return;
-        new ChargerEvents(views.BeginChange()).Insert(added);
+        return Insert(added, mayBeOld: added.Kind == ChargerEventKind.Status && !IsOldRecord);
     }
 
-    private bool IsFollowed(string gun)
+    private bool Insert(ChargerEvent added, bool mayBeOld = true)
     {
-        if (charger.State.Guns.IndexOf(gun) < ChargerReliability.GunsMax) return true;
-        charger.Warn(ChargerWarningKind.UnusedReading, gun,
-            $"The views availability and attempts follow only {ChargerReliability.GunsMax} guns of a charger.");
-        return false;
+        added.IsBaseline = Math.Max(added.TimeMs, added.UntilMs) < State.FloorMs;
+        if (added.IsBaseline && !mayBeOld) return false;
+        Apply(added, added.TimeMs, () => Events.Insert(added));
+        return true;
     }
 
-    private static GunStatus StatusOf(string status) => status.ToUpperInvariant() switch
+    private void Apply(ChargerEvent changed, long fromMs, Action edit)
+    {
+        views.Change(changed, fromMs, edit);
+        if (changed.Kind is ChargerEventKind.Status or ChargerEventKind.Transaction or ChargerEventKind.Id) AssignIds(fromMs);
+        if (!Events.IsFull) return;
+        Events.Drop(State.Events[State.Events.Count / 2].TimeMs + 1, []);
+        views.Warn(ChargerWarningKind.TooManyEvents, "", State.FloorMs,
+            $"The charger has too many events to keep. Late messages cannot correct the time before {RecordTimestamp.Format(State.FloorMs)}.");
+    }
+
+    // A change can give another gun to the recent ids that name none.
+    private void AssignIds(long fromMs)
+    {
+        var first = ChargerEvents.IndexFrom(State.Events, Math.Max(State.FloorMs, fromMs - ChargerIds.TimeoutMs));
+        foreach (var id in State.Events.Skip(first).Where(known => known.IsUnaddressed).TakeLast(ReassignedIdsMax).ToList())
+        {
+            var gun = ChargerIds.GunOf(State.Events, id, charger.State.Guns);
+            if (gun == id.Gun) continue;
+            views.Change(id, id.TimeMs, () => id.Gun = "");
+            views.Change(new ChargerEvent { Kind = ChargerEventKind.Id, Gun = gun }, id.TimeMs, () => id.Gun = gun);
+        }
+    }
+
+    private static GunStatus? StatusOf(string status) => status.ToUpperInvariant() switch
     {
         "AVAILABLE" => GunStatus.Available,
         "RESERVED" => GunStatus.Reserved,
@@ -167,6 +299,6 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         "FINISHING" => GunStatus.Finishing,
         "FAULTED" => GunStatus.Faulted,
         "UNAVAILABLE" => GunStatus.Unavailable,
-        _ => GunStatus.Unknown,
+        _ => null,
     };
 }

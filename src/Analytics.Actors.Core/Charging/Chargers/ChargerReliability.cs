@@ -7,154 +7,240 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Charging.Chargers;
 
 /// <summary>
-/// Keeps the views <c>availability</c> and <c>attempts</c> equal to what the charger's recent events and silences show. After a change, it
-/// derives the timelines and the attempts again, and sends the difference to the station.
+/// Keeps the views <c>availability</c> and <c>attempts</c> equal to what the charger's recent events and silences show. It derives the
+/// affected guns before and after each change, and sends the difference to the station.
 /// </summary>
 internal sealed class ChargerReliability(Charger charger)
 {
-    /// <summary>The views follow this many guns of a charger.</summary>
-    public const int GunsMax = 100;
-
     // Modules are called again this long after an outage has begun or ended, so that they can end the suppression of alerts.
     private const long StableMs = HourMs;
+    private const int CorrectableSilencesMax = 200, SilencesMax = 2_000;
 
-    // What the station holds from the events as they were before the current change.
-    private Derived? before;
-
-    // The last derivation, until the events change or are trimmed. It saves one of the two derivations per change.
-    private Derived? latest;
-    private bool isStable;
+    private ItemOrigin? timerOrigin;
+    private bool isStable, hasNewWarning;
 
     public ReliabilityState State => charger.State.Reliability;
+
+    public OfflineLimit Limit => new(State, charger.Items.OfflineAfterMs);
 
     public ChargerContacts Contacts => new(charger, this);
 
     public ChargerObservations Observations => field ??= new ChargerObservations(charger, this);
 
     /// <summary>When the next timer is due, as a record timestamp.</summary>
-    public long DueMs => State.FirstMs == 0 ? DueTimes.Never
-        : Math.Min(Math.Min(Contacts.DueMs, OrNever(State.DayEndMs)), Math.Min(OrNever(State.StableDueMs), OrNever(State.IdsDueMs)));
+    public long DueMs => State.FirstMs == 0 ? DueTimes.Never : Math.Min(
+        Math.Min(Contacts.DueMs, Math.Min(OrNever(State.DayEndMs), OrNever(State.UnreportedDueMs))),
+        Math.Min(OrNever(State.StableDueMs), OrNever(State.IdsDueMs)));
 
-    /// <summary>Returns the state for a change that affects neither the events nor the silences.</summary>
+    // All items are attributed to the partition of the first record, so that they reach a station in order.
+    private ItemOrigin Origin =>
+        timerOrigin ?? charger.Origin with { Source = new SourcePartition(State.Source, charger.Origin.Source.Incarnation, State.Partition) };
+
+    public static long OrNever(long dueMs) => dueMs == 0 ? DueTimes.Never : dueMs;
+
+    /// <summary>Returns the state for a change that affects neither the timelines nor the attempts.</summary>
     public ReliabilityState Edit() => charger.State.Edit(State);
 
-    /// <summary>Returns the state for a change of the events or silences.</summary>
-    public ReliabilityState BeginChange()
+    /// <summary>Applies a change of an event, and sends its effects.</summary>
+    public void Change(ChargerEvent changed, long fromMs, Action edit)
     {
-        before ??= latest ?? Derive();
-        return Edit();
+        var part = new TimelinePart(State.FloorMs, fromMs - GunIntervals.ErrorSkewMs);
+        if (changed.Kind is not (ChargerEventKind.Id or ChargerEventKind.Rejection))
+            ChangeAttempts(GunsOf(changed.Gun, withPlaceholder: true), part.FromMs, () => ChangeTimelines(changed.Gun, part, edit));
+        else
+            ChangeAttempts(changed.Gun.Length == 0 ? [] : GunsOf(changed.Gun, withPlaceholder: true), part.FromMs, edit);
     }
 
-    public void TimePassed(long nowMs)
+    /// <param name="gun">Empty for all guns.</param>
+    public void ChangeTimelines(string gun, TimelinePart part, Action edit)
     {
-        if (DueMs > nowMs) return;
-        var clockMs = charger.Output.SourceClockMs(charger.Context.Topic);
+        var guns = charger.Items.HasAvailability ? GunsOf(gun, withPlaceholder: false) : [];
+        var before = guns.ConvertAll(name => GunIntervals.Of(State, name, part));
+        Edit();
+        edit();
+        foreach (var (name, old) in guns.Zip(before))
+        {
+            var timeline = GunIntervals.Of(State, name, part);
+            if (GunIntervals.FirstChange(old, timeline) is not (>= 0 and var first)) continue;
+            var wasDown = old.FindLast(interval => interval.State != Availability.Unknown)?.State.IsDown() == true;
+            if (wasDown || timeline[first..].Exists(interval => interval.State.IsDown())) State.StableDueMs = State.AsOfMs + StableMs;
+            Send(ItemOf(name, timeline[first..]) with { UntilMs = part.UntilMs == long.MaxValue ? null : part.UntilMs });
+        }
+    }
+
+    public void TimePassed(long clockMs)
+    {
         if (DueMs > clockMs) return;
-        Contacts.TimePassed(clockMs);
-        Advance(Math.Max(clockMs, State.LastMs), clockMs);
         // The timers concern the present, even if the charger's last record was history.
-        Commit(new ItemOrigin(new SourcePartition(State.Source, 0, State.Partition), -1, 0, clockMs));
+        timerOrigin = new ItemOrigin(new SourcePartition(State.Source, 0, State.Partition), -1, 0, clockMs);
+        try
+        {
+            State.AsOfMs = Math.Max(clockMs, State.LastMs);
+            Contacts.TimePassed(clockMs);
+            Advance(State.AsOfMs, clockMs);
+            Commit();
+        }
+        finally
+        {
+            timerOrigin = null;
+        }
     }
 
-    /// <summary>
-    /// Notes whether the current message is history. The first live message calls the modules, so that they see an outage that is running.
-    /// </summary>
+    /// <summary>Notes whether the current message is history. The first live message calls the modules, so that they see a running outage.</summary>
     public void NoteWarm(bool isWarm)
     {
         isStable |= State.IsWarm && !isWarm;
         State.IsWarm = isWarm;
     }
 
-    /// <summary>Moves the time up to which the states are known.</summary>
+    /// <summary>Handles what is due until a record timestamp.</summary>
     /// <param name="presentMs">The same moment in the charger's time, which differs while a log is replayed.</param>
     public void Advance(long recordMs, long presentMs)
     {
-        State.AsOfMs = recordMs;
+        if (OrNever(State.UnreportedDueMs) <= recordMs) Observations.ForgetUnreported();
         if (OrNever(State.StableDueMs) <= recordMs)
         {
-            State.StableDueMs = 0;
+            Edit().StableDueMs = 0;
             isStable = true;
         }
 
-        if (OrNever(State.IdsDueMs) > presentMs) return;
-        BeginChange().IdsClockMs = presentMs;
+        if (OrNever(State.IdsDueMs) <= presentMs) ChangeAttempts(GunsWithPendingIds(), State.IdsDueMs, () => State.IdsClockMs = presentMs);
     }
 
-    /// <summary>Sends the changes to the station. It must be called before the charger's state is saved.</summary>
-    public void Commit(in ItemOrigin cause)
+    /// <summary>Drops what no message within the allowed lateness can change. Only the charger's messages may move the floor, not timers.</summary>
+    public void Trim()
     {
-        var isNewDay = State.AsOfMs >= State.DayEndMs || State.AsOfMs < State.DayEndMs - DayMs - 2 * HourMs;
-        var gunCount = Math.Min(charger.State.Guns.Count, GunsMax);
-        if (State.FirstMs == 0 || (before is null && !isNewDay && !isStable && gunCount == State.GunCount)) return;
-        BeginChange().GunCount = gunCount;
-        State.Sequence = Math.Max(State.Sequence + 1, State.LastMs);
-        var old = before!;
-        var after = Derive();
-        var origin = cause with { Source = new SourcePartition(State.Source, cause.Source.Incarnation, State.Partition) };
-        SendTimelines(old, after, sendsAll: isNewDay || isStable, origin);
-        SendAttempts(old, after, origin);
+        var silences = State.Silences;
+        var floorMs = (charger.IsTimeUnknown ? 0 : charger.PresentMs) - charger.Context.Topic.LatenessMs;
+        if (floorMs - State.FloorMs < HourMs && !(silences.Count > CorrectableSilencesMax && silences[^CorrectableSilencesMax].FromMs > State.FloorMs))
+            return;
+        // An offline queue covers the whole silence before it.
+        floorMs = Math.Min(floorMs, silences.FirstOrDefault(silence => silence.UntilMs > floorMs)?.FromMs ?? floorMs);
+        if (silences.Count > CorrectableSilencesMax && silences[^CorrectableSilencesMax].FromMs > Math.Max(floorMs, State.FloorMs))
+            floorMs = silences[^(CorrectableSilencesMax / 2)].FromMs;
+        else if (floorMs - State.FloorMs < HourMs)
+            return;
 
-        var clock = charger.Context.Times.Clock;
-        State.DayEndMs = clock.EndOfPeriod(clock.StartOfPeriod(State.AsOfMs, DayMs), DayMs);
-        State.IdsDueMs = after.Attempts?.IdsDueMs ?? 0;
-        before = null;
-        latest = after;
-        isStable = false;
-        // Only a message moves the floor, so that it does not depend on timers. In a replayed log, the charger's present precedes the
-        // record timestamps.
-        if (cause.Offset < 0 || charger.RecordMs < State.LastMs) return;
-        var horizonMs = (charger.IsTimeUnknown ? 0 : charger.PresentMs) - charger.Context.Topic.LatenessMs;
-        if (new ChargerEvents(State).Trim(horizonMs, after.Attempts)) latest = null;
-    }
-
-    private static long OrNever(long dueMs) => dueMs == 0 ? DueTimes.Never : dueMs;
-
-    // Until a message names a connector, the charger itself stands for its guns.
-    private Derived Derive()
-    {
-        if (State.FirstMs == 0) return new Derived([], [], null);
-        List<string> guns = State.GunCount == 0 ? [ChargerAttempts.WholeCharger] : [.. charger.State.Guns.Take(State.GunCount)];
-        return new Derived(guns, charger.Items.HasAvailability ? guns.ConvertAll(gun => GunIntervals.Of(State, gun)) : [],
-            charger.Items.HasAttempts ? new ChargerAttempts(State, guns) : null);
-    }
-
-    private void SendTimelines(Derived old, Derived after, bool sendsAll, in ItemOrigin origin)
-    {
-        foreach (var (index, timeline) in after.Timelines.Index())
+        var unfinished = charger.Items.HasAttempts ? GunsOf("", withPlaceholder: true) : [];
+        new ChargerEvents(Edit()).Drop(floorMs, unfinished.ToDictionary(gun => gun, gun => new GunVisits(State, gun, floorMs).FirstStartMs));
+        List<ChargerSilence> kept = [.. silences.Where(silence => silence.UntilMs > State.FloorMs || silence.DueMs > 0)];
+        if (kept.Count > SilencesMax)
         {
-            var known = old.Guns.IndexOf(after.Guns[index]);
-            var first = GunIntervals.FirstChange(known < 0 ? [] : old.Timelines[known], timeline);
-            var wasDown = known >= 0
-                && old.Timelines[known].FindLast(interval => interval.State != Availability.Unknown)?.State.IsDown() == true;
-            if (first >= 0 && (wasDown || timeline[first..].Exists(interval => interval.State.IsDown())))
-                State.StableDueMs = State.AsOfMs + StableMs;
-            if (first >= 0 || sendsAll)
-                Send(after.Guns[index], timeline[(first < 0 ? timeline.Count - 1 : first)..], isRemoved: false, origin);
+            Warn(ChargerWarningKind.TooManyEvents, "", kept[0].FromMs,
+                $"More than {SilencesMax} silences of the charger wait for other partitions of the topic. The oldest ones stay unknown.");
         }
 
-        foreach (var gun in old.Guns.Except(after.Guns)) Send(gun, [], isRemoved: true, origin);
+        silences.Clear();
+        silences.AddRange(kept.TakeLast(SilencesMax));
     }
 
-    private void Send(string gun, List<GunInterval> intervals, bool isRemoved, in ItemOrigin origin) => charger.Items.Availability(
-        new AvailabilityItem(charger.Output.Device, gun, State.AsOfMs, State.Sequence, intervals, isStable, isRemoved), origin,
-        charger.Output);
-
-    private void SendAttempts(Derived old, Derived after, in ItemOrigin origin)
+    public bool MayWarn(ChargerWarningKind kind, long timeMs)
     {
-        var isNewView = !State.HasAttempts;
-        State.HasAttempts = after.Attempts is not null;
-        if (after.Attempts is not { Decided: var decided }) return;
-        var sent = isNewView ? [] : old.Attempts?.Decided ?? [];
-        // An announcement gives the view data, so that a module that requires it does not wait for the first attempt.
-        foreach (var gun in after.Guns.Except(isNewView ? [] : old.Guns))
-            charger.Items.Attempt(gun, null, isWithdrawn: false, origin, charger.Output);
-        if (sent.SequenceEqual(decided)) return;
-        foreach (var attempt in sent.Except(decided))
-            charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: true, origin, charger.Output);
-        foreach (var attempt in decided.Except(sent))
-            charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: false, origin, charger.Output);
+        for (var index = 0; index < State.Basis?.Warnings.Count; index++)
+            if (State.Basis.Warnings[index] is var known && known.Kind == ChargerWarning.NameOf(kind)) return timeMs - known.TimeMs >= DayMs;
+        return true;
     }
 
-    /// <param name="Timelines">One per gun, or none if the view <c>availability</c> is not declared.</param>
-    private sealed record Derived(List<string> Guns, List<List<GunInterval>> Timelines, ChargerAttempts? Attempts);
+    /// <summary>Raises a warning that affects the uptime, at most once per kind and day. The station stores it with the timelines.</summary>
+    public void Warn(ChargerWarningKind kind, string gun, long timeMs, string text)
+    {
+        if (!MayWarn(kind, timeMs)) return;
+        var warning = new ChargerWarning(kind, gun, timeMs, text);
+        var warnings = (Edit().Basis ??= new UptimeBasis()).Warnings;
+        if (warnings.FirstOrDefault(known => known.Kind == warning.Name) is { } earlier) earlier.TimeMs = timeMs;
+        else warnings.Add(new UptimeWarning { Kind = warning.Name, TimeMs = timeMs });
+        hasNewWarning = true;
+        charger.Warn(warning);
+    }
+
+    /// <summary>Ends a message or timer. The station hears of each gun at least once a day, and when the basis of its uptime changes.</summary>
+    public void Commit()
+    {
+        if (State.FirstMs == 0) return;
+        AnnounceGuns();
+        var isNewDay = State.AsOfMs >= State.DayEndMs || State.AsOfMs < State.DayEndMs - DayMs - 2 * HourMs;
+        if (!isNewDay && !isStable && !hasNewWarning && State.Basis?.OfflineAfterMs == Limit.Ms && State.Basis.Source == Limit.Source) return;
+        var clock = charger.Context.Times.Clock;
+        Edit().DayEndMs = clock.EndOfPeriod(clock.StartOfPeriod(State.AsOfMs, DayMs), DayMs);
+        foreach (var gun in charger.Items.HasAvailability ? GunsOf("", withPlaceholder: false) : [])
+            Send(ItemOf(gun, GunIntervals.Of(State, gun, new TimelinePart(State.FloorMs, long.MaxValue))) with { IsStable = isStable, Basis = Basis() });
+        Basis();
+        isStable = false;
+        hasNewWarning = false;
+    }
+
+    private UptimeBasis Basis()
+    {
+        var basis = State.Basis ??= new UptimeBasis();
+        basis.OfflineAfterMs = Limit.Ms;
+        basis.Source = Limit.Source;
+        return basis;
+    }
+
+    /// <summary>Returns the guns that the views know, or one of them. Until a message names a connector, the charger stands for its guns.</summary>
+    /// <param name="withPlaceholder">True to include that gun in any case, because attempts without a connector count for it.</param>
+    private List<string> GunsOf(string gun, bool withPlaceholder)
+    {
+        if (State.FirstMs == 0) return [];
+        AnnounceGuns();
+        var guns = charger.State.Guns;
+        var hasPlaceholder = withPlaceholder || guns.Count == 0;
+        if (gun.Length == 0) return hasPlaceholder ? [.. guns, ChargerIds.WholeCharger] : [.. guns];
+        return guns.Contains(gun) || (hasPlaceholder && gun == ChargerIds.WholeCharger) ? [gun] : [];
+    }
+
+    private void AnnounceGuns()
+    {
+        var all = charger.State.Guns;
+        var isFirst = State.Sequence == 0;
+        if (!isFirst && all.Count == State.GunCount && State.HasAttempts == charger.Items.HasAttempts) return;
+        List<string> guns = all.Count == 0 ? [ChargerIds.WholeCharger] : [.. all];
+        var added = isFirst ? guns : [.. all.Skip(State.GunCount)];
+        Edit().Sequence = Math.Max(State.Sequence, 1);
+        foreach (var gun in charger.Items.HasAvailability ? added : [])
+            Send(ItemOf(gun, GunIntervals.Of(State, gun, new TimelinePart(State.FloorMs, long.MinValue))) with { Basis = State.Basis });
+        if (!isFirst && State.GunCount == 0 && all.Count > 0) Send(ItemOf(ChargerIds.WholeCharger, []) with { IsRemoved = true });
+
+        // An announcement gives the view data, so that a module that requires it does not wait for the first attempt.
+        foreach (var gun in !charger.Items.HasAttempts ? [] : State.HasAttempts ? added : guns)
+            charger.Items.Attempt(gun, null, isWithdrawn: false, Origin, charger.Output);
+        foreach (var gun in !charger.Items.HasAttempts ? [] : State.HasAttempts ? added : guns.Union([ChargerIds.WholeCharger]))
+            SendAttempts([], new GunVisits(State, gun, long.MinValue));
+        State.GunCount = all.Count;
+        State.HasAttempts = charger.Items.HasAttempts;
+    }
+
+    private void ChangeAttempts(List<string> guns, long fromMs, Action edit)
+    {
+        var before = charger.Items.HasAttempts ? guns.ConvertAll(gun => new GunVisits(State, gun, fromMs)) : [];
+        Edit();
+        edit();
+        foreach (var (gun, old) in guns.Zip(before)) SendAttempts(old.Decided, new GunVisits(State, gun, fromMs));
+        if (State.IdsDueMs > State.IdsClockMs && !before.Exists(old => old.IdsDueMs == State.IdsDueMs)) return;
+        State.IdsDueMs = GunsWithPendingIds().Select(gun => new GunVisits(State, gun, long.MaxValue).IdsDueMs).Where(dueMs => dueMs > 0)
+            .DefaultIfEmpty().Min();
+    }
+
+    private List<string> GunsWithPendingIds() => State.IdsDueMs == 0 || !charger.Items.HasAttempts ? [] :
+    [
+        .. State.Events.Skip(ChargerEvents.IndexFrom(State.Events, State.IdsDueMs - ChargerIds.TimeoutMs))
+            .Where(known => known is { Kind: ChargerEventKind.Id, Gun.Length: > 0 }).Select(id => id.Gun).Distinct()
+            .SelectMany(gun => GunsOf(gun, withPlaceholder: true)),
+    ];
+
+    private void SendAttempts(List<ChargeAttempt> sent, GunVisits after)
+    {
+        if (after.IdsDueMs > 0) State.IdsDueMs = Math.Min(after.IdsDueMs, OrNever(State.IdsDueMs));
+        if (sent.SequenceEqual(after.Decided)) return;
+        foreach (var attempt in sent.Except(after.Decided)) charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: true, Origin, charger.Output);
+        foreach (var attempt in after.Decided.Except(sent)) charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: false, Origin, charger.Output);
+    }
+
+    private AvailabilityItem ItemOf(string gun, List<GunInterval> intervals)
+    {
+        State.Sequence = Math.Max(State.Sequence + 1, State.LastMs);
+        return new AvailabilityItem(charger.Output.Device, gun, State.AsOfMs, State.Sequence, intervals, IsStable: false, IsRemoved: false);
+    }
+
+    private void Send(AvailabilityItem item) => charger.Items.Availability(item, Origin, charger.Output);
 }

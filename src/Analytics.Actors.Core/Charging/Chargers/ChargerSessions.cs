@@ -44,7 +44,7 @@ internal readonly struct ChargerSessions(Charger charger)
                 charger.Warn(new ChargerWarning(kind, gun, session.EndMs, text, kwh));
             }
 
-            charger.Observations?.Session(gun, session, kwh, whole.StopReason);
+            charger.Observations?.Session(gun, session, kwh, whole);
             charger.Items.Session(whole, session, kwh, charger.Context.Times.Clock, charger.Origin, charger.Output);
         }
 

@@ -5,6 +5,8 @@ namespace Analytics.Actors.Core.Charging.Chargers;
 /// <summary>Turns status notifications and component events into the items of the views <c>status</c> and <c>errors</c>.</summary>
 internal readonly struct ChargerStatuses(Charger charger)
 {
+    private const int RecentStatusesMax = 16;
+
     // An EVSE has the status of its connector that comes last here. Using one connector makes the others unavailable.
     private static readonly string[] Precedence = ["Unavailable", "Faulted", "Available", "Reserved", "Occupied"];
 
@@ -16,7 +18,7 @@ internal readonly struct ChargerStatuses(Charger charger)
         var timeMs = message.TimeMs ?? charger.State.Faults.Select(known => known.TimeMs).Append(charger.PresentMs).Max();
         if (message.TimeMs is null) charger.State.UntimedStatusMs = timeMs;
         else if (charger.RecordMs - timeMs <= ChargerClock.ToleranceMs) timeMs = Math.Max(timeMs, charger.State.UntimedStatusMs);
-        if (SetStatus(message.Gun!.Value, message.Connector, message.Status, message.ErrorCode, timeMs)) ReportErrors();
+        if (SetStatus(message.Gun!.Value, message.Connector, message.Status, message.ErrorCode, charger.TimeMs, timeMs)) ReportErrors();
     }
 
     public void NotifyEvent()
@@ -25,7 +27,11 @@ internal readonly struct ChargerStatuses(Charger charger)
         var offsetMs = charger.Message.OffsetMs;
         var messageMs = charger.TimeMs;
         foreach (var status in charger.Message.Statuses)
-            isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", TimeOf(status.TimeMs));
+        {
+            var timeMs = TimeOf(status.TimeMs);
+            if (charger.HasRoomFor(status.Evse)) isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", timeMs, timeMs);
+        }
+
         foreach (var fault in charger.Message.Events)
         {
             isChanged |= SetFault(fault.Evse, new FaultState
@@ -56,27 +62,51 @@ internal readonly struct ChargerStatuses(Charger charger)
     private void ReportErrors() => charger.Items.Errors(charger.State.Faults, charger.Origin, charger.Output);
 
     // Returns true if the list of errors must be reported.
-    private bool SetStatus(int number, int? connector, string status, string errorCode, long timeMs)
+    private bool SetStatus(int number, int? connector, string status, string errorCode, long ownMs, long timeMs)
     {
-        if (number == 0) charger.Observations?.Status("", status, timeMs);
+        timeMs = InOrderOfArrival(number, connector, ownMs, timeMs);
+        if (number == 0) charger.Observations?.Status("", status, ownMs, timeMs);
         if (GunOf(number, status) is { } gun)
         {
-            var (shown, shownMs) = connector > 0 ? StatusOfEvse(gun, Charger.NameOf(connector.Value), status, timeMs) : (status, timeMs);
+            var (shown, shownMs) = connector is { } within ? StatusOfEvse(gun, Charger.NameOf(within), status, timeMs) : (status, timeMs);
             // The view cannot order statuses that have the same time.
             var floorMs = charger.State.StatusFloorMs;
             if (shownMs >= floorMs
                 || !charger.State.Faults.Any(known => known.Gun == gun && known.Component.Length == 0 && known.TimeMs > shownMs))
                 charger.Items.Status(gun, shown, Math.Max(shownMs, floorMs), charger.Origin, charger.Output);
-            charger.Observations?.Status(gun, shown, shownMs);
+            charger.Observations?.Status(gun, shown, ownMs, shownMs);
             charger.NoteStatus(gun, shown, shownMs);
             charger.ReportIfIdle(gun, timeMs);
         }
 
         var code = errorCode is not ("" or "NoError") ? errorCode : status == "Faulted" ? status : "";
         // Stored entries without an instance have an empty component for both an EVSE and its connector 1.
-        var fault = new FaultState { Component = connector > 1 ? Charger.NameOf(connector.Value) : "", Code = code, TimeMs = timeMs };
+        var fault = new FaultState
+        {
+            Component = connector > 1 ? Charger.NameOf(connector.Value) : "", Code = code, TimeMs = timeMs, RecordMs = charger.RecordMs,
+            ShiftMs = timeMs - ownMs,
+        };
         if (connector is not null) fault.Instance = Charger.NameOf(connector.Value);
         return SetFault(number, fault);
+    }
+
+    // A clock can step back between two statuses. A status with an earlier time still follows the gun's previous status if it is
+    // prompt, if it is the first after a boot, or if it continues a time that has stepped back.
+    private long InOrderOfArrival(int number, int? connector, long ownMs, long timeMs)
+    {
+        var recent = charger.State.RecentStatuses;
+        var checksum = charger.Message.IdHash ^ (uint)(ownMs * 1_021 + number * 31 + connector.GetValueOrDefault());
+        if (recent.Contains(checksum)) return timeMs;
+        if (recent.Count == RecentStatusesMax) recent.RemoveAt(0);
+        recent.Add(checksum);
+
+        var gun = number == 0 ? "" : Charger.NameOf(number);
+        var previous = charger.State.Faults.Where(known => known.Gun == gun && known.RecordMs > 0).MaxBy(known => known.TimeMs);
+        if (previous is null || timeMs >= previous.TimeMs || charger.RecordMs - previous.RecordMs is not (>= 0 and var stepMs)) return timeMs;
+        var isPrompt = charger.RecordMs - ownMs <= ChargerClock.ToleranceMs;
+        var isAfterBoot = previous.RecordMs < charger.State.BootMs;
+        var continues = previous.ShiftMs > 0 && ownMs >= previous.TimeMs - previous.ShiftMs;
+        return (stepMs > 0 && (isPrompt || isAfterBoot)) || continues ? previous.TimeMs + stepMs : timeMs;
     }
 
     // Connector 0 is the charger itself. A status that only a connector can have shows that a charger uses 0 for its only connector.
@@ -94,13 +124,20 @@ internal readonly struct ChargerStatuses(Charger charger)
         return charger.Has(ChargerTraits.StatusOnConnectorZero) ? charger.UseOnlyGun() : null;
     }
 
+    // An EVSE is down if its own status is down, or if all its connectors are. Its own status has the connector 0.
     private (string Status, long TimeMs) StatusOfEvse(string gun, string connector, string status, long timeMs)
     {
         FaultTable.Set(
             charger.State.Connectors.Edit(), new FaultState { Gun = gun, Component = connector, Code = status, TimeMs = timeMs });
         var all = charger.State.Connectors.Where(known => known.Gun == gun).ToList();
-        return all.Count < 2
-            ? (status, timeMs) : (all.MaxBy(known => Array.IndexOf(Precedence, known.Code))!.Code, all.Max(known => known.TimeMs));
+        if (all.Count < 2) return (status, timeMs);
+        var own = all.Find(known => known.Component == "0");
+        var best = all.Where(known => !ReferenceEquals(known, own)).MaxBy(known => Array.IndexOf(Precedence, known.Code))!;
+        var newestMs = all.Max(known => known.TimeMs);
+        var isOwnShown = own is not null && (IsDown(own) || (!IsDown(best) && all.Count(known => known.TimeMs >= own.TimeMs) == 1));
+        return (isOwnShown ? own!.Code : best.Code, newestMs);
+
+        static bool IsDown(FaultState entry) => entry.Code is "Faulted" or "Unavailable";
     }
 
     // The first status reports an empty list, so that modules can tell a healthy charger from an unknown one.

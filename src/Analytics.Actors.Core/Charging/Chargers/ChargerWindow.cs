@@ -1,5 +1,6 @@
 using System.Globalization;
 using Analytics.Actors.Core.Charging.Ocpp;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
@@ -63,6 +64,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         var offsetMs = new ChargerClock(charger).Correct();
         if (Message.TimeMs < State.NewestHourMs && Message.Action == OcppAction.StartTransaction) charger.Learn(ChargerTraits.OutOfOrder);
         var isUsed = charger.Reliability?.Contacts.Receive() == true;
+        if (Message.Action == OcppAction.BootNotification && origin.TimestampMs > State.BootMs) State.BootMs = origin.TimestampMs;
         isUsed |= AwaitsOffset(item, previousOffsetMs) || Process(item, offsetMs);
         Finish();
         return isUsed;
@@ -73,11 +75,13 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         charger.Output = output;
         charger.NowMs = nowMs;
         if (State.LastRecord is { } record) charger.Origin = ItemOrigin.Of(record);
-        if (State.Unsynchronized is [.., var last] && last.GuessMs <= nowMs) Synchronize();
-        foreach (var held in State.Held.Where(held => DueOf(held) <= nowMs).OrderBy(held => held.TimeMs).ToList())
-            Resolve(held, isFinal: held.HeldMs + HoldMs <= nowMs);
-        State.ExpireWaits(nowMs, long.MinValue, long.MinValue);
-        charger.Reliability?.TimePassed(nowMs);
+        // Attempts must not depend on lag, so a wait then ends only after the shard has read the records that it waits for.
+        var clockMs = charger.Reliability is null ? nowMs : Math.Min(nowMs, output.SourceClockMs(Topic));
+        if (State.Unsynchronized is [.., var last] && last.GuessMs <= clockMs) Synchronize();
+        foreach (var held in State.Held.Where(held => DueOf(held) <= clockMs).OrderBy(held => held.TimeMs).ToList())
+            Resolve(held, isFinal: held.HeldMs + HoldMs <= clockMs);
+        State.ExpireWaits(clockMs, long.MinValue, long.MinValue);
+        charger.Reliability?.TimePassed(clockMs);
         Finish();
     }
 
@@ -87,6 +91,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         if (!stored.Transactions.All(ChargerUpgrade.IsReconciled)) ChargerUpgrade.Adopt(stored);
         // Events that ended when the views were removed would look like a silence if the views were added again.
         if (charger.Reliability is null) stored.Reliability = null;
+        else if (stored.Reliability is { Basis: null } earlier) ChargerIds.Upgrade(earlier, stored.Guns);
         charger.State = new TrackedState(stored, charger);
     }
 
@@ -99,13 +104,19 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     private void Finish()
     {
         if (!State.IsChanged) return;
-        charger.Reliability?.Commit(charger.Origin);
+        charger.Reliability?.Commit();
         State.EndChange(charger.Origin);
         IsDirty = true;
     }
 
     private void RejectValue(string problem, ReadOnlyMemory<byte> item, in ItemOrigin origin) => charger.Output.Reject(
         Topic.Views[0].Name, new Rejection(OcppReader.InvalidCode, $"{problem} The other values of the message were used."), item, origin);
+
+    private void RejectFurtherGun(int number, ReadOnlyMemory<byte> frame, in ItemOrigin origin) => charger.Output.Reject(
+        Topic.Views[0].Name,
+        new Rejection("too-many-guns", FormattableString.Invariant($"The message names gun {number}, but charger \"{charger.Output.Device}\" ")
+            + $"already has {Charger.GunsMax} guns. Only the data of those guns was used. Check that the record key names one charger."),
+        frame, origin);
 
     private void CountCallsAndResults()
     {
@@ -152,10 +163,13 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         var itemCount = Items.Count;
         var problem = Message.Problem;
         charger.Observations?.Authorization();
+        charger.FurtherGun = null;
         var isProcessed = TryProcess(MayGuessAtOnce && Message.Action == OcppAction.StopTransaction);
+        if (charger.FurtherGun is { } further) RejectFurtherGun(further, frame, origin);
         ReportIdleGuns();
         var isUsed = !isProcessed || problem is not null || Items.Count > itemCount || !Message.TransactionId.IsEmpty
-            || (Message.IsMetering && Message.Gun != 0) || (Items.HasAttempts && (Message.PresentsId || Message.RejectsId));
+            || (Message.IsMetering && Message.Gun != 0) || (Items.HasAttempts && (Message.PresentsId || Message.RejectsId))
+            || charger.FurtherGun is not null;
         if (problem is not null) RejectValue(problem, frame, origin);
         if (!isProcessed) Hold(frame, offsetMs);
         else if (State.Held.Count > 0 && State.IsChanged) RetryHeld();
@@ -173,6 +187,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
 
     private bool TryDispatch(bool mayGuess)
     {
+        if (Message is { Action: not OcppAction.Other, Gun: { } number } && !charger.HasRoomFor(number)) return true;
         var metering = new ChargerMetering(charger);
         switch (Message.Action)
         {

@@ -33,6 +33,8 @@ internal static class FaultTable
         }
 
         own.TimeMs = update.TimeMs;
+        own.RecordMs = update.RecordMs;
+        own.ShiftMs = update.ShiftMs;
         if (AreSame(own.Code, update.Code)) return isChanged;
         own.Code = update.Code;
         return true;

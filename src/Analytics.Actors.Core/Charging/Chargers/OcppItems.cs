@@ -144,6 +144,8 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
             json.WriteTime("asOf"u8, item.AsOfMs);
             json.WriteNumber("sequence"u8, item.Sequence);
             json.WriteIntervals(item.Intervals);
+            if (item.UntilMs is { } untilMs) json.WriteTime("until"u8, untilMs);
+            if (item.Basis is { } basis) json.WriteBasis(basis);
             if (item.IsStable) json.WriteBoolean("stable"u8, true);
             if (item.IsRemoved) json.WriteBoolean("removed"u8, true);
             End(view, origin, output);

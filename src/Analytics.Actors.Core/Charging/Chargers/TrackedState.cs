@@ -22,13 +22,16 @@ internal sealed class TrackedState(ChargerState stored, IGunOwner owner)
     public TrackedList<HeldItem> Unsynchronized => new(stored.Unsynchronized, this);
     public TrackedList<FaultState> Faults => new(stored.Faults, this);
     public TrackedList<FaultState> Connectors => new(stored.Connectors, this);
+    public TrackedList<uint> RecentStatuses => new(stored.RecentStatuses, this);
     public GunTimelines Timelines => field ??= new GunTimelines(stored.Segments, owner);
     public HeldItem? LastRecord => stored.LastRecord;
 
     /// <summary>Created on first use, so only the views <c>availability</c> and <c>attempts</c> may read it.</summary>
     public ReliabilityState Reliability => stored.Reliability ??= new ReliabilityState { Heartbeat = new Cadence() };
 
-    public long FinalUntilMs => stored.Reliability?.FloorMs ?? 0;
+    /// <summary>A silence that has not been judged can still change, even if it is older than the retained events.</summary>
+    public long FinalUntilMs => stored.Reliability is not { } known ? 0
+        : Math.Min(Math.Min(known.FloorMs, known.LastMs), known.Silences is [var oldest, ..] ? oldest.FromMs : long.MaxValue);
 
     public int CallsWithoutResult { get => stored.CallsWithoutResult; set => Edit(stored).CallsWithoutResult = value; }
     public ChargerTraits Traits { get => (ChargerTraits)stored.Traits; set => Edit(stored).Traits = (int)value; }
@@ -38,6 +41,7 @@ internal sealed class TrackedState(ChargerState stored, IGunOwner owner)
     public long BacklogMinuteMs { get => stored.BacklogMinuteMs; set => Edit(stored).BacklogMinuteMs = value; }
     public long ForgottenUntilMs { get => stored.ForgottenUntilMs; set => Edit(stored).ForgottenUntilMs = value; }
     public long FirstUntimedMs { get => stored.FirstUntimedMs; set => Edit(stored).FirstUntimedMs = value; }
+    public long BootMs { get => stored.BootMs; set => Edit(stored).BootMs = value; }
     public long StatusFloorMs { get => stored.StatusFloorMs; set => Edit(stored).StatusFloorMs = value; }
     public long UntimedStatusMs { get => stored.UntimedStatusMs; set => Edit(stored).UntimedStatusMs = value; }
     public long AlignedIntervalMs { get => stored.AlignedIntervalMs; set => Edit(stored).AlignedIntervalMs = value; }

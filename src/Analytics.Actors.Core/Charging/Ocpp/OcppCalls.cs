@@ -9,15 +9,24 @@ internal static class OcppCalls
 {
     private const double IntervalMaxSeconds = 7 * 86_400;
 
-    /// <summary>True for a call that only a charger sends, and for <c>DataTransfer</c>, which backends rarely send.</summary>
-    public static bool IsFromCharger(ReadOnlySpan<byte> action) =>
-        action.EndsWith("Notification"u8) || action.StartsWith("Report"u8) || action.SequenceEqual("Authorize"u8)
-            || action.SequenceEqual("DataTransfer"u8)
-        || (action.StartsWith("Notify"u8) && !action.SequenceEqual("NotifyAllowedEnergyTransfer"u8)
-            && !action.SequenceEqual("NotifyWebPaymentStarted"u8))
-        || action.SequenceEqual("SignCertificate"u8) || action.SequenceEqual("Get15118EVCertificate"u8)
-        || action.SequenceEqual("GetCertificateStatus"u8)
-        || action.SequenceEqual("ClearedChargingLimit"u8) || action.SequenceEqual("ReservationStatusUpdate"u8);
+    // The calls of OCPP 1.6, 2.0.1 and 2.1 that only a charger sends, and DataTransfer, which backends rarely send. The views' own
+    // actions and all names that end in Notification are left out.
+    private static readonly byte[][] ChargerCalls = Array.ConvertAll<string, byte[]>(
+    [
+        "Authorize", "BatterySwap", "ClearedChargingLimit", "ClosePeriodicEventStream", "DataTransfer", "Get15118EVCertificate",
+        "GetCertificateChainStatus", "GetCertificateStatus", "NotifyChargingLimit", "NotifyCustomerInformation", "NotifyDERAlarm",
+        "NotifyDERStartStop", "NotifyDisplayMessages", "NotifyEVChargingNeeds", "NotifyEVChargingSchedule", "NotifyMonitoringReport",
+        "NotifyPeriodicEventStream", "NotifyPriorityCharging", "NotifyReport", "NotifySettlement", "OpenPeriodicEventStream",
+        "PullDynamicScheduleUpdate", "ReportChargingProfiles", "ReportDERControl", "ReservationStatusUpdate", "SignCertificate",
+        "VatNumberValidation",
+    ], System.Text.Encoding.UTF8.GetBytes);
+
+    public static bool IsFromCharger(ReadOnlySpan<byte> action)
+    {
+        foreach (var known in ChargerCalls)
+            if (action.SequenceEqual(known)) return true;
+        return action.EndsWith("Notification"u8);
+    }
 
     public static bool IsRemoteStart(ReadOnlySpan<byte> action) =>
         action.SequenceEqual("RemoteStartTransaction"u8) || action.SequenceEqual("RequestStartTransaction"u8);
@@ -77,18 +86,20 @@ internal static class OcppCalls
     internal struct ResultFields
     {
         private double intervalSeconds;
-        private bool isRefused;
+
+        /// <summary>Null if the result has no status.</summary>
+        public bool? IsRefused { get; private set; }
 
         public bool RejectsId { get; private set; }
 
         /// <summary>The interval of a boot notification that is not accepted is the delay before its retry.</summary>
-        public readonly long HeartbeatMs => isRefused ? 0 : IntervalMsOf(intervalSeconds);
+        public readonly long HeartbeatMs => IsRefused == true ? 0 : IntervalMsOf(intervalSeconds);
 
         /// <summary>Reads the value of a field. Any other field is skipped.</summary>
         public void Read(ref Utf8JsonReader reader, scoped ReadOnlySpan<byte> name)
         {
             if (name.SequenceEqual("interval"u8)) intervalSeconds = OcppValues.Number(reader.Scalar());
-            else if (name.SequenceEqual("status"u8)) isRefused = IsRefusal(ref reader);
+            else if (name.SequenceEqual("status"u8)) IsRefused = IsRefusal(ref reader);
             else if (reader.TokenType == JsonTokenType.StartObject && IsIdInfo(name)) ReadIdInfo(ref reader);
             else reader.Skip();
         }

@@ -74,6 +74,11 @@ internal sealed class OcppMessage
     /// <summary>True for a result that does not accept the id of its call.</summary>
     public bool RejectsId { get; set; }
 
+    /// <summary>True for a result whose <c>status</c> is not <c>Accepted</c>.</summary>
+    public bool IsRefusal { get; set; }
+
+    public bool IsBootResult { get; set; }
+
     /// <summary>
     /// The heartbeat interval in a result that accepts a <c>BootNotification</c> or in a change of the configuration, or 0.
     /// </summary>
@@ -169,7 +174,7 @@ internal sealed class OcppMessage
         transactionIdLength = 0;
         MessageId = IdTag = Status = ErrorCode = StopReason = ChargingState = "";
         UnusedValue = null;
-        HasLocalTime = IsAuthorization = RejectsId = false;
+        HasLocalTime = IsAuthorization = RejectsId = IsRefusal = IsBootResult = false;
         IdHash = 0;
         Sender = OcppSender.Unknown;
         HeartbeatMs = 0;

@@ -146,6 +146,8 @@ internal sealed class OcppReader
         }
 
         message.RejectsId = result.RejectsId;
+        message.IsRefusal = result.IsRefused == true;
+        message.IsBootResult = result.IsRefused is not null && message.CurrentTimeMs is not null;
         if (message.CurrentTimeMs is not null) message.HeartbeatMs = result.HeartbeatMs;
         // In OCPP 2, the connectors of one EVSE exclude each other, so the EVSE is the gun.
         (message.Gun, message.Connector) = message.Gun is null ? (connector, null) : (message.Gun, connector);

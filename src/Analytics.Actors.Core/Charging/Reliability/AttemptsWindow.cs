@@ -107,7 +107,7 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
         }
     }
 
-    private static bool IsPlaceholder(GunAttempts gun) => gun.Attempts.Count == 0 && gun.Gun.Split('/')[^1] == ChargerAttempts.WholeCharger;
+    private static bool IsPlaceholder(GunAttempts gun) => gun.Attempts.Count == 0 && gun.Gun.Split('/')[^1] == ChargerIds.WholeCharger;
 
     private static bool Precedes(ChargeAttempt left, ChargeAttempt right) =>
         left.StartMs == right.StartMs ? string.CompareOrdinal(left.Gun, right.Gun) <= 0 : left.StartMs < right.StartMs;

@@ -89,6 +89,7 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
         var isKnown = index < state.Guns.Count && state.Guns[index].Gun == update.Gun;
         if (isKnown && update.IsRemoved && update.Sequence >= state.Guns[index].Sequence) Remove(index);
         if (update.IsRemoved || update.Intervals is not [var first, ..]) return isKnown;
+        if (update.UntilMs is not null) return isKnown && Correct(state.Guns[index], update);
         if (!isKnown)
             state.Guns.Insert(index, new GunAvailability { Gun = update.Gun, Charger = update.Charger, OrderedFromMs = first.StartMs });
 
@@ -100,6 +101,7 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
         var isNewDay = DayOf(gun.AsOfMs) != DayOf(update.AsOfMs);
         foreach (var interval in update.Intervals) GunIntervals.Set(gun.Intervals, interval);
         gun.Sequence = update.Sequence;
+        gun.Basis = update.Basis ?? gun.Basis;
         gun.AsOfMs = Math.Max(update.AsOfMs, gun.Intervals[^1].StartMs);
         if (isNewDay || gun.Intervals.Count > IntervalsMax) Compact(gun);
         return !isRepeat;
@@ -117,9 +119,15 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     private static bool FillIn(GunAvailability gun, IReadOnlyList<GunInterval> intervals)
     {
         if (intervals[0].StartMs >= gun.OrderedFromMs) return false;
-        List<GunInterval> later = [.. gun.Intervals.Skip(gun.Intervals.Count(interval => interval.StartMs <= gun.OrderedFromMs) - 1)];
-        later[0] = new GunInterval(later[0]) { StartMs = Math.Max(later[0].StartMs, gun.OrderedFromMs) };
-        foreach (var interval in intervals.Concat(later)) GunIntervals.Set(gun.Intervals, interval);
+        GunIntervals.Replace(gun.Intervals, intervals, gun.OrderedFromMs);
+        return true;
+    }
+
+    // A charger that has moved has no history at its new station.
+    private static bool Correct(GunAvailability gun, AvailabilityItem update)
+    {
+        if (update.Intervals[0].StartMs < gun.Intervals[0].StartMs) return false;
+        GunIntervals.Replace(gun.Intervals, update.Intervals, update.UntilMs);
         return true;
     }
 

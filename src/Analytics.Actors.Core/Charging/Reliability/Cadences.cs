@@ -9,7 +9,8 @@ internal static class Cadences
 {
     private const long DistanceMinMs = 1_000, RepeatMaxMs = 30_000;
 
-    public static void Observe(this Cadence cadence, long timeMs)
+    /// <param name="expectedMs">The interval that is likely while none is known, or 0.</param>
+    public static void Observe(this Cadence cadence, long timeMs, long expectedMs = 0)
     {
         var distanceMs = timeMs - cadence.LastMs;
         if (distanceMs < Math.Clamp(Math.Max(cadence.IntervalMs, cadence.DistanceMs) / 10, DistanceMinMs, RepeatMaxMs)) return;
@@ -20,9 +21,10 @@ internal static class Cadences
         cadence.Count = IsSimilar(distanceMs, cadence.DistanceMs) ? Math.Min(cadence.Count + 1, 4) : 1;
         cadence.DistanceMs = distanceMs;
         // An interval that is too short causes false outages, so it needs the most evidence.
-        var needed = cadence.IntervalMs == 0 ? 2 : distanceMs > cadence.IntervalMs ? 3 : 4;
+        if (cadence.IntervalMs > 0) expectedMs = cadence.IntervalMs;
+        var needed = expectedMs == 0 ? 2 : distanceMs > expectedMs ? 3 : 4;
         if (cadence.Count >= needed && !IsSimilar(distanceMs, cadence.IntervalMs)) cadence.IntervalMs = distanceMs;
     }
 
-    private static bool IsSimilar(long ms, long knownMs) => knownMs > 0 && Math.Abs(ms - knownMs) <= Math.Max(knownMs / 10, DistanceMinMs);
+    public static bool IsSimilar(long ms, long knownMs) => knownMs > 0 && Math.Abs(ms - knownMs) <= Math.Max(knownMs / 10, DistanceMinMs);
 }

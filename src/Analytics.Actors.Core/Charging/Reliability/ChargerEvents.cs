@@ -1,41 +1,53 @@
 using Analytics.Actors.Core.Protocol;
-using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
-/// <summary>Keeps the recent events of a charger sorted, free of repeats and bounded.</summary>
+/// <summary>Keeps the recent events of a charger sorted, free of repeats and bounded. The bound also limits the cost of a message.</summary>
 internal readonly struct ChargerEvents(ReliabilityState state)
 {
-    private const int EventsPerGun = 100, GunsWithOwnShare = 10, SilencesMax = 200, RepeatsKept = 4;
+    private const int EventsPerGun = 100, GunsWithOwnShare = 10, RepeatsKept = 4;
+
+    public bool IsFull => Events.Count > state.GunCount + EventsPerGun * (2 + Math.Min(state.GunCount, GunsWithOwnShare));
 
     private IList<ChargerEvent> Events => state.Events;
+
+    /// <summary>Returns the index of the first event at or after a time.</summary>
+    /// <param name="known">An index that is not before the result.</param>
+    public static int IndexFrom(IList<ChargerEvent> events, long timeMs, int? known = null)
+    {
+        var index = known ?? events.Count;
+        while (index > 0 && events[index - 1].TimeMs >= timeMs) index--;
+        return index;
+    }
 
     /// <summary>True if the same message has added the event before.</summary>
     public bool Contains(ChargerEvent added)
     {
-        for (var index = Events.Count - 1; index >= 0 && Events[index].TimeMs >= added.TimeMs - added.ShiftMs; index--)
+        for (var index = IndexFrom(Events, added.TimeMs - added.ShiftMs); index < Events.Count; index++)
         {
             var known = Events[index];
-            if (known.TimeMs - known.ShiftMs != added.TimeMs - added.ShiftMs || known.Kind != added.Kind || known.Gun != added.Gun)
-                continue;
-            if (known.Kind == ChargerEventKind.Transaction
-                || (known.Message, known.Status, known.Code) == (added.Message, added.Status, added.Code))
+            if (known.TimeMs - known.ShiftMs != added.TimeMs - added.ShiftMs || known.Kind != added.Kind) continue;
+            if (known.Gun != added.Gun && !(known.IsUnaddressed && added.IsUnaddressed)) continue;
+            if (known.Kind == ChargerEventKind.Transaction || (known.Message, known.Status, known.Code) == (added.Message, added.Status, added.Code))
                 return true;
         }
 
         return false;
     }
 
+    public ChargerEvent? Newest(ChargerEventKind kind, string gun) => Previous(Events.Count, kind, gun) is >= 0 and var index ? Events[index] : null;
+
     public void Insert(ChargerEvent added)
     {
-        var index = Events.Count;
-        while (index > 0 && Events[index - 1].TimeMs > added.TimeMs) index--;
+        var index = IndexFrom(Events, added.TimeMs + 1);
         Events.Insert(index, added);
-        if (added.Kind != ChargerEventKind.Status) return;
+        if (added.Kind is not (ChargerEventKind.Status or ChargerEventKind.Registration)) return;
 
         // Some chargers repeat their status every minute. The first and the newest few of such a run are enough to place a late status.
-        for (var count = 1; PreviousStatus(index, added.Gun) is >= 0 and var previous && Events[previous].Status == added.Status; count++)
+        for (var count = 1; Previous(index, added.Kind, added.Gun) is >= 0 and var previous && Events[previous].Status == added.Status; count++)
         {
+            // A delivery ends a down status, so the next such status is no repeat.
+            if (Previous(index, ChargerEventKind.Delivery, null, downTo: previous) >= 0) return;
             if (count > RepeatsKept)
             {
                 Events.RemoveAt(index);
@@ -46,73 +58,55 @@ internal readonly struct ChargerEvents(ReliabilityState state)
         }
     }
 
-    /// <summary>Ends a transaction. It replaces its start, and the starts before it that gave no session.</summary>
-    public void End(ChargerEvent ended)
+    public void Remove(ChargerEvent known)
     {
-        for (var index = Events.Count - 1; index >= 0; index--)
+        var index = IndexFrom(Events, known.TimeMs);
+        while (!ReferenceEquals(Events[index], known)) index++;
+        Events.RemoveAt(index);
+    }
+
+    /// <summary>Returns the starts that an ended transaction replaces: its own, and the earlier ones that gave no session.</summary>
+    public List<ChargerEvent> StartsOf(ChargerEvent ended) =>
+    [
+        .. Events.Where(known => known is { Kind: ChargerEventKind.Transaction, UntilMs: 0 } && known.Gun == ended.Gun
+            && (known.TimeMs == ended.TimeMs || known.TimeMs < ended.UntilMs)),
+    ];
+
+    /// <summary>Raises the floor, and drops the events that the timelines and the attempts after it do not depend on.</summary>
+    /// <param name="attemptsFromMs">For each gun, the start of its first attempt that is not over at the floor.</param>
+    public void Drop(long floorMs, Dictionary<string, long> attemptsFromMs)
+    {
+        state.FloorMs = floorMs = Math.Max(state.FloorMs, floorMs);
+        var chargerFromMs = attemptsFromMs.Values.DefaultIfEmpty(floorMs).Min();
+        HashSet<(ChargerEventKind, string)> baselines = [];
+        List<ChargerEvent> kept = [];
+        foreach (var known in Events.Reverse())
         {
-            var known = Events[index];
-            if (known.Kind != ChargerEventKind.Transaction || known.Gun != ended.Gun || known.UntilMs > 0) continue;
-            if (known.TimeMs == ended.TimeMs)
+            var isRunning = known is { Kind: ChargerEventKind.Transaction, UntilMs: 0 } && baselines.Add((ChargerEventKind.Id, known.Gun));
+            var lastMs = known.Kind == ChargerEventKind.Error ? known.TimeMs + GunIntervals.ErrorSkewMs : Math.Max(known.TimeMs, known.UntilMs);
+            var fromMs = Math.Min(floorMs, known.Gun.Length == 0 ? chargerFromMs : attemptsFromMs.GetValueOrDefault(known.Gun, floorMs));
+            if (lastMs < fromMs && !isRunning)
             {
-                ended.Message = known.Message;
-                Events[index] = ended;
+                var isEvidence = known.Kind is ChargerEventKind.Status or ChargerEventKind.Registration or ChargerEventKind.Delivery
+                    || known.Kwh >= GunVisits.SuccessKwh;
+                if (!isEvidence || !(baselines.Add((known.Kind, known.Gun)) || IsInUnjudgedSilence(known))) continue;
+                known.IsBaseline = true;
             }
-            else if (known.TimeMs < ended.UntilMs)
-            {
-                Events.RemoveAt(index);
-            }
+
+            kept.Add(known);
         }
 
-        if (!Contains(ended)) Insert(ended);
+        state.Events.Clear();
+        state.Events.AddRange(Enumerable.Reverse(kept));
     }
 
-    /// <summary>
-    /// Drops what no message within the allowed lateness can change. The timelines and the attempts after the new floor stay the same.
-    /// </summary>
-    /// <returns>False if no trim was due.</returns>
-    public bool Trim(long horizonMs, ChargerAttempts? attempts)
-    {
-        // An offline queue covers the whole silence before it.
-        foreach (var silence in state.Silences.Reverse())
-            if (silence.UntilMs > horizonMs || silence.DueMs > 0) horizonMs = Math.Min(horizonMs, silence.FromMs);
-        var isFull = false;
-        if (Events.Count > state.GunCount + EventsPerGun * (2 + Math.Min(state.GunCount, GunsWithOwnShare)))
-        {
-            horizonMs = Math.Max(horizonMs, Math.Min(state.AsOfMs, Events[Events.Count / 2].TimeMs) + 1);
-            isFull = true;
-        }
+    private bool IsInUnjudgedSilence(ChargerEvent known) => known.Kind == ChargerEventKind.Delivery
+        && state.Silences.Any(silence => silence.DueMs > 0 && silence.FromMs < known.UntilMs && silence.UntilMs > known.TimeMs);
 
-        if (state.Silences.Count > SilencesMax) horizonMs = Math.Max(horizonMs, state.Silences[SilencesMax / 2].FromMs);
-        if (!isFull && state.Silences.Count <= SilencesMax && horizonMs - state.FloorMs < HourMs) return false;
-        state.FloorMs = Math.Max(state.FloorMs, horizonMs);
-        while (state.Silences is [{ UntilMs: > 0 } oldest, ..] && oldest.UntilMs <= horizonMs) state.Silences.RemoveAt(0);
-        Drop(horizonMs, isFull ? null : attempts);
-        return true;
-    }
-
-    // An id is dropped with the events of its gun. Without them, it would become an attempt of another gun.
-    private void Drop(long horizonMs, ChargerAttempts? attempts)
-    {
-        List<ChargeAttempt> unfinished = attempts is null
-            ? [] : [.. attempts.Decided.Where(attempt => attempt.EndMs >= horizonMs), .. attempts.Open];
-        var baselines = new HashSet<string>(StringComparer.Ordinal);
-        for (var index = Events.Count - 1; index >= 0; index--)
-        {
-            var known = Events[index];
-            var lastMs = known.Kind == ChargerEventKind.Error
-                ? known.TimeMs + GunIntervals.ErrorSkewMs : Math.Max(known.TimeMs, known.UntilMs);
-            if (lastMs >= horizonMs || unfinished.Exists(attempt => attempt.StartMs <= lastMs && attempts!.BelongsTo(known, attempt.Gun)))
-                continue;
-            if (known.Kind == ChargerEventKind.Status && baselines.Add(known.Gun)) known.IsBaseline = true;
-            else Events.RemoveAt(index);
-        }
-    }
-
-    private int PreviousStatus(int index, string gun)
+    private int Previous(int index, ChargerEventKind kind, string? gun, int downTo = 0)
     {
         do index--;
-        while (index >= 0 && (Events[index].Kind != ChargerEventKind.Status || Events[index].Gun != gun));
-        return index;
+        while (index >= downTo && (Events[index].Kind != kind || (gun is not null && Events[index].Gun != gun)));
+        return index >= downTo ? index : -1;
     }
 }

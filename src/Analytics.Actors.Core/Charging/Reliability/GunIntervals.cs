@@ -3,6 +3,11 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
+/// <summary>The part of a timeline that a change can affect.</summary>
+/// <param name="FloorMs">No interval starts earlier.</param>
+/// <param name="FromMs">The part begins with the interval that lasts until this time or longer.</param>
+internal readonly record struct TimelinePart(long FloorMs, long FromMs, long UntilMs = long.MaxValue);
+
 /// <summary>Derives and edits the timeline of a gun: a list of intervals, each of which lasts until the next one starts.</summary>
 /// <remarks>Invariant: the starts increase, and neighbors differ. A gun is therefore in exactly one state at every moment.</remarks>
 internal static class GunIntervals
@@ -17,54 +22,58 @@ internal static class GunIntervals
     public static bool HasStateOf(this GunInterval interval, GunInterval other) =>
         interval.State == other.State && interval.IsOnline == other.IsOnline;
 
-    /// <summary>Returns the timeline from the charger's first message, or from its oldest retained events.</summary>
-    public static List<GunInterval> Of(ReliabilityState charger, string gun)
+    /// <summary>Derives a part of the timeline in one pass over the retained events and silences.</summary>
+    public static List<GunInterval> Of(ReliabilityState charger, string gun, TimelinePart part)
     {
-        var fromMs = Math.Max(charger.FirstMs, charger.FloorMs);
-        List<GunInterval> timeline = [new() { StartMs = fromMs, IsOnline = true }];
-        var own = GunStatus.Unknown;
-        var whole = GunStatus.Unknown;
-        foreach (var happened in charger.Events)
+        List<GunInterval> timeline = [];
+        var evidence = new GunEvidence(gun);
+        var floorMs = Math.Max(charger.FirstMs, part.FloorMs);
+        (long StartMs, Availability State, bool IsOnline) current = (long.MinValue, Availability.Unknown, true);
+        var nextEvent = 0;
+        var nextSilence = 0;
+        for (var timeMs = long.MinValue; timeMs < part.UntilMs;)
         {
-            if (happened.Kind != ChargerEventKind.Status || !Concerns(happened, gun)) continue;
-            if (happened.Gun.Length == 0) whole = happened.Status;
-            else own = happened.Status;
-            var state = StateOf(own, whole);
-            if (state == timeline[^1].State) continue;
-            Set(timeline,
-                new GunInterval { StartMs = Math.Max(fromMs, happened.TimeMs), State = state, IsOnline = state == Availability.Unknown });
+            while (nextEvent < charger.Events.Count && charger.Events[nextEvent].TimeMs <= timeMs) evidence.Take(charger.Events, nextEvent++);
+            var (silence, nextMs) = Silences.StateAt(charger.Silences, ref nextSilence, timeMs);
+            var state = evidence.StateAt(timeMs, silence);
+            var isOnline = state == Availability.Unknown && silence is null;
+            if (state != current.State || isOnline != current.IsOnline)
+            {
+                if (timeMs >= part.FromMs && timeMs > floorMs) End(timeMs);
+                current = (timeMs, state, isOnline);
+            }
+
+            timeMs = Math.Min(nextMs, evidence.NextChangeAfter(timeMs));
+            if (nextEvent < charger.Events.Count) timeMs = Math.Min(timeMs, charger.Events[nextEvent].TimeMs);
         }
 
-        foreach (var (index, interval) in timeline.Index())
-        {
-            if (interval.State is not (Availability.Faulted or Availability.Unavailable)) continue;
-            var endMs = index + 1 < timeline.Count ? timeline[index + 1].StartMs : long.MaxValue;
-            interval.ErrorCodes.AddRange(ErrorCodesOf(charger.Events, gun, interval.StartMs - ErrorSkewMs, endMs - 1));
-        }
-
-        foreach (var silence in charger.Silences)
-        {
-            if (silence.IsOffline) Cover(silence.FromMs, silence.UntilMs == 0 ? long.MaxValue : silence.UntilMs, Availability.Offline);
-            foreach (var gap in silence.Unknown) Cover(gap.FromMs, gap.UntilMs, Availability.Unknown);
-        }
-
+        End(part.UntilMs);
         return timeline;
 
-        void Cover(long startMs, long endMs, Availability cause)
+        void End(long endMs)
         {
-            Overlay(timeline, startMs, endMs, cause);
-            foreach (var delivery in charger.Events.Where(happened => happened.Kind == ChargerEventKind.Delivery && happened.Gun == gun))
-                Overlay(timeline, Math.Max(startMs, delivery.TimeMs), Math.Min(endMs, delivery.UntilMs), Availability.Occupied);
+            var interval = new GunInterval { StartMs = Math.Max(floorMs, current.StartMs), State = current.State, IsOnline = current.IsOnline };
+            if (current.State is Availability.Faulted or Availability.Unavailable)
+                interval.ErrorCodes.AddRange(ErrorCodesOf(charger.Events, gun, current.StartMs - ErrorSkewMs, endMs - 1));
+            timeline.Add(interval);
         }
     }
 
     /// <summary>True for an event of the gun or of its charger.</summary>
     public static bool Concerns(ChargerEvent happened, string gun) => happened.Gun.Length == 0 || happened.Gun == gun;
 
-    public static IEnumerable<string> ErrorCodesOf(IEnumerable<ChargerEvent> events, string gun, long fromMs, long untilMs) => events
-        .Where(happened =>
-            happened.Kind == ChargerEventKind.Error && Concerns(happened, gun) && happened.TimeMs >= fromMs && happened.TimeMs <= untilMs)
-        .Select(happened => happened.Code).Distinct().Take(ErrorCodesMax);
+    public static List<string> ErrorCodesOf(IList<ChargerEvent> events, string gun, long fromMs, long untilMs)
+    {
+        List<string> codes = [];
+        for (var index = ChargerEvents.IndexFrom(events, fromMs); index < events.Count && events[index].TimeMs <= untilMs; index++)
+        {
+            var error = events[index];
+            if (error.Kind == ChargerEventKind.Error && Concerns(error, gun) && codes.Count < ErrorCodesMax && !codes.Contains(error.Code))
+                codes.Add(error.Code);
+        }
+
+        return codes;
+    }
 
     /// <summary>Replaces the timeline from the start of an interval onward.</summary>
     public static void Set(IList<GunInterval> timeline, GunInterval interval)
@@ -72,8 +81,20 @@ internal static class GunIntervals
         while (timeline is [.., var last] && last.StartMs >= interval.StartMs) timeline.RemoveAt(timeline.Count - 1);
         if (timeline is not [.., var previous] || !previous.HasStateOf(interval)) timeline.Add(interval);
         else if (interval.ErrorCodes.Count > 0)
-            previous.ErrorCodes.AddRange(
-                [.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(ErrorCodesMax - previous.ErrorCodes.Count)]);
+            previous.ErrorCodes.AddRange([.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(ErrorCodesMax - previous.ErrorCodes.Count)]);
+    }
+
+    /// <summary>Replaces the timeline from the start of the first interval until a time. Null stands for the end of the timeline.</summary>
+    public static void Replace(IList<GunInterval> timeline, IEnumerable<GunInterval> intervals, long? untilMs)
+    {
+        List<GunInterval> later = [];
+        if (untilMs is { } endMs && timeline.Count > 0)
+        {
+            later.AddRange(timeline.Skip(timeline.Count(interval => interval.StartMs <= endMs) - 1));
+            later[0] = new GunInterval(later[0]) { StartMs = Math.Max(later[0].StartMs, endMs) };
+        }
+
+        foreach (var interval in intervals.Concat(later)) Set(timeline, interval);
     }
 
     /// <summary>Returns the index from which the new timeline must be sent to a receiver of the old one, or -1 if they are equal.</summary>
@@ -84,24 +105,4 @@ internal static class GunIntervals
         if (index == before.Count) return index == after.Count ? -1 : index;
         return index == after.Count || before[index].StartMs < after[index].StartMs ? Math.Max(0, index - 1) : index;
     }
-
-    private static void Overlay(List<GunInterval> timeline, long startMs, long endMs, Availability state)
-    {
-        startMs = Math.Max(startMs, timeline[0].StartMs);
-        if (startMs >= endMs) return;
-        var later = timeline[timeline.FindLastIndex(interval => interval.StartMs <= endMs)..];
-        Set(timeline, new GunInterval { StartMs = startMs, State = state });
-        if (endMs == long.MaxValue) return;
-        later[0] = new GunInterval(later[0]) { StartMs = endMs };
-        foreach (var interval in later) Set(timeline, interval);
-    }
-
-    private static Availability StateOf(GunStatus gun, GunStatus charger) => (gun, charger) switch
-    {
-        (GunStatus.Faulted, _) or (_, GunStatus.Faulted) => Availability.Faulted,
-        (GunStatus.Unavailable, _) or (_, GunStatus.Unavailable) => Availability.Unavailable,
-        (GunStatus.Available, _) => Availability.Available,
-        (GunStatus.Unknown, _) => Availability.Unknown,
-        _ => Availability.Occupied,
-    };
 }

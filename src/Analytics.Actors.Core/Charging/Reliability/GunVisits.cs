@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Analytics.Actors.Core.Protocol;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
@@ -7,38 +6,60 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// <summary>
 /// Divides the events of one gun into attempts. An attempt lasts from a plug-in, an id or a start until the gun is free again.
 /// </summary>
-/// <param name="events">The events of the gun and of its charger, in time order.</param>
-internal sealed class GunVisits(ChargerAttempts result, string gun, List<ChargerEvent> events)
+internal sealed class GunVisits
 {
-    private const double SuccessKwh = 0.1;
+    public const double SuccessKwh = 0.1;
 
     // A driver who tries again within this time, without unplugging, continues the attempt.
     private const long RetryMs = 15 * MinuteMs;
 
-    private readonly List<ChargerEvent> errors = events.FindAll(happened => happened.Kind == ChargerEventKind.Error);
+    private readonly IList<ChargerEvent> events;
+    private readonly string gun;
+    private readonly long fromMs;
+    private int index;
 
     // The gun's status, and its last status that was not down.
     private GunStatus status, usable;
 
     // Since when the gun and its charger have been faulted.
     private long? gunFaultMs, chargerFaultMs;
-    private Visit? visit;
+    private Visit visit;
 
-    /// <param name="idsClockMs">The time up to which presented ids have timed out.</param>
-    public void Read(long idsClockMs)
+    /// <param name="fromMs">Attempts that an earlier event has ended are left out.</param>
+    public GunVisits(ReliabilityState charger, string gun, long fromMs)
     {
-        foreach (var happened in events)
-        {
-            if (happened.Kind == ChargerEventKind.Status) TakeStatus(happened);
-            else if (happened.Kind == ChargerEventKind.Transaction) TakeTransaction(happened);
-            else if (happened.Kind == ChargerEventKind.Id) TakeId(happened);
-        }
-
-        if (visit is null) return;
-        var timeoutMs = visit.EndMs + ChargerAttempts.IdTimeoutMs;
+        events = charger.Events;
+        this.gun = gun;
+        this.fromMs = fromMs;
+        for (; index < events.Count; index++) Take(events[index]);
+        if (!visit.Exists) return;
+        var timeoutMs = visit.EndMs + ChargerIds.TimeoutMs;
         var waitsForPlug = visit is { HasOnlyId: true, IsDecided: false };
-        if (waitsForPlug && timeoutMs > idsClockMs && !(result.IdsDueMs > 0 && result.IdsDueMs < timeoutMs)) result.IdsDueMs = timeoutMs;
-        Close(isDecided: waitsForPlug ? timeoutMs <= idsClockMs : visit.IsDecided);
+        if (waitsForPlug && timeoutMs > charger.IdsClockMs) IdsDueMs = timeoutMs;
+        Close(isDecided: waitsForPlug ? IdsDueMs == 0 : visit.IsDecided);
+    }
+
+    /// <summary>The attempts whose outcome is known. They are a function of the events, so repeats and restarts do not change them.</summary>
+    public List<ChargeAttempt> Decided { get; } = [];
+
+    /// <summary>When an attempt that has only an id times out, or 0.</summary>
+    public long IdsDueMs { get; }
+
+    /// <summary>The start of the first attempt that is open, or that a change at the given time can reach.</summary>
+    public long FirstStartMs { get; private set; } = long.MaxValue;
+
+    private void Take(ChargerEvent happened)
+    {
+        if (happened.Gun != gun && (happened.Gun.Length > 0 || happened.Kind != ChargerEventKind.Status)) return;
+        if (happened.Kind == ChargerEventKind.Status) TakeStatus(happened);
+        else if (happened.Kind == ChargerEventKind.Id) TakeId(happened);
+        else if (happened is { Kind: ChargerEventKind.Transaction, IsBaseline: false }) TakeTransaction(happened);
+        if (happened.Kind != ChargerEventKind.Delivery && !(happened.Kwh >= SuccessKwh)) return;
+
+        // Delivered energy ends a fault.
+        gunFaultMs = null;
+        chargerFaultMs = null;
+        if (GunEvidence.IsDownStatus(status)) status = GunStatus.Unknown;
     }
 
     private void TakeStatus(ChargerEvent change)
@@ -47,8 +68,9 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
         var lastUsable = usable;
         var timeMs = change.TimeMs;
         var isOwn = change.Gun.Length > 0;
+        if (isOwn && change.Status == GunStatus.Unknown) return;
         if (isOwn) status = change.Status;
-        if (status is not (GunStatus.Faulted or GunStatus.Unavailable)) usable = status;
+        if (isOwn && !GunEvidence.IsDownStatus(status)) usable = status;
         ref var faultMs = ref isOwn ? ref gunFaultMs : ref chargerFaultMs;
         faultMs = change.Status == GunStatus.Faulted ? faultMs ?? timeMs : null;
         if (change.IsBaseline || (isOwn && status == previous)) return;
@@ -60,12 +82,12 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
 
         CloseIfOver(timeMs);
         if (change.Status is GunStatus.Faulted or GunStatus.Unavailable || (isOwn && status == GunStatus.Finishing)) Interrupt(change);
-        else if (isOwn && status != GunStatus.Unknown) PlugIn(timeMs, lastUsable);
+        else if (isOwn) PlugIn(timeMs, lastUsable);
     }
 
     private void Free(long timeMs, bool wasDown)
     {
-        if (visit is null or { HasOnlyId: true }) return;
+        if (!visit.Exists || visit.HasOnlyId) return;
         visit.IsPlugged = false;
         // The status can precede the stop, or stray into a transaction.
         if (timeMs < visit.BusyUntilMs) return;
@@ -75,7 +97,7 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
 
     private void Interrupt(ChargerEvent change)
     {
-        if (visit is null || (visit.HasTransaction && change.TimeMs > visit.BusyUntilMs)) return;
+        if (!visit.Exists || (visit.HasTransaction && change.TimeMs > visit.BusyUntilMs)) return;
         visit.HasFault |= change.Status == GunStatus.Faulted;
         if (visit.HasTransaction) return;
         visit.EndMs = change.TimeMs;
@@ -87,8 +109,8 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
         // After a reboot or a fault, the status of a parked vehicle is repeated.
         var isNew = previous is GunStatus.Available or GunStatus.Reserved
             || (previous == GunStatus.Unknown && status != GunStatus.Charging);
-        if (visit is null && !isNew) return;
-        visit ??= new Visit(timeMs);
+        if (!visit.Exists && !isNew) return;
+        if (!visit.Exists) visit = new Visit(timeMs);
         visit.IsPlugged = true;
         if (!visit.HasTransaction) visit.IsDecided = false;
         else if (timeMs > visit.BusyUntilMs && status == GunStatus.Preparing) visit.AgainMs ??= timeMs;
@@ -96,9 +118,12 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
 
     private void TakeId(ChargerEvent id)
     {
+        // A charger refuses a remote start while a transaction runs.
+        if (id.IsRefused && id.TimeMs <= visit.BusyUntilMs) return;
         CloseIfOver(id.TimeMs);
         Begin(id.TimeMs, endsPrevious: visit is { IsSuccess: true } && id.TimeMs > visit.BusyUntilMs);
-        visit.IsRejected = result.IsRejected(id);
+        visit.IsRejected = id.IsRejected;
+        visit.IsDecided = id.IsRefused || (visit.IsDecided && !visit.HasOnlyId);
         visit.IdMs = id.TimeMs;
         if (!visit.HasTransaction && (gunFaultMs ?? chargerFaultMs) is { } sinceMs)
         {
@@ -118,7 +143,7 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
         visit.BusyUntilMs = visit.IsDecided ? transaction.UntilMs : long.MaxValue;
         visit.EndMs = Math.Max(transaction.TimeMs, transaction.UntilMs);
         visit.AgainMs = null;
-        visit.IsRejected = transaction.Code == "DeAuthorized" || result.IsRejected(transaction)
+        visit.IsRejected = transaction.Code == "DeAuthorized" || transaction.IsRejected
             || (visit.IsRejected && visit.IdMs == transaction.TimeMs);
         if (!visit.IsDecided) return;
 
@@ -129,16 +154,16 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
         visit.IsSuccess = !endsInFault && (!transaction.HasKwh || transaction.Kwh >= SuccessKwh);
     }
 
-    [MemberNotNull(nameof(visit))]
     private void Begin(long timeMs, bool endsPrevious)
     {
         if (endsPrevious)
         {
-            timeMs = visit!.AgainMs ?? timeMs;
+            timeMs = visit.AgainMs ?? timeMs;
             Close();
         }
 
-        visit ??= new Visit(timeMs) { IsPlugged = status is GunStatus.Preparing or GunStatus.Occupied or GunStatus.Charging };
+        if (visit.Exists) return;
+        visit = new Visit(timeMs) { IsPlugged = status is GunStatus.Preparing or GunStatus.Occupied or GunStatus.Charging };
     }
 
     private static bool IsFaultReason(string reason) =>
@@ -149,13 +174,17 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
     {
         var isGunFaulted = false;
         var isChargerFaulted = false;
-        foreach (var change in events)
+        for (var next = ChargerEvents.IndexFrom(events, transaction.TimeMs, index); next < events.Count; next++)
         {
-            if (change.Kind != ChargerEventKind.Status || change.TimeMs < transaction.TimeMs) continue;
+            var change = events[next];
+            if (change.Kind == ChargerEventKind.Delivery && change.Gun == gun && change.TimeMs < transaction.UntilMs)
+                isGunFaulted = isChargerFaulted = false;
+            if (change.TimeMs - transaction.UntilMs > GunIntervals.ErrorSkewMs) break;
+            if (change.Kind != ChargerEventKind.Status || !GunIntervals.Concerns(change, gun)) continue;
             var afterMs = change.TimeMs - transaction.UntilMs;
             var isOwn = change.Gun.Length > 0;
             var isFault = change.Status == GunStatus.Faulted;
-            if (afterMs > GunIntervals.ErrorSkewMs || (afterMs >= 0 && isOwn && !isFault && change.Status != GunStatus.Finishing)) break;
+            if (afterMs >= 0 && isOwn && !isFault && change.Status != GunStatus.Finishing) break;
             if (isOwn) isGunFaulted = isFault || (isGunFaulted && change.Status is not (GunStatus.Charging or GunStatus.Occupied));
             else isChargerFaulted = isFault || (isChargerFaulted && afterMs >= -GunIntervals.ErrorSkewMs);
         }
@@ -165,23 +194,35 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
 
     private void CloseIfOver(long timeMs)
     {
-        if (visit is null || timeMs < visit.BusyUntilMs) return;
+        if (!visit.Exists || timeMs < visit.BusyUntilMs) return;
         var idleMs = timeMs - visit.EndMs;
-        if (visit.HasOnlyId ? idleMs > ChargerAttempts.IdTimeoutMs : !visit.IsPlugged || (visit.IsDecided && idleMs > RetryMs)) Close();
+        if (visit.HasOnlyId ? idleMs > ChargerIds.TimeoutMs : !visit.IsPlugged || (visit.IsDecided && idleMs > RetryMs)) Close();
     }
 
     private void Close(bool? isDecided = null)
     {
-        var attempt = new ChargeAttempt { Gun = gun, StartMs = visit!.StartMs, EndMs = visit.EndMs, Failure = visit.Failure };
-        if (visit.Kwh is { } kwh) attempt.Kwh = Math.Round(kwh, 6);
-        var errorsUntilMs = attempt.EndMs + (attempt.Failure == AttemptFailure.Fault ? GunIntervals.ErrorSkewMs : 0);
-        if (errors.Count > 0) attempt.ErrorCodes.AddRange(GunIntervals.ErrorCodesOf(errors, gun, visit.ErrorsFromMs, errorsUntilMs));
-        (isDecided ?? visit.BusyUntilMs < long.MaxValue ? result.Decided : result.Open).Add(attempt);
-        visit = null;
+        if (index == events.Count || events[index].TimeMs >= fromMs)
+        {
+            var isFinished = isDecided ?? visit.BusyUntilMs < long.MaxValue;
+            if (!isFinished || visit.EndMs >= fromMs) FirstStartMs = Math.Min(FirstStartMs, visit.StartMs);
+            if (isFinished) Decided.Add(ToAttempt());
+        }
+
+        visit = default;
     }
 
-    private sealed class Visit(long startMs)
+    private ChargeAttempt ToAttempt()
     {
+        var attempt = new ChargeAttempt { Gun = gun, StartMs = visit.StartMs, EndMs = visit.EndMs, Failure = visit.Failure };
+        if (visit.Kwh is { } kwh) attempt.Kwh = Math.Round(kwh, 6);
+        var errorsUntilMs = attempt.EndMs + (attempt.Failure == AttemptFailure.Fault ? GunIntervals.ErrorSkewMs : 0);
+        attempt.ErrorCodes.AddRange(GunIntervals.ErrorCodesOf(events, gun, visit.ErrorsFromMs, errorsUntilMs));
+        return attempt;
+    }
+
+    private struct Visit(long startMs)
+    {
+        public bool Exists { get; } = true;
         public long StartMs { get; } = startMs;
         public long EndMs { get; set; } = startMs;
         public long ErrorsFromMs { get; set; } = startMs;
@@ -203,10 +244,10 @@ internal sealed class GunVisits(ChargerAttempts result, string gun, List<Charger
         public bool IsRejected { get; set; }
         public bool HasFault { get; set; }
 
-        public bool HasTransaction => BusyUntilMs > 0;
-        public bool HasOnlyId => !IsPlugged && !HasTransaction;
+        public readonly bool HasTransaction => BusyUntilMs > 0;
+        public readonly bool HasOnlyId => !IsPlugged && !HasTransaction;
 
-        public AttemptFailure Failure => this switch
+        public readonly AttemptFailure Failure => this switch
         {
             { IsSuccess: true } => AttemptFailure.None,
             { HasFault: true } => AttemptFailure.Fault,

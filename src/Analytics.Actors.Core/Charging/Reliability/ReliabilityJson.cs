@@ -10,7 +10,14 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// start.</param>
 /// <param name="IsRemoved">True if the gun no longer belongs to the station.</param>
 internal sealed record AvailabilityItem(
-    string Charger, string Gun, long AsOfMs, long Sequence, IReadOnlyList<GunInterval> Intervals, bool IsStable, bool IsRemoved);
+    string Charger, string Gun, long AsOfMs, long Sequence, IReadOnlyList<GunInterval> Intervals, bool IsStable, bool IsRemoved)
+{
+    /// <summary>If set, the intervals replace the timeline only until this time.</summary>
+    public long? UntilMs { get; init; }
+
+    /// <summary>Null if the item does not change it.</summary>
+    public UptimeBasis? Basis { get; init; }
+}
 
 /// <summary>An item of the view <c>attempts</c>.</summary>
 /// <param name="Attempt">Null if the item only announces the gun.</param>
@@ -27,12 +34,27 @@ internal static class ReliabilityJson
     private static readonly string[] Failures = Array.ConvertAll(
         Enum.GetNames<AttemptFailure>(), JsonNamingPolicy.KebabCaseLower.ConvertName);
 
+    private static readonly string[] Sources = Array.ConvertAll(Enum.GetNames<LimitSource>(), name => name.ToLowerInvariant());
+
     /// <summary>The field that turns any item into the removal of its gun.</summary>
     public static ReadOnlySpan<byte> Removed => "\"removed\":true"u8;
 
     public static string NameOf(Availability state) => States[(int)state];
 
     public static string NameOf(AttemptFailure failure) => Failures[(int)failure];
+
+    public static string NameOf(LimitSource source) => Sources[(int)source];
+
+    public static void WriteBasis(this Utf8JsonWriter json, UptimeBasis basis)
+    {
+        json.WriteStartObject("basis"u8);
+        json.WriteNumber("offlineAfterMs"u8, basis.OfflineAfterMs);
+        json.WriteString("source"u8, NameOf(basis.Source));
+        json.WriteStartObject("warnings"u8);
+        foreach (var warning in basis.Warnings) json.WriteNumber(warning.Kind, warning.TimeMs);
+        json.WriteEndObject();
+        json.WriteEndObject();
+    }
 
     public static void WriteTime(this Utf8JsonWriter json, ReadOnlySpan<byte> name, long timeMs) =>
         json.WriteString(name, DateTime.UnixEpoch.AddTicks(timeMs * TimeSpan.TicksPerMillisecond));
@@ -86,7 +108,11 @@ internal static class ReliabilityJson
         ];
         return new AvailabilityItem(
             TextOf(json, "charger"u8), TextOf(json, "gunNo"u8), TimeOf(json, "asOf"u8), json.GetProperty("sequence"u8).GetInt64(),
-            intervals, Has(json, "stable"u8), Has(json, "removed"u8));
+            intervals, Has(json, "stable"u8), Has(json, "removed"u8))
+        {
+            UntilMs = Has(json, "until"u8) ? TimeOf(json, "until"u8) : null,
+            Basis = json.TryGetProperty("basis"u8, out var basis) ? ReadBasis(basis) : null,
+        };
     }
 
     public static AttemptItem ReadAttempt(ReadOnlyMemory<byte> item)
@@ -100,6 +126,16 @@ internal static class ReliabilityJson
         if (json.TryGetProperty("energyKwh"u8, out var kwh)) attempt!.Kwh = kwh.GetDouble();
         return new AttemptItem(TextOf(json, "charger"u8), gun, attempt, Has(json, "withdrawn"u8), Has(json, "removed"u8));
     }
+
+    private static UptimeBasis ReadBasis(JsonElement json) => new()
+    {
+        OfflineAfterMs = json.GetProperty("offlineAfterMs"u8).GetInt64(),
+        Source = (LimitSource)IndexOf(Sources, json, "source"u8),
+        Warnings =
+        {
+            json.GetProperty("warnings"u8).EnumerateObject().Select(kind => new UptimeWarning { Kind = kind.Name, TimeMs = kind.Value.GetInt64() }),
+        },
+    };
 
     private static bool Has(JsonElement json, ReadOnlySpan<byte> name) => json.TryGetProperty(name, out _);
 

@@ -7,15 +7,26 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// <remarks>Invariant: a charger is offline only if its silence exceeds the limit while its source is not silent.</remarks>
 internal static class Silences
 {
-    // Real heartbeat intervals are up to a day long.
-    private const long UnknownIntervalMs = DayMs;
     private const long RecheckMs = 10_000;
 
-    /// <summary>The default for <c>offlineAfter</c>, which tolerates one lost heartbeat.</summary>
-    public static long LimitOf(Cadence? heartbeat)
+    public static long EndOf(ChargerSilence silence) => silence.UntilMs == 0 ? long.MaxValue : silence.UntilMs;
+
+    /// <summary>Returns the state that the silences give at a time, or null, and until when that holds.</summary>
+    /// <param name="index">The first silence that may last until the time. The times of consecutive calls must increase.</param>
+    public static (Availability? State, long UntilMs) StateAt(IList<ChargerSilence> silences, ref int index, long timeMs)
     {
-        var intervalMs = heartbeat is { IntervalMs: > 0 } ? heartbeat.IntervalMs : UnknownIntervalMs;
-        return 2 * intervalMs + Math.Max(intervalMs / 5, 30_000);
+        while (index < silences.Count && EndOf(silences[index]) <= timeMs) index++;
+        if (index == silences.Count) return (null, long.MaxValue);
+        var silence = silences[index];
+        if (timeMs < silence.FromMs) return (null, silence.FromMs);
+        Availability? state = silence.IsOffline ? Availability.Offline : null;
+        for (var gap = 0; gap < silence.Unknown.Count; gap++)
+        {
+            var unknown = silence.Unknown[gap];
+            if (timeMs < unknown.UntilMs) return timeMs < unknown.FromMs ? (state, unknown.FromMs) : (Availability.Unknown, unknown.UntilMs);
+        }
+
+        return (state, EndOf(silence));
     }
 
     /// <summary>Returns the silence with the judgment that is possible so far.</summary>
@@ -44,10 +55,11 @@ internal static class Silences
 
         // An outage that a timer has reported stands until the judgment is final.
         judged.IsOffline |= untilMs - activeFromMs > limitMs || (silence.IsOffline && !isFinal);
-        if (!isFinal && !judged.IsOffline)
+        // The state during a silence never depends on statuses, so a silence can be judged after its events have been dropped.
+        if (!judged.IsOffline && (!isFinal || judged.Unknown.Count > 0))
         {
             judged.Unknown.Clear();
-            judged.Unknown.Add(new SourceGap { FromMs = silence.FromMs, UntilMs = untilMs });
+            judged.Unknown.Add(new SourceGap { FromMs = silence.FromMs, UntilMs = EndOf(silence) });
         }
 
         // An open silence is judged again and again, because its source may fall silent or resume.

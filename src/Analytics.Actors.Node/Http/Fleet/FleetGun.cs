@@ -103,7 +103,7 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
     private static bool IsSourceSilent(Availability state, bool isOnline) => state == Availability.Unknown && !isOnline;
 
     private static bool IsPlaceholder(GunAttempts gun, IReadOnlyList<GunAttempts> all) =>
-        (gun.Gun == ChargerAttempts.WholeCharger || gun.Gun == $"{gun.Charger}/{ChargerAttempts.WholeCharger}")
+        (gun.Gun == ChargerIds.WholeCharger || gun.Gun == $"{gun.Charger}/{ChargerIds.WholeCharger}")
         && all.Count(other => other.Charger == gun.Charger) > 1;
 
     private static FleetFigures TimesOf(IReadOnlyList<GunInterval> timeline, FleetPeriod period)
