@@ -46,7 +46,12 @@ python3 -c 'import numpy' 2>/dev/null || /usr/bin/python3 -c 'import numpy' 2>/d
 
 # Each step leaves its output, its exit code and its test results in this folder. tests/summarize.py reads them.
 results=$(mktemp -d)
-trap 'for job in $(jobs -p); do kill -- "-$job" 2>/dev/null; done; rm -rf "$results"' EXIT
+clean_up() {
+  local job
+  for job in $(jobs -p); do kill -- "-$job" 2>/dev/null; done
+  rm -rf "$results"
+}
+trap clean_up EXIT
 
 step() { # step ID TITLE COMMAND...
   local id=$1 title=$2 started=$SECONDS
