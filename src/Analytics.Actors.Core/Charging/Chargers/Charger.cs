@@ -80,7 +80,7 @@ internal sealed class Charger(WindowContext context) : IGunOwner
         if (!Has(trait)) State.Traits |= trait;
     }
 
-    public bool HasRoomFor(int number)
+    public bool HasCapacityFor(int number)
     {
         if (State.Guns.Count < GunsMax || number == 0 || State.Guns.Contains(NameOf(number))) return true;
         FurtherGun ??= number;

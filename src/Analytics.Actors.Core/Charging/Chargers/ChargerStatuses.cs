@@ -29,7 +29,7 @@ internal readonly struct ChargerStatuses(Charger charger)
         foreach (var status in charger.Message.Statuses)
         {
             var timeMs = TimeOf(status.TimeMs);
-            if (charger.HasRoomFor(status.Evse)) isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", timeMs, timeMs);
+            if (charger.HasCapacityFor(status.Evse)) isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", timeMs, timeMs);
         }
 
         foreach (var fault in charger.Message.Events)

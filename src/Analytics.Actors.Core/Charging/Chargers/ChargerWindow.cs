@@ -187,7 +187,7 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
 
     private bool TryDispatch(bool mayGuess)
     {
-        if (Message is { Action: not OcppAction.Other, Gun: { } number } && !charger.HasRoomFor(number)) return true;
+        if (Message is { Action: not OcppAction.Other, Gun: { } number } && !charger.HasCapacityFor(number)) return true;
         var metering = new ChargerMetering(charger);
         switch (Message.Action)
         {

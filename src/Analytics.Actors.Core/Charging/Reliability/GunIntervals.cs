@@ -28,7 +28,9 @@ internal static class GunIntervals
         List<GunInterval> timeline = [];
         var evidence = new GunEvidence(gun);
         var floorMs = Math.Max(charger.FirstMs, part.FloorMs);
-        (long StartMs, Availability State, bool IsOnline) current = (long.MinValue, Availability.Unknown, true);
+        (long StartMs, Availability State, bool IsOnline, long ErrorsFromMs) current = (long.MinValue, Availability.Unknown, true, 0);
+        // A fault keeps its error codes across a silence.
+        (Availability State, long SinceMs) reported = (Availability.Unknown, 0);
         var nextEvent = 0;
         var nextSilence = 0;
         for (var timeMs = long.MinValue; timeMs < part.UntilMs;)
@@ -36,11 +38,12 @@ internal static class GunIntervals
             while (nextEvent < charger.Events.Count && charger.Events[nextEvent].TimeMs <= timeMs) evidence.Take(charger.Events, nextEvent++);
             var (silence, nextMs) = Silences.StateAt(charger.Silences, ref nextSilence, timeMs);
             var state = evidence.StateAt(timeMs, silence);
+            if (evidence.StateAt(timeMs, null) is var online && online != reported.State) reported = (online, timeMs);
             var isOnline = state == Availability.Unknown && silence is null;
             if (state != current.State || isOnline != current.IsOnline)
             {
                 if (timeMs >= part.FromMs && timeMs > floorMs) End(timeMs);
-                current = (timeMs, state, isOnline);
+                current = (timeMs, state, isOnline, reported.SinceMs - ErrorSkewMs);
             }
 
             timeMs = Math.Min(nextMs, evidence.NextChangeAfter(timeMs));
@@ -54,7 +57,7 @@ internal static class GunIntervals
         {
             var interval = new GunInterval { StartMs = Math.Max(floorMs, current.StartMs), State = current.State, IsOnline = current.IsOnline };
             if (current.State is Availability.Faulted or Availability.Unavailable)
-                interval.ErrorCodes.AddRange(ErrorCodesOf(charger.Events, gun, current.StartMs - ErrorSkewMs, endMs - 1));
+                interval.ErrorCodes.AddRange(ErrorCodesOf(charger.Events, gun, current.ErrorsFromMs, endMs - 1));
             timeline.Add(interval);
         }
     }
