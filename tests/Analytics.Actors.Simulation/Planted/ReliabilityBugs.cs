@@ -30,6 +30,14 @@ internal static class ReliabilityBugs
             state => state.Silences.Clear()),
         InChargers("transaction-not-stored", "one-gun-state: a charging attempt counts once",
             state => Remove(state, ChargerEventKind.Transaction)),
+        InChargers("unjudged-silence-dropped", "lag-independence: a silence is kept until it has been judged", state =>
+        {
+            foreach (var silence in state.Silences.Where(silence => silence.DueMs > 0 && silence.UntilMs > 0).ToList()) state.Silences.Remove(silence);
+        }),
+        InChargers("heartbeat-interval-not-stored", "lag-independence: a takeover does not change the limit for a silence",
+            state => state.Heartbeat = new Cadence()),
+        InChargers("queued-energy-not-stored", "lag-independence: a late judgment keeps the time in which a gun delivered energy",
+            state => Remove(state, ChargerEventKind.Delivery)),
         () => new("silence-by-arrival-time", "one-gun-state: silence is measured in record timestamps")
         {
             OnSource = (process, record) => [record with { TimestampMs = process.ClockMs }],

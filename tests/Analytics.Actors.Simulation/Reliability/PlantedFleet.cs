@@ -43,6 +43,8 @@ internal sealed class PlantedFleet
 
     public long EndMs { get; }
 
+    public long HeartbeatMs => heartbeatMs;
+
     /// <summary>In the order of production. Some are repeated at once, and some are published again later with their original timestamps.</summary>
     public IReadOnlyList<FleetRecord> Records { get; }
 

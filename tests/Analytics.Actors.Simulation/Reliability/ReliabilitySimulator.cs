@@ -9,24 +9,30 @@ using Analytics.Actors.Core.Shards;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
-/// Runs one seed with the chargers of a <see cref="PlantedFleet"/>, in real time. No checkpoint may contain a false outage, and the last one must contain
-/// the planted timelines and attempts, both for each charger and for its site.
+/// Runs one seed with the chargers of a <see cref="PlantedFleet"/>, either in real time or as a backlog of three days. No checkpoint may
+/// contain a false outage. The last one must contain the planted timelines and attempts, both for each charger and for its site, and they
+/// must equal those of <c>report</c>.
 /// </summary>
 internal static class ReliabilitySimulator
 {
     private const string Frames = "frames";
     private const int HeartbeatMs = 4_000, Beats = 30, Chargers = 5, Partitions = 3, CutOffMs = 25_000;
 
-    private static readonly PipelineConfiguration Pipeline = PipelineReader.Read("""
+    // The backlog is longer than a charger keeps its events, and its limit for silences comes from the heartbeats.
+    private const int BacklogHeartbeatMs = 5_400_000, BacklogBeats = 48;
+
+    private static readonly PipelineConfiguration Live = PipelineOf(""" "offlineAfter": "12s", """), Backlog = PipelineOf("");
+
+    private static PipelineConfiguration PipelineOf(string limit) => PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
         { "timeZone": "Z",
           "lookups": { "sites": { "entries": { "C0": "S0", "C1": "S0", "C2": "S1", "C3": "S1", "C4": "S0" } } },
           "topics": {
-            "STATES": { "source": "frames", "start": "earliest", "ocpp": "availability", "offlineAfter": "12s" },
+            "STATES": { "source": "frames", "start": "earliest", {{limit}} "ocpp": "availability" },
             "ATTEMPTS": { "source": "frames", "ocpp": "attempts" },
-            "SITE-STATES": { "source": "frames", "ocpp": "availability", "offlineAfter": "12s", "station": { "lookup": "sites", "by": "charger" } },
+            "SITE-STATES": { "source": "frames", {{limit}} "ocpp": "availability", "station": { "lookup": "sites", "by": "charger" } },
             "SITE-ATTEMPTS": { "source": "frames", "ocpp": "attempts", "station": { "lookup": "sites", "by": "charger" } } },
           "modules": { "alerts": { "topics": ["STATES"], "retries": 10, "callTimeout": "5min" } } }
-        """u8.ToArray(), "simulation").Configuration!;
+        """), "simulation").Configuration!;
 
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
@@ -37,27 +43,33 @@ internal static class ReliabilitySimulator
         {
             TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallHangs = 0, ClockJumpEveryMs = 0, ClockSkewMs = 0,
         };
-        var cluster = new Cluster(world, scenario, Simulator.SettingsOf(scenario, Pipeline), faults, bug)
+        var isBacklog = world.Chance(0.3);
+        var pipeline = isBacklog ? Backlog : Live;
+        var cluster = new Cluster(world, scenario, Simulator.SettingsOf(scenario, pipeline), faults, bug)
         {
-            Sources = [.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(Frames, partition))], PipelineOf = _ => Pipeline,
+            Sources = [.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(Frames, partition))], PipelineOf = _ => pipeline,
         };
-        var fleet = new PlantedFleet(world.Random, World.StartMs + 1_000, HeartbeatMs, Beats, Chargers);
+        var fleet = isBacklog
+            ? new PlantedFleet(world.Random, World.StartMs - BacklogBeats * BacklogHeartbeatMs, BacklogHeartbeatMs, BacklogBeats, Chargers)
+            : new PlantedFleet(world.Random, World.StartMs + 1_000, HeartbeatMs, Beats, Chargers);
         return Simulator.Judge(seed, cluster, () =>
         {
+            foreach (var record in isBacklog ? fleet.Records : []) Append(cluster.Log, record);
             cluster.Start();
             new Disturbances(cluster).Start(Beats * HeartbeatMs);
             if (!faults.RestoresBackup && world.Chance(0.3)) world.After(world.Between(3_000, Beats * HeartbeatMs / 2), cluster.Reshard);
-            foreach (var record in fleet.Records) world.After(record.ProducedMs - world.NowMs, () => Append(cluster.Log, record));
+            foreach (var record in isBacklog ? [] : fleet.Records)
+                world.After(record.ProducedMs - world.NowMs, () => Append(cluster.Log, record));
             // The chargers keep sending while the cluster cannot read for twice the limit.
             var cutOffMs = world.Between(10_000, Beats * HeartbeatMs - CutOffMs - 1_000);
             for (var offsetMs = 0; offsetMs < CutOffMs; offsetMs += 100) world.After(cutOffMs + offsetMs, () => cluster.Log.IsDown = true);
             world.After(cutOffMs + CutOffMs, () => cluster.Log.IsDown = false);
-            world.Run(fleet.EndMs + 1);
+            world.Run(World.StartMs + 1_001 + Beats * HeartbeatMs);
             cluster.Heal();
             world.Run(world.NowMs + 60_000);
             if (!Simulator.RunUntilIdle(world, cluster)) return false;
             cluster.Checkers.VerifyDelivery();
-            foreach (var problem in ProblemsOf(cluster, fleet).OfType<string>().Distinct()) cluster.Checkers.Report(new Finding(problem));
+            foreach (var problem in ProblemsOf(cluster, fleet, pipeline).OfType<string>().Distinct()) cluster.Checkers.Report(new Finding(problem));
             return true;
         });
     }
@@ -66,10 +78,11 @@ internal static class ReliabilitySimulator
         new TopicPartition(Frames, Murmur2.Partition(record.Charger, Partitions)), record.TimestampMs, Encoding.UTF8.GetBytes(record.Charger),
         Encoding.UTF8.GetBytes(record.Frame), null);
 
-    private static IEnumerable<string?> ProblemsOf(Cluster cluster, PlantedFleet fleet)
+    private static IEnumerable<string?> ProblemsOf(Cluster cluster, PlantedFleet fleet, PipelineConfiguration pipeline)
     {
+        var report = new ReportedFleet(pipeline, Frames, fleet.Records);
         var versions = cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.Checkpoint.Entities)
-            .Where(row => row is { Kind: EntityKind.Window, State: not null } && Pipeline.Topics.ContainsKey(StationRows.NameOf(row.Key).ToString()))
+            .Where(row => row is { Kind: EntityKind.Window, State: not null } && pipeline.Topics.ContainsKey(StationRows.NameOf(row.Key).ToString()))
             .ToLookup(row => row.Key, row => WindowState.Parser.ParseFrom(row.State));
         foreach (var gun in versions.SelectMany(window => window).SelectMany(window => window.Availability?.Guns ?? []).Where(gun => NumberOf(gun.Gun) != "0"))
             yield return fleet.FindFalseOutage(gun.Charger, NumberOf(gun.Gun), gun.Intervals);
@@ -77,11 +90,20 @@ internal static class ReliabilitySimulator
         var last = versions.Select(window => window.Last()).ToList();
         var timelines = last.SelectMany(window => window.Availability?.Guns ?? []).ToList();
         if (timelines.Count != 2 * fleet.Timelines.Count) yield return $"there are timelines of {string.Join(", ", timelines.Select(gun => gun.Gun))}";
-        foreach (var gun in timelines.Where(gun => NumberOf(gun.Gun) != "0")) yield return fleet.CheckTimeline(gun.Charger, NumberOf(gun.Gun), gun.Intervals);
+        foreach (var gun in timelines.Where(gun => NumberOf(gun.Gun) != "0"))
+        {
+            yield return fleet.CheckTimeline(gun.Charger, NumberOf(gun.Gun), gun.Intervals);
+            yield return report.CompareTimeline(gun.Charger, NumberOf(gun.Gun), gun.Intervals, fleet.EndMs - fleet.HeartbeatMs);
+        }
+
         foreach (var attempts in last.Select(window => window.Attempts).OfType<AttemptsState>())
         {
             foreach (var gun in attempts.Guns.Where(gun => gun.Attempts.Sum() > 0 || NumberOf(gun.Gun) != "0"))
-                yield return fleet.CheckAttempts(gun.Charger, NumberOf(gun.Gun), attempts.Recent.Where(attempt => attempt.Gun == gun.Gun), gun);
+            {
+                var recent = attempts.Recent.Where(attempt => attempt.Gun == gun.Gun).ToList();
+                yield return fleet.CheckAttempts(gun.Charger, NumberOf(gun.Gun), recent, gun);
+                yield return report.CompareAttempts(gun.Charger, NumberOf(gun.Gun), recent);
+            }
         }
     }
 
