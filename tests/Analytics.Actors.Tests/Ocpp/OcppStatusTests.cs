@@ -13,7 +13,7 @@ public sealed class OcppStatusTests
     public void Each_gun_has_its_newest_status_and_connector_0_is_no_gun()
     {
         var charger = new OcppNode { Restarts = true }.At(9, Status(0, 0, "Available"), Status(9, 1, "Charging"), Status(1, 2, "Available"))
-            .At(10, Status(5, 1, "Preparing"), Status(9, 1, "Charging")).Finish();
+            .At(10, Status(4, 1, "Preparing"), Status(9, 1, "Charging")).Finish();
 
         charger.List("status", "gunNo").ShouldBe(["1", "2"]);
         charger.Statuses.ShouldBe(["Charging", "Available"]);
@@ -58,11 +58,11 @@ public sealed class OcppStatusTests
     public void An_error_lasts_until_a_newer_status_clears_it()
     {
         var charger = new OcppNode { Restarts = true }.At(5, Status(5, 0, "Faulted", "HighTemperature"), Status(5, 1, "Faulted", "GroundFailure"))
-            .At(6, Status(4, 1, "Available"));
+            .At(10, Status(4, 1, "Available"));
         charger.List("errors", "hostError").ShouldBe(["HighTemperature"]);
         charger.List("errors", "terminalError").ShouldBe(["GroundFailure"]);
 
-        charger.At(7, Status(7, 1, "Available")).List("errors", "terminalError").ShouldBeEmpty();
+        charger.At(11, Status(11, 1, "Available")).List("errors", "terminalError").ShouldBeEmpty();
         charger.List("errors", "hostError").ShouldBe(["HighTemperature"]);
     }
 

@@ -144,6 +144,6 @@ public sealed class AttemptTests
         fleet.At(5_000, Stop(5_000, 7, 9000)).At(8_000, Status(8_000, 2, "Faulted")).At(9_000, Status(9_000, 1, "Available"));
         fleet.At(12_000, Status(12_000, 2, "Available")).At(12_001, Status(1, 1, "Preparing"), Start(2, 1, 3000), Result(7)).At(12_002, Heartbeat).Until(12_100);
 
-        fleet.Attempts().ShouldBe("1 ok 1-5000");
+        fleet.Attempts().ShouldBe("1 ok 1-9000");
     }
 }

@@ -11,8 +11,8 @@ public sealed class AvailabilityTests
 
     private static FleetNode Started(string options = "") => new FleetNode(options).At(0, Status(0, 1, "Available")).Beat(0, 10);
 
-    private static string Boot(double minute, int seconds, string status = "Accepted") =>
-        $"[3,'b',{{'status':'{status}','interval':{seconds},'currentTime':'{Time(minute)}'}}]";
+    private static string Boot(double minute, int seconds) =>
+        $"[3,'b',{{'status':'Accepted','interval':{seconds},'currentTime':'{Time(minute)}'}}]";
 
     [Fact]
     public void Statuses_of_the_gun_and_of_its_charger_give_the_states()
@@ -28,8 +28,8 @@ public sealed class AvailabilityTests
     [Fact]
     public void Late_and_repeated_statuses_count_once_at_their_own_time()
     {
-        var fleet = Started().At(12, Status(12, 1, "Available")).At(13, Status(13, 1, "Available")).At(14, Status(11, 1, "Faulted"));
-        fleet.At(15, Status(11, 1, "Faulted"), Status(0, 1, "Available"));
+        var fleet = Started().At(12, Status(12, 1, "Available")).At(13, Status(13, 1, "Available")).At(17, Status(11, 1, "Faulted"));
+        fleet.At(18, Status(11, 1, "Faulted"), Status(0, 1, "Available"));
 
         fleet.Timeline().ShouldBe("available 0, faulted 11, available 12");
     }
@@ -46,7 +46,7 @@ public sealed class AvailabilityTests
     [Fact]
     public void The_first_named_gun_keeps_the_outages_of_the_days_before() =>
         new FleetNode().Beat(0, 10).Beat(100, 2_000).At(2_001, Status(2_001, 0, "Available")).At(2_002, Status(2_002, 1, "Available"))
-            .Timeline().ShouldBe("unknown 0, offline 10, unknown 100, available 2002");
+            .Timeline().ShouldBe("unknown 0, offline 10, unknown 100, available 2001");
 
     [Fact]
     public void A_timer_reports_a_silent_charger_at_its_deadline_and_the_next_message_ends_the_outage()
@@ -72,13 +72,13 @@ public sealed class AvailabilityTests
     public void One_lost_heartbeat_is_no_outage() => Started().Beat(20, 30).StatesSeen("CP1").ShouldNotContain("offline");
 
     [Theory]
-    [InlineData(60, "Accepted", 2.6, true)]
-    [InlineData(60, "Pending", 600, false)]
-    [InlineData(86_400, "Accepted", 2_900, false)]
-    [InlineData(86_400, "Accepted", 3_200, true)]
-    public void The_result_of_a_boot_notification_gives_the_interval(int seconds, string status, double minute, bool isOffline) => new FleetNode()
-        .At(0, Call("BootNotification", "", "b"), Boot(0, seconds, status), Status(0, 1, "Available")).Until(minute)
-        .Timeline().ShouldBe(isOffline ? "offline 0" : "available 0");
+    [InlineData(60, 3.4, false)]
+    [InlineData(60, 3.6, true)]
+    [InlineData(86_400, 4_400, false)]
+    [InlineData(86_400, 4_700, true)]
+    public void The_result_of_a_boot_and_one_heartbeat_give_the_interval(int seconds, double minute, bool isOffline) => new FleetNode()
+        .At(0, Call("BootNotification", "", "b"), Boot(0, seconds), Status(0, 1, "Available")).At(seconds / 60.0, Heartbeat).Until(minute)
+        .Timeline().ShouldBe(isOffline ? $"available 0, offline {seconds / 60}" : "available 0");
 
     [Theory]
     [InlineData("ChangeConfiguration", "'value':'3600','key':'HeartbeatInterval'")]

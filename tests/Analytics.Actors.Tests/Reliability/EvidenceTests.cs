@@ -1,0 +1,159 @@
+using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Protocol;
+using static Analytics.Actors.Tests.Ocpp.OcppFrames;
+using static Analytics.Actors.Tests.Reliability.FleetNode;
+
+namespace Analytics.Actors.Tests.Reliability;
+
+/// <summary>Tests that a gun's state follows the strongest evidence.</summary>
+public sealed class EvidenceTests
+{
+    private static readonly string BootCall = Call("BootNotification", "", "b");
+
+    private static FleetNode Idle() => new FleetNode().At(0, Status(0, 1, "Available"), Status(0, 2, "Available"));
+
+    private static string[] Boot(double minute, int seconds = 0, string status = "Accepted") =>
+        [BootCall, $"[3,'b',{{'status':'{status}','interval':{seconds},'currentTime':'{Time(minute)}'}}]"];
+
+    private static string Availability(double minute, string component, string evse, string status) => Call("NotifyEvent",
+        $"'generatedAt':'{Time(minute)}','eventData':[{{'actualValue':'{status}','component':{{'name':'{component}','evse':{{{evse}}}}},"
+        + "'variable':{'name':'AvailabilityState'}}]", $"{component}{evse.Length}");
+
+    private static IEnumerable<string> Warnings(FleetNode fleet) => fleet.Node.Events.OfType<ChargerWarned>()
+        .Where(warned => warned.Warning.AffectsUptime).Select(warned => warned.Warning.Name);
+
+    private static UptimeBasis Basis(FleetNode fleet) => ((AvailabilityWindow)fleet.Node.Shard.Stations["CP1"].Windows.Find("A")!).Guns[0].Basis;
+
+    [Theory]
+    [InlineData(1, "Faulted", "available 0, faulted 5, occupied 10, unknown 40", "available 0")]
+    [InlineData(1, "Unavailable", "available 0, unavailable 5, occupied 10, unknown 40", "available 0")]
+    [InlineData(0, "Faulted", "available 0, faulted 5, occupied 10, available 40", "available 0, faulted 5")]
+    public void Delivered_energy_ends_a_down_status_only_for_its_gun(int connector, string status, string timeline, string ofOtherGun)
+    {
+        var fleet = Idle().At(5, Status(5, connector, status)).At(10, Start(10, 1, 1_000), Result(7)).At(20, Meter(20, 1, 7, Wh(3_000)));
+        fleet.Timeline().ShouldEndWith("occupied 10");
+
+        fleet.At(40, Stop(40, 7, 7_000)).Until(41).Timeline().ShouldBe(timeline);
+        fleet.Timeline("2").ShouldBe(ofOtherGun);
+        fleet.Attempts().ShouldBe("1 ok 10-40");
+        Warnings(fleet).ShouldBe(["charging-while-down"]);
+    }
+
+    [Fact]
+    public void An_ended_down_status_stays_ended_after_its_events_are_dropped()
+    {
+        var fleet = Idle().At(5, Status(5, 0, "Faulted")).At(10, Start(10, 1, 1_000), Result(7)).At(40, Stop(40, 7, 7_000));
+        for (var minute = 100; minute < 4_000; minute += 60) fleet.At(minute, Heartbeat);
+
+        fleet.At(4_001, Status(4_001, 1, "Preparing")).Timeline().ShouldBe("available 0, faulted 5, occupied 10, available 40, occupied 4001");
+    }
+
+    [Theory]
+    [InlineData(null, 3_500, "faulted 22")]
+    [InlineData(24.0, 4_600, "faulted 22, occupied 24")]
+    public void Energy_that_may_have_flowed_before_a_fault_or_after_its_end_keeps_the_fault(double? recovery, int wh, string end)
+    {
+        var fleet = Idle().At(10, Status(10, 1, "Charging"), Start(10, 1, 1_000), Result(7)).At(20, Meter(20, 1, 7, Wh(3_000)))
+            .At(22, Status(22, 1, "Faulted"));
+        if (recovery is { } minute) fleet.At(minute, Status(minute, 1, "Charging"));
+
+        fleet.At(30, Meter(30, 1, 7, Wh(wh))).Timeline().ShouldBe($"available 0, occupied 10, {end}");
+        Warnings(fleet).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("Rejected")]
+    [InlineData("Pending")]
+    public void A_charger_is_unavailable_until_its_boot_is_accepted(string status)
+    {
+        var fleet = Idle();
+        for (var minute = 10; minute < 60; minute += 5) fleet.At(minute, Boot(minute, 300, status));
+
+        fleet.At(60, [.. Boot(60, 300), Status(60, 1, "Available")]).Until(70).Timeline().ShouldBe("available 0, unavailable 10, available 60");
+        fleet.Timeline("2").ShouldBe("available 0, unavailable 10, unknown 60");
+        Warnings(fleet).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Only_a_down_status_survives_boots_without_statuses()
+    {
+        var fleet = Idle().At(5, Status(5, 2, "Faulted"));
+        for (var minute = 10; minute < 20; minute++) fleet.At(minute, Boot(minute));
+
+        fleet.Timeline().ShouldBe("available 0, unknown 10");
+        fleet.Timeline("2").ShouldBe("available 0, faulted 5");
+        Warnings(fleet).ShouldBe(["boot-loop"]);
+    }
+
+    [Fact]
+    public void Prompt_statuses_keep_their_order_when_the_clock_steps_back_and_a_repeat_does_not_return()
+    {
+        var fleet = Idle().At(10, Status(11.5, 1, "Faulted")).At(10.5, Status(10.5, 1, "Unavailable"), Status(10.5, 1, "Available").Replace("'m'", "'n'"));
+
+        fleet.At(11, Status(11.5, 1, "Faulted")).Timeline().ShouldBe("available 0, faulted 11.5, available 12");
+    }
+
+    [Theory]
+    [InlineData("Connector", "EVSE", "faulted 1")]
+    [InlineData("EVSE", "Connector", "faulted 1")]
+    public void An_EVSE_is_down_if_it_or_all_its_connectors_are(string faulted, string available, string timeline)
+    {
+        new FleetNode().At(1, Event(faulted, "Faulted"), Event(available, "Available")).Timeline().ShouldBe(timeline);
+
+        static string Event(string component, string status) =>
+            Availability(1, component, component == "EVSE" ? "'id':1" : "'id':1,'connectorId':1", status);
+    }
+
+    [Fact]
+    public void An_announced_interval_counts_after_a_heartbeat_has_confirmed_it_also_for_the_silence_before()
+    {
+        var fleet = new FleetNode().At(0, [.. Boot(0, 300), Status(0, 1, "Available")]).At(120, Heartbeat);
+        fleet.Timeline().ShouldBe("available 0");
+        Basis(fleet).Source.ShouldBe(LimitSource.Default);
+        Warnings(fleet).ShouldBe(["heartbeat-interval"]);
+
+        fleet.At(125, Heartbeat).Timeline().ShouldBe("offline 0, available 120");
+        (Basis(fleet).Source, Basis(fleet).OfflineAfterMs).ShouldBe((LimitSource.Announced, 11 * 60_000));
+    }
+
+    [Fact]
+    public void The_interval_that_a_charger_keeps_survives_its_boots()
+    {
+        var fleet = new FleetNode().At(0, [.. Boot(0, 60), Status(0, 1, "Available")]);
+        for (var minute = 30; minute <= 600; minute += 30)
+        {
+            fleet.At(minute, Heartbeat);
+            if (minute % 180 == 0) fleet.At(minute + 7, [.. Boot(minute + 7, 60), Status(minute + 7, 1, "Available")]);
+        }
+
+        (Basis(fleet).Source, Basis(fleet).OfflineAfterMs).ShouldBe((LimitSource.Observed, 66 * 60_000));
+        Basis(fleet).Warnings.Select(warning => warning.Kind).ShouldBe(["heartbeat-interval"]);
+        fleet.Until(700).Timeline().ShouldBe("available 0, offline 600");
+    }
+
+    [Theory]
+    [InlineData("BatterySwap", true)]
+    [InlineData("ClosePeriodicEventStream", true)]
+    [InlineData("GetCertificateChainStatus", true)]
+    [InlineData("OpenPeriodicEventStream", true)]
+    [InlineData("PullDynamicScheduleUpdate", true)]
+    [InlineData("VatNumberValidation", true)]
+    [InlineData("NotifyDERAlarm", true)]
+    [InlineData("SecurityEventNotification", true)]
+    [InlineData("NotifyAllowedEnergyTransfer", false)]
+    [InlineData("UpdateDynamicSchedule", false)]
+    public void Only_a_call_of_the_charger_shows_that_it_is_online(string action, bool isOnline) => Idle().Beat(0, 10)
+        .At(18, Call(action, "")).Until(25).Timeline().ShouldBe(isOnline ? "available 0" : "available 0, offline 10");
+
+    [Fact]
+    public void A_refused_remote_start_fails_unless_a_transaction_runs()
+    {
+        var fleet = Idle().At(1, Status(1, 1, "Preparing"), Status(1, 2, "Preparing"), Start(1, 2, 1_000), Result(7));
+        foreach (var gun in (int[])[1, 2])
+            fleet.At(2, Call("RemoteStartTransaction", $"'connectorId':{gun}", $"r{gun}"), $"[3,'r{gun}',{{'status':'Rejected'}}]");
+        fleet.Attempts().ShouldBe("1 no-transaction 1-2");
+
+        fleet.At(30, Stop(30, 7, 5_000)).Until(31).Attempts().ShouldBe("1 no-transaction 1-2, 2 ok 1-30");
+    }
+}

@@ -1,0 +1,63 @@
+using System.Text.Json.Nodes;
+using Analytics.Actors.Tests.CommandLines;
+
+namespace Analytics.Actors.Tests.Reliability;
+
+/// <summary>Runs <c>report</c> on the logs in <c>tests/inputs/uptime</c>, which were rebuilt from public reports about real chargers.</summary>
+public sealed class UptimeCaseTests
+{
+    // No message shows the true figures of these cases.
+    private static readonly Dictionary<string, string> NeededWarnings = new()
+    {
+        ["09-pings-instead-of-heartbeats"] = "heartbeat-interval",
+        ["17-outage-within-long-interval"] = "heartbeat-interval",
+    };
+
+    public static TheoryData<string> Cases => [.. Directory.GetDirectories(Repository.Input("uptime")).Select(folder => Path.GetFileName(folder)).Order()];
+
+    [Theory, MemberData(nameof(Cases))]
+    public async Task A_log_gives_its_figures(string name)
+    {
+        var expected = JsonNode.Parse(await File.ReadAllTextAsync(Repository.Input("uptime", name, "expected.json")))!;
+        var options = (expected["options"]?.AsArray() ?? []).Select(option => (string)option!);
+        var run = await CommandRun.RunAsync(["report", "--json", "--records", Repository.Input("uptime", name, "input.log"), .. options]);
+        run.Code.ShouldBe(0, run.Error);
+        var report = JsonNode.Parse(run.Output)!;
+
+        if (NeededWarnings.TryGetValue(name, out var kind))
+        {
+            report["warnings"]!.AsArray().ShouldContain(warning => ((string)warning!).StartsWith(kind, StringComparison.Ordinal));
+            return;
+        }
+
+        foreach (var (place, figures) in expected["guns"]!.AsObject())
+        {
+            var gun = report["guns"]!.AsArray().Single(known => place == $"{known!["station"]}/{known["gun"]}" || place == $"*/{known["gun"]}")!;
+            foreach (var (key, due) in figures!.AsObject()) Check($"{place} {key}", FigureOf(gun, key), due!, ToleranceOf(key, gun));
+        }
+
+        var outages = report["outages"]!.AsArray();
+        if (expected["outages"] is { } count) Check("outages", outages.Count, count, 0);
+        if (expected["errorCodes"] is JsonArray codes)
+        {
+            outages.SelectMany(outage => outage!["errorCodes"]!.AsArray()).Select(code => (string)code!).Distinct()
+                .ShouldBe(codes.Select(code => (string)code!), ignoreOrder: true);
+        }
+    }
+
+    private static double FigureOf(JsonNode gun, string key) => key switch
+    {
+        "up" => FigureOf(gun, "available") + FigureOf(gun, "occupied"),
+        "down" => FigureOf(gun, "faulted") + FigureOf(gun, "unavailable") + FigureOf(gun, "offline"),
+        _ => (double)(gun[key] ?? gun["minutes"]![key])!,
+    };
+
+    // Counts are exact, and minutes may be off by one.
+    private static double ToleranceOf(string key, JsonNode gun) => key == "energyKwh" ? 0.05 : gun[key] is null ? 1 : 0;
+
+    private static void Check(string what, double actual, JsonNode due, double tolerance)
+    {
+        var (low, high) = due is JsonArray range ? ((double)range[0]!, (double)range[1]!) : ((double)due - tolerance, (double)due + tolerance);
+        actual.ShouldBeInRange(low, high, what);
+    }
+}
