@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import takewhile
 from typing import Any
 
 FAULTED = "faulted"
@@ -16,6 +17,8 @@ class Outage:
 
     is_faulted: bool
     reason: str
+    #: The start of the outage, which can span several down states. Only the view ``availability`` has it.
+    since: str | None = None
 
 
 def outages(module_input: dict[str, Any], codes: dict[str, str]) -> dict[Any, Outage]:
@@ -39,13 +42,16 @@ def _view_guns(module_input: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 def _view_outage(gun: dict[str, Any]) -> Outage | None:
-    # A silent backend does not repair a gun.
-    known = [interval for interval in gun["intervals"][-2:] if interval["state"] != "unknown" or interval.get("online")]
-    if not known or known[-1]["state"] not in DOWN:
+    # A silent source neither begins nor ends an outage.
+    known = (interval for interval in reversed(gun["intervals"]) if interval["state"] != "unknown" or interval.get("online"))
+    down = list(takewhile(lambda interval: interval["state"] in DOWN, known))
+    if not down:
         return None
-    latest = known[-1]
+    latest = down[0]
+    since = down[-1]["start"]
     errors = f" ({', '.join(latest['errorCodes'])})" if latest.get("errorCodes") else ""
-    return Outage(latest["state"] == FAULTED, f"{latest['state']} since {latest['start']}{errors}")
+    began = f", in an outage that began at {since}" if len(down) > 1 else ""
+    return Outage(latest["state"] == FAULTED, f"{latest['state']} since {latest['start']}{errors}{began}", since)
 
 
 def _status_outages(module_input: dict[str, Any], codes: dict[str, str]) -> dict[Any, Outage]:

@@ -34,9 +34,6 @@ internal sealed record FleetReport(
     /// <summary>All outages, sorted by start.</summary>
     public IEnumerable<(GunReport Gun, Outage Outage)> Outages =>
         Guns.SelectMany(gun => gun.Outages.Select(outage => (gun, outage))).OrderBy(entry => entry.outage.StartMs);
-
-    /// <summary>An open outage counts until the end of the report.</summary>
-    public long DurationOf(Outage outage) => (outage.EndMs ?? ToMs) - outage.StartMs;
 }
 
 internal sealed record ChargerReport(string Station, IReadOnlyList<GunReport> Guns, Totals Totals);
@@ -50,10 +47,6 @@ internal sealed record GunReport(string Station, string? Gun, Totals Totals, Gun
 
     public IEnumerable<Outage> Outages => Timeline?.Outages ?? [];
 }
-
-/// <summary>A time in which a gun was in one down state.</summary>
-/// <param name="EndMs">Null if the outage lasts at the end of the report.</param>
-internal readonly record struct Outage(long StartMs, long? EndMs, Availability Cause, string[] ErrorCodes);
 
 /// <param name="Count">How often a charger began to report the code.</param>
 internal sealed record ErrorCount(string Code, long Count, int Chargers, int Outages, long FailedAttempts);

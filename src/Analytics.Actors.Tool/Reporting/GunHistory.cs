@@ -63,8 +63,7 @@ internal sealed class GunHistory(long observedFromMs, Totals totals, FleetHours 
     {
         // The timeline of a gun that is named late begins after its charger's first message.
         Cover(Availability.Unknown, Math.Min(interval.StartMs, endMs));
-        if (interval.State.IsDown() && (endMs > countedUntilMs || isOpen))
-            outages.Add(new Outage(countedUntilMs, isOpen ? null : endMs, interval.State, [.. interval.ErrorCodes]));
+        if (endMs > countedUntilMs || isOpen) Outage.Append(outages, interval, countedUntilMs, Math.Max(countedUntilMs, endMs));
         Cover(interval.State, endMs);
     }
 

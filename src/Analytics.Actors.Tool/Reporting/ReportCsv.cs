@@ -111,13 +111,13 @@ internal sealed class ReportCsv : IDisposable
 
     private void WriteOutages(FleetReport report)
     {
-        using var csv = Begin(files[1], ["station", "gun", "start", "end", "minutes", "cause", "error_codes"]);
+        using var csv = Begin(files[1], ["station", "gun", "start", "end", "minutes", "cause", "error_codes", "causes"]);
         foreach (var (gun, outage) in report.Outages)
         {
             WriteRow(csv,
             [
-                gun.Station, gun.Gun, Time(outage.StartMs), Time(outage.EndMs), ReportFormat.OutageMinutes(report.DurationOf(outage)),
-                ReliabilityJson.NameOf(outage.Cause), outage.ErrorCodes,
+                gun.Station, gun.Gun, Time(outage.StartMs), Time(outage.EndMs), ReportFormat.OutageMinutes(outage.DownMs),
+                outage.Causes.First(), outage.ErrorCodes, outage.Causes,
             ]);
         }
     }

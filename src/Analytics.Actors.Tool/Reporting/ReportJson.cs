@@ -77,9 +77,18 @@ internal static class ReportJson
         json.WriteString("gun", gun.Gun);
         json.WriteString("start", ReportFormat.Utc(outage.StartMs));
         json.WriteString("end", outage.EndMs is { } endMs ? ReportFormat.Utc(endMs) : null);
-        json.WriteString("cause", ReliabilityJson.NameOf(outage.Cause));
+        json.WriteNumber("minutes", (double)ReportFormat.OutageMinutes(outage.DownMs));
+        json.WriteString("cause", outage.Causes.First());
+        WriteTexts(json, "causes", outage.Causes);
         json.WriteErrorCodes(outage.ErrorCodes);
         json.WriteEndObject();
+    }
+
+    private static void WriteTexts(Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    {
+        json.WriteStartArray(name);
+        foreach (var text in texts) json.WriteStringValue(text);
+        json.WriteEndArray();
     }
 
     private static void WriteNumber(Utf8JsonWriter json, string name, double? number)

@@ -152,14 +152,14 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
 
     private void WriteOutages()
     {
-        var longest = report.Outages.OrderByDescending(entry => report.DurationOf(entry.Outage)).ToList();
+        var longest = report.Outages.OrderByDescending(entry => entry.Outage.DownMs).ToList();
         page.WriteLine(
             $"<h2>{(longest.Count > OutagesMax ? $"The {OutagesMax} longest of {Count(longest.Count)} outages" : "Outages")}</h2>");
         WriteTable(["Charger", "Gun", "Start", "End", ">Duration", "Cause", "Error codes"], longest.Take(OutagesMax).Select(entry => (string[])
         [
             entry.Gun.Station, entry.Gun.Gun ?? "-", Local(entry.Outage.StartMs, report.Zone),
-            entry.Outage.EndMs is { } endMs ? Local(endMs, report.Zone) : "still down", Duration(report.DurationOf(entry.Outage)),
-            ReliabilityJson.NameOf(entry.Outage.Cause), string.Join(", ", entry.Outage.ErrorCodes),
+            entry.Outage.EndMs is { } endMs ? Local(endMs, report.Zone) : "still down", Duration(entry.Outage.DownMs),
+            string.Join(", ", entry.Outage.Causes), string.Join(", ", entry.Outage.ErrorCodes),
         ]), "No gun was down.");
     }
 

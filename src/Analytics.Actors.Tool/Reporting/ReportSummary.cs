@@ -33,11 +33,11 @@ internal static class ReportSummary
         if (report.Chargers.Count > ChargersMax)
             output.WriteLine($"These are the {ChargersMax} worst chargers. Pass --out report.html for all of them.");
 
-        var longest = report.Outages.OrderByDescending(entry => report.DurationOf(entry.Outage)).Take(OutagesMax).Select(entry => (string[])
+        var longest = report.Outages.OrderByDescending(entry => entry.Outage.DownMs).Take(OutagesMax).Select(entry => (string[])
         [
-            entry.Gun.Station, entry.Gun.Gun ?? "-", Local(entry.Outage.StartMs, report.Zone), Duration(report.DurationOf(entry.Outage)),
+            entry.Gun.Station, entry.Gun.Gun ?? "-", Local(entry.Outage.StartMs, report.Zone), Duration(entry.Outage.DownMs),
             entry.Outage.EndMs is null ? "no" : "yes",
-            string.Join(' ', entry.Outage.ErrorCodes.Prepend(ReliabilityJson.NameOf(entry.Outage.Cause))),
+            string.Join(' ', entry.Outage.ErrorCodes.Prepend(string.Join(", ", entry.Outage.Causes))),
         ]).ToList();
         if (longest.Count > 0)
             output.WriteLine($"\nLongest outages\n{Tables.Render(["CHARGER", "GUN", "START", ">DURATION", "ENDED", "CAUSE"], longest)}");

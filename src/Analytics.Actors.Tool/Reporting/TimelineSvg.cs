@@ -46,9 +46,9 @@ internal sealed class TimelineSvg(FleetReport report)
             .Where(level => level.Key > 0))
             Draw(svg, FormattableString.Invariant($"occupied o{level.Key}"), level.Select(bucket => (bucket.StartMs, bucket.EndMs)));
         Draw(svg, "unknown", timeline.Unknown);
-        foreach (var cause in timeline.Outages.GroupBy(outage => outage.Cause).OrderByDescending(cause => cause.Key))
-            Draw(svg, ReliabilityJson.NameOf(cause.Key), cause.Select(outage => (outage.StartMs, outage.EndMs ?? report.ToMs)),
-                OutageWidthMin);
+        foreach (var cause in timeline.Outages.SelectMany(outage => outage.Parts).GroupBy(part => part.State)
+            .OrderByDescending(cause => cause.Key))
+            Draw(svg, ReliabilityJson.NameOf(cause.Key), cause.Select(part => (part.StartMs, part.EndMs)), OutageWidthMin);
         return svg.Append("</svg>").ToString();
     }
 

@@ -67,18 +67,6 @@ public sealed class FleetGunTests
     }
 
     [Theory]
-    [InlineData("Available Faulted Unknown Offline Unknown Faulted", 1)]
-    [InlineData("Available Unknown Faulted", 2)]
-    [InlineData("Faulted Unknown Online Faulted", 3)]
-    [InlineData("Faulted Unknown", null)]
-    public void A_silent_source_does_not_end_an_outage(string states, int? firstDown)
-    {
-        // The timeline begins long before the period, where the reader drops what it does not need.
-        var row = new WindowState { Availability = new AvailabilityState { Guns = { Timeline(0, states) } } }.ToByteArray();
-        FleetGun.Of(Views, Period, StoredGuns.ReadTimelines(row, Period), []).Single().DownSinceMs.ShouldBe(firstDown * HourMs);
-    }
-
-    [Theory]
     [InlineData("Available Offline", "Available", "available", 1.0)]
     [InlineData("Available Offline Unknown Offline", "Available Occupied Offline", "offline", 0.5)]
     [InlineData("Available", "Available Occupied Faulted", "faulted", 0.5)]

@@ -18,7 +18,7 @@ public sealed class FleetPageTests(Browser browser, FleetFixture fixture) : ICla
         [
             ("stations", ["6 guns at 5 stations", "2 guns are down", "3 d 0 h", "GroundFailure", "4 of 4", Markup, "<script>alert(2)</script>"]),
             ("stations?list=all", ["5 in total"]),
-            ("station/faulted", ["Gun 2 has been faulted since", "2 d 2 h so far", "22 h 0 min"]),
+            ("station/faulted", ["Gun 2 has been faulted since", "3 d 0 h so far"]),
             ("station/flaky", ["no-transaction", "100.00 %", "No outages."]),
             ($"station/{Uri.EscapeDataString(Markup)}", ["<script>alert(2)</script>"]),
         ];

@@ -36,7 +36,7 @@ internal sealed class ReliabilityCalls(ReliabilitySettings? settings = null, str
         {
             var name = nameOf?.Invoke(index) ?? $"{index + 1}";
             var intervals = timeline.Split(", ").Select(interval => interval.Split(' '))
-                .Select(parts => $$"""{"start":"{{Time(int.Parse(parts[0], CultureInfo.InvariantCulture))}}","state":"{{parts[1]}}"}""");
+                .Select(parts => $$"""{"start":"{{Time(int.Parse(parts[0], CultureInfo.InvariantCulture))}}",{{StateOf(parts[1])}} }""");
             var charger = name.Split('/') is [var id, _] ? id : "CP1";
             return $$"""{"gunNo":"{{name}}","charger":"{{charger}}","intervals":[{{string.Join(',', intervals)}}]}""";
         });
@@ -56,4 +56,7 @@ internal sealed class ReliabilityCalls(ReliabilitySettings? settings = null, str
     /// <summary>Returns the changes as text, such as <c>1 down 30</c> for the gun 1.</summary>
     public string Alerts(int asOf, params string[] timelines) => string.Join(", ", Call(asOf, timelines)?["changes"]!.AsArray()
         .Select(change => $"{change!["gunNo"]} {change["change"]} {((DateTimeOffset)change["at"]! - Origin).TotalMinutes}") ?? []);
+
+    // "online" is the unknown state of a charger that has reported no status.
+    private static string StateOf(string name) => name == "online" ? "\"state\":\"unknown\",\"online\":true" : $"\"state\":\"{name}\"";
 }

@@ -97,7 +97,10 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
             "\"007\",\"1\",2025-11-03T00:00:00.000Z,2025-11-03T02:00:00.000Z,5,1,1,0,0.75,30,60,30,30,0,0,0",
         ]);
         (await File.ReadAllLinesAsync(files.PathOf("new/outages.csv")))
-            .ShouldBe(["station,gun,start,end,minutes,cause,error_codes", "\"007\",\"1\",2025-11-03T01:30:00.000Z,,30,\"faulted\",\"'=1+1\""]);
+            .ShouldBe([
+                "station,gun,start,end,minutes,cause,error_codes,causes",
+                "\"007\",\"1\",2025-11-03T01:30:00.000Z,,30,\"faulted\",\"'=1+1\",\"faulted\"",
+            ]);
         (await File.ReadAllLinesAsync(files.PathOf("new/sessions.csv")))[1]
             .ShouldBe("\"007\",\"1\",\"1\",2025-11-03T00:10:00.000Z,2025-11-03T00:40:00.000Z,5,,\"Local\",,");
 

@@ -20,8 +20,10 @@ public sealed class ReportFigureTests : IDisposable
             {"from": "2025-11-03T00:00:00Z", "to": "2025-11-03T10:00:00Z",
              "guns": [{"station": "A", "gun": "1", "energyKwh": 12.5, "sessions": 1, "attempts": 2, "failedAttempts": 1, "uptime": 0.733333,
                        "minutes": {"available": 378, "occupied": 62, "faulted": 60, "unavailable": 0, "offline": 100, "unknown": 0}}],
-             "outages": [{"station": "A", "gun": "1", "start": "2025-11-03T03:20:00Z", "end": "2025-11-03T05:00:00Z", "cause": "offline", "errorCodes": []},
-                         {"station": "A", "gun": "1", "start": "2025-11-03T09:00:00Z", "end": null, "cause": "faulted", "errorCodes": ["GroundFailure"]}],
+             "outages": [{"station": "A", "gun": "1", "start": "2025-11-03T03:20:00Z", "end": "2025-11-03T05:00:00Z", "minutes": 100,
+                          "cause": "offline", "causes": ["offline"], "errorCodes": []},
+                         {"station": "A", "gun": "1", "start": "2025-11-03T09:00:00Z", "end": null, "minutes": 60,
+                          "cause": "faulted", "causes": ["faulted"], "errorCodes": ["GroundFailure"]}],
              "warnings": []}
             """)!;
         (await ReportAsync(log)).ToJsonString().ShouldBe(expected.ToJsonString());
@@ -57,8 +59,20 @@ public sealed class ReportFigureTests : IDisposable
         var log = new ReportLog().Heartbeats("A", 0, 240, 60).Heartbeats("A", 600, 6_060, 60).Status("A", 3_000, "Faulted", "GroundFailure", gun: 0)
             .Status("A", 3_010, "Available", gun: 0).Status("A", 6_000, "Faulted", "OverVoltage").Heartbeats("A", 6_600, 6_660, 60);
         var outages = (await ReportAsync(log))["outages"]!.AsArray();
-        outages.Select(outage => $"{outage!["cause"]}{outage["errorCodes"]!.AsArray().FirstOrDefault()}")
-            .ShouldBe(["offline", "faultedGroundFailure", "faultedOverVoltage", "offline", "faultedOverVoltage"]);
+        outages.Select(outage => string.Join(' ', outage!["causes"]!.AsArray().Concat(outage["errorCodes"]!.AsArray())))
+            .ShouldBe(["offline", "faulted GroundFailure", "faulted offline OverVoltage"]);
+    }
+
+    [Fact]
+    public async Task Consecutive_down_states_are_one_outage_and_keep_their_colors()
+    {
+        var log = new ReportLog().Boot("A").Heartbeats("A", 10, 600).Status("A", 120, "Faulted", "GroundFailure")
+            .Status("A", 240, "Unavailable")
+            .Status("A", 360, "Faulted", "OverVoltage").Status("A", 480, "Available");
+        Outages(await ReportAsync(log, "--out", files.PathOf("r.html"))).ShouldBe([("A", "faulted", log.Time(120), log.Time(480))]);
+        var page = await File.ReadAllTextAsync(files.PathOf("r.html"));
+        page.ShouldContain("""<path class="unavailable" d="M400 0H600"/><path class="faulted" d="M200 0H400M600 0H800"/>""");
+        page.ShouldContain("<td>faulted, unavailable</td><td>GroundFailure, OverVoltage</td>");
     }
 
     [Fact]

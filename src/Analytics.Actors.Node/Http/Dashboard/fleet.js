@@ -51,7 +51,7 @@ function tiles(fleet, query) {
 }
 
 function outages(fleet) {
-  const down = sum(DOWN_STATES, state => fleet.guns[state]);
+  const down = fleet.open_outages;
   const shown = fleet.longest_outages;
   const rows = shown.map(gun =>
     [stationLink(gun.station), [gun.gun, "wrap"], stateMark(gun.state), duration(fleet.time - gun.down_since), [gun.error_codes.join(", "), "break"]]);

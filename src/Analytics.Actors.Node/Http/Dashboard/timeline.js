@@ -88,12 +88,13 @@ function axis(from, to, clock) {
 const latest = total => total > ROWS_MAX && `the latest ${ROWS_MAX} of ${total}`;
 
 function outages(guns, now, clock) {
-  const all = guns.flatMap(gun => gun.timeline.filter(isDown).map(interval => ({ ...interval, gun: gun.gun })));
-  const rows = all.sort((one, other) => other.end - one.end).slice(0, ROWS_MAX).map(outage => [
-    [clock(outage.start), "word"], outage.gun, stateMark(outage.state), `${duration(outage.end - outage.start)}${outage.end === now ? " so far" : ""}`,
-    outage.error_codes.join(", "),
+  const all = guns.flatMap(gun => gun.outages.map(outage => ({ ...outage, gun: gun.gun })));
+  const rows = all.sort((one, other) => (other.end ?? now) - (one.end ?? now)).slice(0, ROWS_MAX).map(outage => [
+    [clock(outage.start), "word"], outage.gun, h("span", { class: "states" }, outage.causes.map(cause => stateMark(cause))),
+    `${duration(outage.down_ms)}${outage.end == null ? " so far" : ""}`, outage.error_codes.join(", "),
   ]);
-  return card("Outages", latest(all.length), table([["Start"], ["Gun"], ["State"], ["Duration", "word"], ["Error codes", "wrap"]], rows, "No outages."));
+  return card("Outages", latest(all.length),
+    table([["Start"], ["Gun"], ["Causes"], ["Duration", "word"], ["Error codes", "wrap"]], rows, "No outages."));
 }
 
 function failures({ recent_failures: recent, failed_attempts: total }, clock) {

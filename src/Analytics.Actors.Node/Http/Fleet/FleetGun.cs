@@ -18,8 +18,7 @@ internal readonly record struct FleetFigures(long UpMs, long DownMs, long? Attem
 
 /// <summary>The current state of a gun, and its figures over a period.</summary>
 /// <param name="Current">Null if the gun has attempts but no timeline.</param>
-/// <param name="DownSinceMs">The start of the current outage, which can span down states and silences of the source. Null if the gun is not
-/// down.</param>
+/// <param name="DownSinceMs">The start of the <see cref="Outage"/> that has not ended, or null.</param>
 internal sealed record FleetGun(string Name, string Charger, GunInterval? Current, long? DownSinceMs, FleetFigures Figures)
 {
     /// <inheritdoc cref="RecencyOf"/>
@@ -41,7 +40,7 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
             unmatched.Remove(timeline.Gun, out var counts);
             var figures = FleetFigures.Sum(
                 [TimesOf(timeline.Intervals, period), views.Attempts is null ? default : CountsOf(counts, period)]);
-            yield return new FleetGun(timeline.Gun, timeline.Charger, timeline.Intervals[^1], DownSince(timeline.Intervals), figures)
+            yield return new FleetGun(timeline.Gun, timeline.Charger, timeline.Intervals[^1], Outage.OpenSince(timeline.Intervals), figures)
             {
                 Recency = RecencyOf(timeline.Intervals), Source = views.Source,
             };
@@ -85,22 +84,9 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
     public static (long OnlineUntilMs, long ChangedMs) RecencyOf(IReadOnlyList<GunInterval> timeline)
     {
         var silence = timeline.Reverse()
-            .TakeWhile(interval => interval.State == Availability.Offline || IsSourceSilent(interval.State, interval.IsOnline));
+            .TakeWhile(interval => interval.State == Availability.Offline || Outage.IsSourceSilent(interval.State, interval.IsOnline));
         return (silence.LastOrDefault()?.StartMs ?? long.MaxValue, timeline[^1].StartMs);
     }
-
-    /// <summary>Returns the start of the current outage, or null if the gun is not down.</summary>
-    public static long? DownSince(IReadOnlyList<GunInterval> timeline)
-    {
-        if (timeline.Count == 0 || !timeline[^1].State.IsDown()) return null;
-        return timeline.Reverse().TakeWhile(interval => !EndsOutage(interval.State, interval.IsOnline))
-            .Last(interval => interval.State.IsDown()).StartMs;
-    }
-
-    /// <summary>A silent source says nothing about a gun, so it does not end an outage.</summary>
-    public static bool EndsOutage(Availability state, bool isOnline) => !state.IsDown() && !IsSourceSilent(state, isOnline);
-
-    private static bool IsSourceSilent(Availability state, bool isOnline) => state == Availability.Unknown && !isOnline;
 
     private static bool IsPlaceholder(GunAttempts gun, IReadOnlyList<GunAttempts> all) =>
         (gun.Gun == ChargerIds.WholeCharger || gun.Gun == $"{gun.Charger}/{ChargerIds.WholeCharger}")

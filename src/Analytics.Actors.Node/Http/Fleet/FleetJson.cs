@@ -12,8 +12,8 @@ internal static class FleetJson
     public static JsonObject Summary(FleetSnapshot fleet, IEnumerable<string> warnings)
     {
         var guns = fleet.Stations.SelectMany(station => station.Guns.Select(gun => (Station: station.Id, Gun: gun))).ToList();
-        var longest = guns.Where(entry => entry.Gun.DownSinceMs is not null).OrderBy(entry => entry.Gun.DownSinceMs)
-            .Take(LongestOutagesShown);
+        var down = guns.FindAll(entry => entry.Gun.DownSinceMs is not null);
+        var longest = down.OrderBy(entry => entry.Gun.DownSinceMs).Take(LongestOutagesShown);
         var counts = CountByState(fleet.Stations).Select(count => KeyValuePair.Create(count.Key, (JsonNode?)count.Value));
         var summary = new JsonObject
         {
@@ -24,6 +24,7 @@ internal static class FleetJson
             ["warnings"] = Texts(warnings),
             ["station_count"] = fleet.Stations.Count,
             ["guns"] = fleet.Views.Any(source => source.Availability is not null) ? new JsonObject(counts) : null,
+            ["open_outages"] = down.Count,
             ["longest_outages"] = new JsonArray(
                 [.. longest.Select(entry => Gun(entry.Gun, new JsonObject { ["station"] = entry.Station }))]),
         };

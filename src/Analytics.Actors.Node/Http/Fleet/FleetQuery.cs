@@ -56,13 +56,12 @@ internal sealed record FleetQuery(
         "uptime" => station.Figures.Uptime,
         "failed" => -station.Figures.Failed,
         // An outage ranks by its start, and before the other states.
-        _ => station.State switch
+        _ => station.DownSinceMs ?? station.State switch
         {
-            null => null,
             Availability.Unknown => 1e18,
             Availability.Occupied => 2e18,
             Availability.Available => 3e18,
-            _ => station.DownSinceMs,
+            _ => (double?)null,
         },
     };
 

@@ -14,9 +14,10 @@ internal static class GunOutages
         group timeline by (timeline.Charger, timeline.Gun) into same
         let gun = same.MaxBy(timeline => FleetGun.RecencyOf(timeline.Intervals))!
         let current = gun.Intervals[^1]
-        where current.State.IsDown()
-        let downMs = FleetGun.DownSince(gun.Intervals)!.Value
-        group gun.Gun by (current.State, current.StartMs, DownMs: downMs, Codes: string.Join(", ", current.ErrorCodes)) into alike
+        let downMs = Outage.OpenSince(gun.Intervals)
+        where downMs is not null
+        group gun.Gun by (current.State, current.StartMs, DownMs: downMs.GetValueOrDefault(), Codes: string.Join(", ", current.ErrorCodes))
+            into alike
         let guns = alike.Count() == 1 ? $"Gun {alike.First()} has" : $"Guns {ProblemGroups.Listed([.. alike])} have"
         let outage = alike.Key.DownMs < alike.Key.StartMs ? $", in an outage that began at {RecordTimestamp.Format(alike.Key.DownMs)}" : ""
         select (

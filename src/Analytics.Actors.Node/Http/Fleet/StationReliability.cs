@@ -50,6 +50,7 @@ internal static class StationReliability
         {
             var intervals = windowOf(source.Availability).Timelines.FirstOrDefault(timeline => timeline.Gun == gun.Name)?.Intervals;
             shown!["timeline"] = Timeline(intervals ?? [], source.PeriodAt(nowMs));
+            shown["outages"] = Outages(intervals ?? [], source.PeriodAt(nowMs));
         }
 
         json["time"] = nowMs;
@@ -70,6 +71,19 @@ internal static class StationReliability
             ["state"] = ReliabilityJson.NameOf(part.Interval.State),
             ["error_codes"] = FleetJson.Texts(part.Interval.ErrorCodes),
         }),
+    ];
+
+    private static JsonArray Outages(IReadOnlyList<GunInterval> intervals, FleetPeriod period) =>
+    [
+        .. Outage.Of(intervals, period.UntilMs).Where(outage => (outage.EndMs ?? long.MaxValue) > period.FromMs)
+            .Select(outage => new JsonObject
+            {
+                ["start"] = outage.StartMs,
+                ["end"] = outage.EndMs,
+                ["down_ms"] = outage.DownMs,
+                ["causes"] = FleetJson.Texts(outage.Causes),
+                ["error_codes"] = FleetJson.Texts(outage.ErrorCodes),
+            }),
     ];
 
     private static JsonObject Failure(ChargeAttempt attempt) => new()

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Node.Http.Fleet;
@@ -57,7 +58,7 @@ internal static class StoredGuns
             current = fields.Bytes;
             hasCurrent = true;
             last = ReadInterval(current);
-            if (last.StartMs <= fromMs && FleetGun.EndsOutage(last.State, last.IsOnline)) past.Clear();
+            if (last.StartMs <= fromMs && Outage.IsEndedBy(last.State, last.IsOnline)) past.Clear();
         }
 
         foreach (var (startMs, state, isOnline) in past)
