@@ -15,6 +15,7 @@ public sealed class Reliability(ReliabilitySettings settings) : SynchronousModul
     private readonly UptimeRule rule = UptimeRule.Parse(settings.Rule);
     private readonly Exclusions exclusions = new(settings.Excluded ?? []);
     private readonly PortGroups portGroups = new(settings.Ports ?? []);
+    private readonly OpeningHours openingHours = new(settings.OpeningHours ?? [], UptimeRule.Parse(settings.Rule));
 
     public override string Name => ModuleName;
 
@@ -33,7 +34,8 @@ public sealed class Reliability(ReliabilitySettings settings) : SynchronousModul
         var stateJson = state.ToJson();
         return input.State.Span.SequenceEqual(stateJson) ? result : result.WithState(stateJson);
 
-        PortTime TimeOf(GunTimeline[] guns) => new(guns, rule, gun => exclusions.Of(input.Station, gun));
+        PortTime TimeOf(GunTimeline[] guns) =>
+            new(guns, rule, gun => exclusions.Of(input.Station, gun), openingHours.BoundsOf(input.Station, guns[0].Charger, view));
     }
 
     private static ModuleResult NothingToReport(AvailabilityInput view, AlertState state) =>

@@ -119,6 +119,75 @@ public sealed class ReliabilityFigureTests
         ((int)result["day"]!["observedMinutes"]!, (int)result["day"]!["downMinutes"]!).ShouldBe((3 * Day, 140));
     }
 
+    [Fact]
+    public void The_rule_uk_counts_only_the_opening_hours()
+    {
+        // One fault begins 108 minutes before closing time and lasts until the morning.
+        var calls = new ReliabilityCalls(new ReliabilitySettings("uk", OpeningHours: [new("07:00", "19:00")]));
+        var result = calls.Call(10 * Day, $"0 available, {19 * 60 - 108} faulted, {Day + 7 * 60} available")!;
+        Figures(result["calendarYear"]).ShouldBe((0.985, 7_200, 108, 0, 0));
+        ((bool)result["meetsTarget"]!).ShouldBeFalse();
+    }
+
+    // In London, 01:00 to 02:00 is repeated on Sunday, 2025-10-26 (day 1), and skipped on Sunday, 2026-03-29 (day 155).
+    [Theory]
+    [InlineData(1, "00:00", "24:00", null, 25 * 60)]
+    [InlineData(155, "00:00", "24:00", null, 23 * 60)]
+    [InlineData(1, "07:00", "19:00", null, 12 * 60)]
+    [InlineData(155, "07:00", "19:00", null, 12 * 60)]
+    [InlineData(1, "22:00", "06:00", "sat", 7 * 60)]
+    [InlineData(155, "22:00", "06:00", "sat", 5 * 60)]
+    [InlineData(1, "22:00", "06:00", "sun", 2 * 60)]
+    [InlineData(1, "22:00", "00:00", "sun", 2 * 60)]
+    [InlineData(1, "01:30", "03:00", null, 120)]
+    [InlineData(155, "01:30", "03:00", null, 60)]
+    [InlineData(155, "01:15", "01:45", null, 0)]
+    [InlineData(1, "07:00", "19:00", "mon", 0)]
+    public void Opening_hours_follow_the_local_clock(int day, string from, string to, string? weekday, int minutes)
+    {
+        var settings = new ReliabilitySettings("uk", OpeningHours: [new(from, to, weekday is null ? null : [weekday])]);
+        var figures = new ReliabilityCalls(settings, "Europe/London").Call((day + 1) * Day + 60, "0 faulted")!["day"]!;
+        ((int)figures["observedMinutes"]!, (int)figures["downMinutes"]!).ShouldBe((minutes, minutes));
+        ((double?)figures["uptime"]).ShouldBe(minutes == 0 ? null : 0.0);
+    }
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(1, 60)]
+    [InlineData(154, 60)]
+    [InlineData(155, 0)]
+    public void The_opening_time_moves_with_the_clocks(int day, int downMinutes)
+    {
+        // The fault lasts from 18:00 to 19:00 UTC, which is after closing time in summer.
+        var calls = new ReliabilityCalls(new ReliabilitySettings("uk", OpeningHours: [new("07:00", "19:00")]), "Europe/London");
+        var result = calls.Call((day + 1) * Day + 60, $"0 available, {day * Day + 18 * 60} faulted, {day * Day + 19 * 60} available")!;
+        ((int)result["day"]!["downMinutes"]!).ShouldBe(downMinutes);
+    }
+
+    [Theory]
+    [InlineData("S1", 240)]
+    [InlineData("S2", 600)]
+    public void The_most_specific_opening_hours_apply_and_overlaps_count_once(string station, int minutes)
+    {
+        OpeningPeriod[] hours =
+        [
+            new("08:00", "18:00"), new("08:00", "11:00", Station: station), new("10:00", "12:00", Station: station),
+            new("00:00", "01:00", Charger: "B"),
+        ];
+        var calls = new ReliabilityCalls(new ReliabilitySettings("uk", OpeningHours: hours)) { NameOf = index => index == 0 ? "A/1" : "B/1" };
+        calls.Call(Day, "0 available", "0 available")!["guns"]!.AsArray().Select(gun => (int)gun!["day"]!["observedMinutes"]!)
+            .ShouldBe([minutes, 60]);
+    }
+
+    [Fact]
+    public void A_closed_charger_raises_alerts_and_a_charger_without_opening_hours_is_always_open()
+    {
+        var settings = new ReliabilitySettings("uk", OpeningHours: [new("07:00", "19:00", Charger: "A")]);
+        var calls = new ReliabilityCalls(settings) { NameOf = index => index == 0 ? "A/1" : "B/1" };
+        var result = calls.Call(100, "0 available, 90 faulted", "0 available")!;
+        ((string)result["changes"]![0]!["change"]!, Figures(result["day"])).ShouldBe(("down", (1, 100, 0, 0, 0)));
+    }
+
     private static (double Uptime, double Observed, double Down, double Excluded, double Unknown) Figures(JsonNode? period) => (
         (double)period!["uptime"]!, (double)period["observedMinutes"]!, (double)period["downMinutes"]!, (double)period["excludedMinutes"]!,
         (double)period["unknownMinutes"]!);

@@ -54,6 +54,13 @@ public sealed class ReliabilityPipelineTests : IDisposable
     [InlineData("""{ "ports": [{ "guns": ["1", "1"] }] }""", "settings.ports[0].guns: must list at least two connectors")]
     [InlineData("""{ "ports": [{ "guns": ["CP1/1", "CP1/2"] }] }""", "\"CP1/1\" is not a connector number")]
     [InlineData("""{ "ports": [{ "guns": ["1", "2"] }, { "charger": "A", "guns": ["2", "3"] }] }""", "connector \"2\" is also in ports[0]")]
+    [InlineData("""{ "openingHours": [{ "from": "07:00", "to": "19:00" }] }""", "settings.openingHours: the rule \"nevi\" counts all hours")]
+    [InlineData("""{ "rule": "uk", "openingHours": [null] }""", "settings.openingHours[0]: must be an object")]
+    [InlineData("""{ "rule": "uk", "openingHours": [{ "from": "07:00" }] }""", "settings.openingHours[0]")]
+    [InlineData("""{ "rule": "uk", "openingHours": [{ "from": "7am", "to": "19:00" }] }""", "openingHours[0].from: must be a local time")]
+    [InlineData("""{ "rule": "uk", "openingHours": [{ "from": "07:00", "to": "07:00" }] }""", "openingHours[0].to: must differ")]
+    [InlineData("""{ "rule": "uk", "openingHours": [{ "from": "07:00", "to": "19:00", "days": [] }] }""", "must list at least one day")]
+    [InlineData("""{ "rule": "uk", "openingHours": [{ "from": "07:00", "to": "19:00", "days": ["mo"] }] }""", "\"mo\" must be one of mon,")]
     public void Config_check_rejects_invalid_settings(string settings, string message)
     {
         var run = PipelineFiles.CheckFile(WritePipeline($$"""{ "topics": ["V"], "settings": {{settings}} }"""));
