@@ -34,9 +34,16 @@ internal sealed record FleetReport(
     /// <summary>All outages, sorted by start.</summary>
     public IEnumerable<(GunReport Gun, Outage Outage)> Outages =>
         Guns.SelectMany(gun => gun.Outages.Select(outage => (gun, outage))).OrderBy(entry => entry.outage.StartMs);
+
+    /// <summary>Returns the kinds of the warnings that affect a charger's uptime in the reported time.</summary>
+    public IEnumerable<string> WarningsOf(ChargerReport charger) => charger.Basis.WarningsSince(FromMs).Select(warning => warning.Kind);
 }
 
-internal sealed record ChargerReport(string Station, IReadOnlyList<GunReport> Guns, Totals Totals);
+internal sealed record ChargerReport(string Station, IReadOnlyList<GunReport> Guns, Totals Totals)
+{
+    /// <summary>The offline limit at the end of the report, and the warnings. Null if no gun has states.</summary>
+    public UptimeBasis? Basis => Guns.Select(gun => gun.Timeline?.Basis).FirstOrDefault(basis => basis is not null);
+}
 
 /// <param name="Gun">Null if the input does not name guns.</param>
 /// <param name="Timeline">Null if the gun has no states.</param>
@@ -74,6 +81,8 @@ internal sealed class Totals
 
     /// <summary>Null if no state is known.</summary>
     public double? Uptime => ShareOfKnown(MsOf(Availability.Available) + MsOf(Availability.Occupied));
+
+    public bool IsMostlyUnknown => UptimeDoubts.IsMostlyUnknown(ObservedMs - MsOf(Availability.Unknown), MsOf(Availability.Unknown));
 
     /// <summary>The share of the time with a known state in which the guns were occupied. Null if no state is known.</summary>
     public double? Utilization => ShareOfKnown(MsOf(Availability.Occupied));

@@ -87,7 +87,8 @@ internal sealed class ReportCollector : IOfflineObserver
             case ViewItemDiverted { Topic.Ocpp: OcppView.Errors } item:
                 errors.Take(item.Device, item.Item, isCounted: item.RecordMs >= sinceMs);
                 break;
-            case ChargerWarned { Warning: var warning, Charger: var charger } when runner.NowMs >= sinceMs && !(isFrozen && warning.AffectsUptime):
+            case ChargerWarned { Warning: var warning, Charger: var charger }
+                when warning.AffectsUptime ? !isFrozen && UptimeDoubts.Concerns(runner.NowMs, sinceMs) : runner.NowMs >= sinceMs:
                 Warnings.Add(warning.Name, () => warning.Describe(charger), charger, warning.Kwh);
                 break;
             case WarningsRaised { Station: var station } raised when runner.NowMs >= sinceMs:

@@ -7,6 +7,9 @@ namespace Analytics.Actors.Tool.Reporting;
 /// <summary>Formats the numbers and times of a report, so that all outputs agree.</summary>
 internal static class ReportFormat
 {
+    /// <summary>Follows an uptime that covers less than half of the observed time.</summary>
+    public const string MostlyUnknown = " (mostly unknown)";
+
     /// <summary>The minutes of each of <see cref="Totals.States"/>. They are rounded so that they add up to the observed time.</summary>
     public static IEnumerable<decimal> MinutesByState(Totals totals)
     {
@@ -28,7 +31,9 @@ internal static class ReportFormat
     public static double? Uptime(Totals totals, int digits = 6) =>
         totals.Uptime is { } uptime ? (double)Math.Round((decimal)uptime, digits, MidpointRounding.ToZero) : null;
 
-    public static string UptimeText(Totals totals) => Uptime(totals, 4)?.ToString("0.00%", CultureInfo.InvariantCulture) ?? "-";
+    public static string UptimeText(Totals totals) => Uptime(totals, 4) is { } uptime
+        ? uptime.ToString("0.00%", CultureInfo.InvariantCulture) + (totals.IsMostlyUnknown ? MostlyUnknown : "")
+        : "-";
 
     public static string Percent(double? share) => share?.ToString("0.0%", CultureInfo.InvariantCulture) ?? "-";
 

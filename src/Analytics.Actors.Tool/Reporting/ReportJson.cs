@@ -18,6 +18,9 @@ internal static class ReportJson
         json.WriteString("from", ReportFormat.Utc(report.FromMs));
         json.WriteString("to", ReportFormat.Utc(report.ToMs));
         WriteList("guns", report.Guns, gun => WriteGun(json, gun));
+        WriteList("chargers",
+            report.Chargers.Where(charger => charger.Basis is not null).OrderBy(charger => charger.Station, StringComparer.Ordinal),
+            charger => WriteCharger(json, charger, report.WarningsOf(charger)));
         WriteList("outages", report.Outages, entry => WriteOutage(json, entry.Gun, entry.Outage));
         WriteList("warnings", report.Warnings, json.WriteStringValue);
         json.WriteEndObject();
@@ -55,6 +58,7 @@ internal static class ReportJson
         WriteNumber(json, "attempts", gun.HasStatuses ? totals.Attempts : null);
         WriteNumber(json, "failedAttempts", gun.HasStatuses ? totals.FailedAttempts : null);
         WriteNumber(json, "uptime", ReportFormat.Uptime(totals));
+        json.WriteBoolean("mostlyUnknown", totals.IsMostlyUnknown);
         if (gun.HasStatuses)
         {
             json.WriteStartObject("minutes");
@@ -67,6 +71,17 @@ internal static class ReportJson
             json.WriteNull("minutes");
         }
 
+        json.WriteEndObject();
+    }
+
+    private static void WriteCharger(Utf8JsonWriter json, ChargerReport charger, IEnumerable<string> warnings)
+    {
+        var basis = charger.Basis!;
+        json.WriteStartObject();
+        json.WriteString("station", charger.Station);
+        json.WriteNumber("offlineAfterMinutes", (double)ReportFormat.Minutes(basis.OfflineAfterMs));
+        json.WriteString("offlineAfterSource", ReliabilityJson.NameOf(basis.Source));
+        WriteTexts(json, "warnings", warnings);
         json.WriteEndObject();
     }
 

@@ -64,6 +64,9 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         [
             "Uptime is the time in which a gun (connector) was available or occupied, divided by the time in which its state was known.",
             "Utilization is the time in which a gun was occupied, divided by the time in which its state was known. Downtime is added up over the guns.",
+            "An uptime is marked as mostly unknown if the state was known for less than half of the time.",
+            "A charger is offline if it is silent for longer than its limit. The limit is a setting, or follows from the heartbeat "
+                + "interval that was announced or observed. The default applies if no heartbeat has shown the interval.",
             "An attempt succeeds if a transaction delivers at least 0.1 kWh and does not end in a fault.",
             "No time is excluded, such as grid outages or maintenance. This report is not a certification.",
         ];
@@ -121,7 +124,8 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
             if (index > 0)
                 page.WriteLine($"<details><summary>Chargers {ranks}, with an uptime from {UptimeText(group[0].Totals)}</summary>");
             page.WriteLine("<div class=\"table\"><table class=\"chargers\"><thead><tr><th>Charger</th><th>Gun</th><th>Uptime</th>"
-                + $"<th class=\"states\">{timelines.Axis()}</th><th>Downtime</th><th>Attempts</th><th>Failed</th><th>Sessions</th><th>kWh</th></tr></thead>");
+                + $"<th class=\"states\">{timelines.Axis()}</th><th>Downtime</th><th>Attempts</th><th>Failed</th>"
+                + "<th>Sessions</th><th>kWh</th><th>Offline after</th></tr></thead>");
             foreach (var charger in group) WriteCharger(charger);
             page.WriteLine(index > 0 ? "</table></div></details>" : "</table></div>");
         }
@@ -132,19 +136,22 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
 
     private void WriteCharger(ChargerReport charger)
     {
+        var rowspan = $"rowspan=\"{charger.Guns.Count.ToString(CultureInfo.InvariantCulture)}\"";
+        var limit = charger.Basis is { } basis ? $"{Duration(basis.OfflineAfterMs)}, {ReliabilityJson.NameOf(basis.Source)}" : "-";
+        var warnings = string.Concat(report.WarningsOf(charger).Select(kind => $"<br><a href=\"#warnings\">{Encode(kind)}</a>"));
         page.Write("<tbody>");
         foreach (var (index, gun) in charger.Guns.Index())
         {
             var totals = gun.Totals;
-            var name = index == 0
-                ? $"<th rowspan=\"{charger.Guns.Count.ToString(CultureInfo.InvariantCulture)}\">{Encode(charger.Station)}</th>" : "";
+            var name = index == 0 ? $"<th {rowspan}>{Encode(charger.Station)}</th>" : "";
+            var trust = index == 0 ? $"<td {rowspan}>{Encode(limit)}{warnings}</td>" : "";
             var durations = Totals.States.Where(state => totals.MsOf(state) > 0)
                 .Select(state => $"{ReliabilityJson.NameOf(state)} {Duration(totals.MsOf(state))}");
             var states = gun.Timeline is null
                 ? "<td></td>" : $"<td title=\"{Encode(string.Join(", ", durations))}\">{timelines.Of(gun.Timeline)}</td>";
             var attempts = Cells(Count(totals.Attempts), Count(totals.FailedAttempts));
             page.WriteLine($"<tr>{name}{Cells(gun.Gun ?? "-", UptimeText(totals))}{states}{Cells(Duration(totals.DownMs))}{attempts}"
-                + $"{Cells(Count(totals.Sessions), Kwh(totals.EnergyKwh))}</tr>");
+                + $"{Cells(Count(totals.Sessions), Kwh(totals.EnergyKwh))}{trust}</tr>");
         }
 
         page.WriteLine("</tbody>");

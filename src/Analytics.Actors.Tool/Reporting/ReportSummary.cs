@@ -33,6 +33,11 @@ internal static class ReportSummary
         if (report.Chargers.Count > ChargersMax)
             output.WriteLine($"These are the {ChargersMax} worst chargers. Pass --out report.html for all of them.");
 
+        var limits = report.Chargers.Where(charger => charger.Basis is not null).Select(charger => (
+            charger.Station, charger.Basis!.OfflineAfterMs, ReliabilityJson.NameOf(charger.Basis.Source),
+            string.Join(", ", report.WarningsOf(charger))));
+        output.WriteLine($"\n{OfflineLimitTable.Render(["OFFLINE AFTER", "SOURCE", "UPTIME WARNINGS", "CHARGERS"], limits)}");
+
         var longest = report.Outages.OrderByDescending(entry => entry.Outage.DownMs).Take(OutagesMax).Select(entry => (string[])
         [
             entry.Gun.Station, entry.Gun.Gun ?? "-", Local(entry.Outage.StartMs, report.Zone), Duration(entry.Outage.DownMs),

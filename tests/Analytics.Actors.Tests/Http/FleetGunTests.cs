@@ -1,7 +1,9 @@
+using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Tests.Pipeline;
+using Analytics.Actors.Tool.Cli.Administration;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Tests.Http;
@@ -61,7 +63,8 @@ public sealed class FleetGunTests
 
             var row = new WindowState { Availability = new AvailabilityState { Guns = { gun } } }.ToByteArray();
             var read = FleetGun.Of(Views, Period, StoredGuns.ReadTimelines(row, Period), []).ShouldHaveSingleItem();
-            read.Figures.ShouldBe(new FleetFigures(up * HourMs, down * HourMs, 0, 0));
+            read.Figures.ShouldBe(
+                new FleetFigures(up * HourMs, down * HourMs, 0, 0, hours.Count(state => state == Availability.Unknown) * HourMs));
             read.ShouldBe(FleetGun.Of(Views, Period, [gun], []).Single());
         }
     }
@@ -106,6 +109,46 @@ public sealed class FleetGunTests
             """);
         ReliabilityViews.Of(pipeline).Select(views => (views.Availability, views.Attempts)).ShouldBe([("UP", "TRIES"), (null, "OTHER")]);
     }
+
+    [Theory]
+    [InlineData("Online Unknown Online Available", "100.00% (mostly unknown)")]
+    [InlineData("Online Unknown Faulted Available", "50.00%")]
+    [InlineData("Online", "-")]
+    public void A_mostly_unknown_gun_gets_no_plain_percentage(string states, string text)
+    {
+        var station = Station(Timeline(Period.UntilMs - 4 * HourMs, states));
+        ((bool)station["guns"]![0]!["mostly_unknown"]!).ShouldBe(text != "50.00%");
+        FleetText.Cells(station, station).ElementAt(2).ShouldBe(text);
+        FleetText.Station(station).First().Table.ShouldContain(text);
+    }
+
+    [Fact]
+    public void A_station_has_the_limit_of_each_charger_and_the_warnings_of_the_period()
+    {
+        var basis = new UptimeBasis
+        {
+            OfflineAfterMs = 660_000, Source = LimitSource.Observed,
+            Warnings =
+            {
+                new UptimeWarning { Kind = "heartbeat-interval", TimeMs = Period.FromMs - DayMs },
+                new UptimeWarning { Kind = "boot-loop", TimeMs = Period.FromMs - HourMs },
+            },
+        };
+        var intervals = Timeline(0, "Available").Intervals;
+        var station = Station(
+            new GunAvailability { Gun = "A/1", Charger = "A", Intervals = { intervals } },
+            new GunAvailability { Gun = "A/2", Charger = "A", Intervals = { intervals }, Basis = basis },
+            new GunAvailability { Gun = "B/1", Charger = "B", Intervals = { intervals } });
+        station["chargers"]!.ToJsonString().ShouldBe(JsonNode.Parse($$"""
+            [{"charger": "A", "offline_after_ms": 660000, "offline_after_source": "observed",
+              "warnings": [{"kind": "boot-loop", "time": {{Period.FromMs - HourMs}} }]},
+             {"charger": "B", "offline_after_ms": null, "offline_after_source": null, "warnings": []}]
+            """)!.ToJsonString());
+        FleetText.Station(station).ElementAt(1).Table.ShouldMatch(@"\n11m00s +observed +boot-loop \(last .*Z\) +A\n- +- +- +B$");
+    }
+
+    private static JsonObject Station(params GunAvailability[] guns) =>
+        StationReliability.Of("site", 0, [Views], _ => new CapturedGuns(guns, [], []), Period.UntilMs)!;
 
     // Each state lasts an hour. "Online" is the unknown state of a charger that has reported no status.
     private static GunAvailability Timeline(long fromMs, string states) => new()

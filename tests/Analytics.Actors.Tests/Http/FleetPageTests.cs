@@ -18,7 +18,7 @@ public sealed class FleetPageTests(Browser browser, FleetFixture fixture) : ICla
         [
             ("stations", ["6 guns at 5 stations", "2 guns are down", "3 d 0 h", "GroundFailure", "4 of 4", Markup, "<script>alert(2)</script>"]),
             ("stations?list=all", ["5 in total"]),
-            ("station/faulted", ["Gun 2 has been faulted since", "3 d 0 h so far"]),
+            ("station/faulted", ["Gun 2 has been faulted since", "3 d 0 h so far", "12 h 0 min", "the setting offlineAfter"]),
             ("station/flaky", ["no-transaction", "100.00 %", "No outages."]),
             ($"station/{Uri.EscapeDataString(Markup)}", ["<script>alert(2)</script>"]),
         ];
@@ -98,6 +98,15 @@ public sealed class FleetPageTests(Browser browser, FleetFixture fixture) : ICla
             }
             """, points);
         drawn.ShouldBe([extents, extents]);
+    }
+
+    [BrowserFact]
+    public async Task A_mostly_unknown_uptime_is_marked()
+    {
+        await using var shown = await OpenAsync("modules");
+        (await shown.Page.EvaluateFunctionAsync<string>(
+            """async () => (await import("./guns.js")).uptimeText({ uptime: 1, mostly_unknown: true }).textContent"""))
+            .ShouldBe("100.00 % (mostly unknown)");
     }
 
     [BrowserFact]

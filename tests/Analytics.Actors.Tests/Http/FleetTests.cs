@@ -97,6 +97,7 @@ public sealed class FleetTests(FleetFixture fixture) : IClassFixture<FleetFixtur
         var station = (await CommandRun.AtAsync(node, "station", "faulted")).Output;
         station.ShouldMatch(@"\n  2 +faulted +2d02h +2[78]\.\d\d% +0 +0 +GroundFailure\n");
         station.ShouldMatch(@"Z +2 +unavailable +22h00m\n");
+        station.ShouldMatch(@"\n  12h00m +setting +- +faulted\n");
         var why = (await CommandRun.AtAsync(node, "station", "faulted", "why")).Lines[0];
         why.ShouldStartWith("No modules are enabled. Gun 2 has been faulted since ");
         why.ShouldContain($", in an outage that began at {RecordTimestamp.Format(fixture.Cluster.MsAgo(72))}.");

@@ -19,7 +19,9 @@ public sealed class ReportFigureTests : IDisposable
         var expected = JsonNode.Parse("""
             {"from": "2025-11-03T00:00:00Z", "to": "2025-11-03T10:00:00Z",
              "guns": [{"station": "A", "gun": "1", "energyKwh": 12.5, "sessions": 1, "attempts": 2, "failedAttempts": 1, "uptime": 0.733333,
+                       "mostlyUnknown": false,
                        "minutes": {"available": 378, "occupied": 62, "faulted": 60, "unavailable": 0, "offline": 100, "unknown": 0}}],
+             "chargers": [{"station": "A", "offlineAfterMinutes": 22, "offlineAfterSource": "announced", "warnings": []}],
              "outages": [{"station": "A", "gun": "1", "start": "2025-11-03T03:20:00Z", "end": "2025-11-03T05:00:00Z", "minutes": 100,
                           "cause": "offline", "causes": ["offline"], "errorCodes": []},
                          {"station": "A", "gun": "1", "start": "2025-11-03T09:00:00Z", "end": null, "minutes": 60,

@@ -181,7 +181,7 @@ public sealed class SessionTableTests : IDisposable
         var report = JsonNode.Parse(run.Output)!;
         report["guns"]![0]!.ToJsonString(ReadableJson.Compact).ShouldBe(FormattableString.Invariant(
             $$"""{"station":"<North>","gun":null,"energyKwh":{{Sessions.Where(row => row.Station == "North").Sum(row => row.Kwh):0.###}},"sessions":12,""")
-            + """ "attempts":null,"failedAttempts":null,"uptime":null,"minutes":null}""".TrimStart());
+            + """ "attempts":null,"failedAttempts":null,"uptime":null,"mostlyUnknown":false,"minutes":null}""".TrimStart());
         report["warnings"]!.AsArray().ShouldHaveSingleItem()!.ToString().ShouldStartWith("repeated-session: Rows that repeat a session: 24, with ");
         var page = await File.ReadAllTextAsync(files.PathOf("report.html"));
         page.ShouldContain("&lt;North&gt;");

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
@@ -73,4 +74,18 @@ internal sealed class Outage
         foreach (var code in interval.ErrorCodes)
             if (open.errorCodes.Count < GunIntervals.ErrorCodesMax && !open.errorCodes.Contains(code)) open.errorCodes.Add(code);
     }
+}
+
+/// <summary>Decides which doubts a report and a station's page attach to an uptime.</summary>
+internal static class UptimeDoubts
+{
+    public static bool IsMostlyUnknown(long knownMs, long unknownMs) => unknownMs > knownMs;
+
+    /// <summary>A warning is raised at most once a day, so it also stands for the day after it.</summary>
+    public static bool Concerns(long warnedMs, long fromMs) => warnedMs + Milliseconds.DayMs > fromMs;
+
+    /// <summary>Returns the warnings for a period that lasts until the present, sorted by kind.</summary>
+    public static IEnumerable<UptimeWarning> WarningsSince(this UptimeBasis? basis, long fromMs) =>
+        basis?.Warnings.Where(warning => Concerns(warning.TimeMs, fromMs))
+            .OrderBy(warning => warning.Kind, StringComparer.Ordinal).ToList() ?? [];
 }

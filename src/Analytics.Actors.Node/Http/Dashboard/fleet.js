@@ -45,7 +45,7 @@ function tiles(fleet, query) {
     h("span", { class: "quiet" }, name), h("b", { class: kind }, value));
   const ofState = state => tile(stateMark(state), count(fleet.guns[state]), DOWN_STATES.includes(state) && fleet.guns[state] > 0 && "bad", { state });
   return [
-    fleet.guns && [STATES.map(ofState), tile(`uptime, ${fleet.period_days} days`, uptimeText(fleet.uptime), null, { sort: "uptime" })],
+    fleet.guns && [STATES.map(ofState), tile(`uptime, ${fleet.period_days} days`, uptimeText(fleet), null, { sort: "uptime" })],
     fleet.attempts != null && tile("failed attempts", [count(fleet.failed_attempts), h("small", null, ` of ${count(fleet.attempts)}`)], null, { sort: "failed" }),
   ];
 }
@@ -94,7 +94,7 @@ function list({ fleet, stations }, query) {
     [sortable("Station", null, "id"), station => stationLink(station.station)],
     fleet.guns && [["Guns"], gunStates],
     fleet.guns && [sortable("Down for", "n", "state"), station => station.down_since == null ? "" : [duration(fleet.time - station.down_since), "bad"]],
-    fleet.guns && [sortable("Uptime", "n", "uptime"), station => uptimeText(station.uptime)],
+    fleet.guns && [sortable("Uptime", "n", "uptime"), station => uptimeText(station)],
     fleet.attempts != null && [sortable("Failed attempts", "n", "failed"), station => [failedText(station), station.failed_attempts > 0 ? "" : "dim"]],
   ].filter(Boolean);
   const empty = fleet.station_count === 0 ? "No guns yet. A gun appears when its charger sends a message." : "No station matches.";

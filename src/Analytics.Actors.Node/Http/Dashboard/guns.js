@@ -9,7 +9,11 @@ export const stateMark = (state, text = stateName(state)) => h("span", { class: 
 export const gunName = gun => `Gun ${gun}`;
 
 // The value is rounded down, so that an uptime just below a target is not shown as the target.
-export const uptimeText = uptime => uptime == null ? "–" : `${(Math.floor(uptime * 10000 + 1e-9) / 100).toFixed(2)} %`;
+export function uptimeText({ uptime, mostly_unknown: isMostlyUnknown }) {
+  if (uptime == null) return "–";
+  const percent = `${(Math.floor(uptime * 10000 + 1e-9) / 100).toFixed(2)} %`;
+  return isMostlyUnknown ? h("span", { class: "dim" }, percent, h("small", null, " (mostly unknown)")) : percent;
+}
 
 export const failedText = figures => figures.attempts == null ? "–" : `${count(figures.failed_attempts)} of ${count(figures.attempts)}`;
 

@@ -10,6 +10,10 @@ const WIDTH = 1000;
 // A short outage would be invisible at its real width.
 const OUTAGE_MIN_WIDTH = 3;
 const ROWS_MAX = 10;
+const LIMIT_SOURCES = {
+  default: "default, because no heartbeat has shown the interval", setting: "the setting offlineAfter",
+  announced: "announced heartbeat interval", observed: "observed heartbeat interval",
+};
 
 const isDown = interval => DOWN_STATES.includes(interval.state);
 
@@ -31,6 +35,7 @@ export function stationGuns(reliability, query) {
         timed.map(gun => [h("span", { class: "break" }, gunName(gun.gun)), bar(gun, from, to, clock)]),
         axis(from, to, clock))),
     h("div", { class: "charts" }, timed.length > 0 && outages(timed, reliability.time, clock), reliability.attempts != null && failures(reliability, clock)),
+    reliability.chargers.length > 0 && limits(reliability.chargers, clock),
   ];
 }
 
@@ -45,7 +50,7 @@ function clockOf(zone) {
 function gunTable({ guns, time }) {
   const rows = guns.map(gun => [
     [gunName(gun.gun), "break"], gun.state ? stateMark(gun.state) : h("span", { class: "dim" }, "no timeline"), gun.state ? duration(time - gun.since) : "",
-    [gun.error_codes.join(", "), "break"], uptimeText(gun.uptime), failedText(gun),
+    [gun.error_codes.join(", "), "break"], uptimeText(gun), failedText(gun),
   ]);
   return table([["Gun"], ["State"], ["For", "word"], ["Error codes"], ["Uptime", "n"], ["Failed attempts", "n"]], rows);
 }
@@ -95,6 +100,25 @@ function outages(guns, now, clock) {
   ]);
   return card("Outages", latest(all.length),
     table([["Start"], ["Gun"], ["Causes"], ["Duration", "word"], ["Error codes", "wrap"]], rows, "No outages."));
+}
+
+// Chargers with equal limits and warnings share a row.
+function limits(chargers, clock) {
+  const groups = new Map();
+  for (const { charger, offline_after_ms: ms, offline_after_source: source, warnings } of chargers) {
+    const limit = ms < 10 * MINUTE ? `${Math.round(ms / 1000)} s` : duration(ms);
+    const cells = [
+      ms == null ? "–" : limit, LIMIT_SOURCES[source] ?? "not known until the next message",
+      warnings.map(warning => `${warning.kind} (last ${clock(warning.time)})`).join(", "),
+    ];
+    const key = cells.join("\n");
+    if (!groups.has(key)) groups.set(key, { cells, ids: [] });
+    groups.get(key).ids.push(charger);
+  }
+  const rows = [...groups.values()].map(({ cells: [limit, source, warnings], ids }) =>
+    [[groups.size === 1 && ids.length > 1 ? `all ${ids.length}` : ids.join(", "), "break"], limit, [source, "wrap"], [warnings, "wrap"]]);
+  return card("Offline limits", "a charger is offline if it is silent for longer",
+    table([["Chargers"], ["Offline after", "word"], ["Source"], ["Uptime warnings"]], rows));
 }
 
 function failures({ recent_failures: recent, failed_attempts: total }, clock) {

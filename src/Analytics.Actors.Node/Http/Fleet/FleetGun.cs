@@ -5,13 +5,16 @@ namespace Analytics.Actors.Node.Http.Fleet;
 
 /// <summary>The sums over a period, for one gun or for many.</summary>
 /// <param name="Attempts">Null without the view <c>attempts</c>, like <paramref name="Failed"/>.</param>
-internal readonly record struct FleetFigures(long UpMs, long DownMs, long? Attempts, long? Failed)
+internal readonly record struct FleetFigures(long UpMs, long DownMs, long? Attempts, long? Failed, long UnknownMs = 0)
 {
     /// <summary>Null if the state was never known.</summary>
     public double? Uptime => UpMs + DownMs == 0 ? null : (double)UpMs / (UpMs + DownMs);
 
+    public bool IsMostlyUnknown => UptimeDoubts.IsMostlyUnknown(UpMs + DownMs, UnknownMs);
+
     public static FleetFigures Sum(IEnumerable<FleetFigures> parts) => parts.Aggregate(default(FleetFigures), (sum, part) =>
-        new FleetFigures(sum.UpMs + part.UpMs, sum.DownMs + part.DownMs, Add(sum.Attempts, part.Attempts), Add(sum.Failed, part.Failed)));
+        new FleetFigures(sum.UpMs + part.UpMs, sum.DownMs + part.DownMs, Add(sum.Attempts, part.Attempts), Add(sum.Failed, part.Failed),
+            sum.UnknownMs + part.UnknownMs));
 
     private static long? Add(long? sum, long? part) => part is null ? sum : (sum ?? 0) + part;
 }
@@ -94,14 +97,17 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
 
     private static FleetFigures TimesOf(IReadOnlyList<GunInterval> timeline, FleetPeriod period)
     {
-        var (upMs, downMs) = (0L, 0L);
+        var upMs = 0L;
+        var downMs = 0L;
+        var unknownMs = 0L;
         foreach (var (interval, fromMs, untilMs) in Within(timeline, period))
         {
             if (interval.State.IsDown()) downMs += untilMs - fromMs;
-            else if (interval.State != Availability.Unknown) upMs += untilMs - fromMs;
+            else if (interval.State == Availability.Unknown) unknownMs += untilMs - fromMs;
+            else upMs += untilMs - fromMs;
         }
 
-        return new FleetFigures(upMs, downMs, null, null);
+        return new FleetFigures(upMs, downMs, null, null, unknownMs);
     }
 
     private static FleetFigures CountsOf(GunAttempts? gun, FleetPeriod period)

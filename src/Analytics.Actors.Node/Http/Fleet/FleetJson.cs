@@ -67,6 +67,7 @@ internal static class FleetJson
     private static JsonObject With(JsonObject json, FleetFigures figures)
     {
         json["uptime"] = figures.Uptime;
+        json["mostly_unknown"] = figures.IsMostlyUnknown;
         json["attempts"] = figures.Attempts;
         json["failed_attempts"] = figures.Failed;
         return json;

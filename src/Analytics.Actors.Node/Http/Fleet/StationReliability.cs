@@ -46,13 +46,19 @@ internal static class StationReliability
             .Select(same => (Gun: FleetGun.Merge([.. same.Select(entry => entry.Gun)]), same.MaxBy(entry => entry.Gun.Recency).Source))
             .ToList();
         var json = FleetJson.Station(new FleetStation(id, shard, [.. guns.Select(entry => entry.Gun)]));
+        List<(GunAvailability Timeline, long FromMs)> timelines = [];
         foreach (var (shown, (gun, source)) in json["guns"]!.AsArray().Zip(guns))
         {
-            var intervals = windowOf(source.Availability).Timelines.FirstOrDefault(timeline => timeline.Gun == gun.Name)?.Intervals;
-            shown!["timeline"] = Timeline(intervals ?? [], source.PeriodAt(nowMs));
-            shown["outages"] = Outages(intervals ?? [], source.PeriodAt(nowMs));
+            var period = source.PeriodAt(nowMs);
+            var own = windowOf(source.Availability).Timelines.FirstOrDefault(timeline => timeline.Gun == gun.Name);
+            shown!["timeline"] = Timeline(own?.Intervals ?? [], period);
+            shown["outages"] = Outages(own?.Intervals ?? [], period);
+            if (own is not null) timelines.Add((own, period.FromMs));
         }
 
+        var chargers = timelines.GroupBy(entry => entry.Timeline.Charger)
+            .Select(same => same.MaxBy(entry => (entry.Timeline.Basis is not null, FleetGun.RecencyOf(entry.Timeline.Intervals))));
+        json["chargers"] = new JsonArray([.. chargers.Select(entry => Charger(entry.Timeline, entry.FromMs))]);
         json["time"] = nowMs;
         json["time_zone"] = guns[0].Source.Clock.Text;
         json["period_days"] = FleetPeriod.Days;
@@ -85,6 +91,16 @@ internal static class StationReliability
                 ["error_codes"] = FleetJson.Texts(outage.ErrorCodes),
             }),
     ];
+
+    // State that an earlier release has stored has no basis until the charger's next message.
+    private static JsonObject Charger(GunAvailability gun, long fromMs) => new()
+    {
+        ["charger"] = gun.Charger,
+        ["offline_after_ms"] = gun.Basis?.OfflineAfterMs,
+        ["offline_after_source"] = gun.Basis is null ? null : ReliabilityJson.NameOf(gun.Basis.Source),
+        ["warnings"] = new JsonArray(
+            [.. gun.Basis.WarningsSince(fromMs).Select(warning => new JsonObject { ["kind"] = warning.Kind, ["time"] = warning.TimeMs })]),
+    };
 
     private static JsonObject Failure(ChargeAttempt attempt) => new()
     {

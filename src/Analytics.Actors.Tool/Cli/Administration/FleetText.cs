@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Tool.Reporting;
 using Analytics.Actors.Tool.Terminal;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
@@ -36,7 +37,7 @@ internal static class FleetText
             yield return $"guns: {string.Join(", ", guns.Select(state => $"{Count(state.Value)} {state.Key}"))}";
         var attempts = fleet["attempts"] is null
             ? null : $"{Count(fleet["failed_attempts"])} of {Count(fleet["attempts"])} attempts failed";
-        var uptime = fleet["guns"] is null ? null : $"uptime {Percent(fleet["uptime"])}";
+        var uptime = fleet["guns"] is null ? null : $"uptime {Uptime(fleet)}";
         yield return $"last {fleet["period_days"]} days: {string.Join(", ", new[] { uptime, attempts }.OfType<string>())}";
         foreach (var warning in fleet["warnings"]!.AsArray()) yield return $"warning: {Visible(Text(warning))}";
         yield return "";
@@ -47,7 +48,7 @@ internal static class FleetText
     {
         var states = (station?["guns"] as JsonArray ?? []).Select(gun => (string?)gun!["state"]).OfType<string>().CountBy(state => state)
             .OrderBy(state => state.Key, StringComparer.Ordinal).Select(state => $"{state.Value} {state.Key}").DefaultIfEmpty("-");
-        return [string.Join(", ", states), Since(station?["down_since"], fleet), Percent(station?["uptime"]), Count(station?["failed_attempts"])];
+        return [string.Join(", ", states), Since(station?["down_since"], fleet), Uptime(station), Count(station?["failed_attempts"])];
     }
 
     /// <summary>Prints the guns of one station, their latest states and their latest failed attempts.</summary>
@@ -59,9 +60,18 @@ internal static class FleetText
             ["gun", "state", ">for", ">uptime", ">attempts", ">failed", "error codes"],
             guns.Select(gun => (IReadOnlyList<string>)
             [
-                Text(gun!["gun"]), Text(gun["state"]), Since(gun["since"], station), Percent(gun["uptime"]), Count(gun["attempts"]),
+                Text(gun!["gun"]), Text(gun["state"]), Since(gun["since"], station), Uptime(gun), Count(gun["attempts"]),
                 Count(gun["failed_attempts"]), Codes(gun),
             ]), width));
+        if (station["chargers"] is JsonArray { Count: > 0 } chargers)
+        {
+            var limits = chargers.Select(charger => (
+                Text(charger!["charger"]), (long)Number(charger["offline_after_ms"]), Text(charger["offline_after_source"]),
+                string.Join(", ", charger["warnings"]!.AsArray().Select(warning => $"{warning!["kind"]} (last {Time(warning["time"])})"))));
+            yield return ("offline limits",
+                OfflineLimitTable.Render(["offline after", "source", "uptime warnings", "chargers"], limits, width));
+        }
+
         var states = guns.SelectMany(gun => gun!["timeline"]!.AsArray().Select(interval => (Gun: Text(gun["gun"]), Interval: interval!)))
             .OrderByDescending(state => Number(state.Interval["start"])).Take(StatesShown)
             .Select(state => Row(state.Gun, state.Interval, "state")).ToList();
@@ -86,7 +96,7 @@ internal static class FleetText
     private static string Duration(double ms) => ms < 1_000 ? "<1s" : Span(ms / 1_000);
 
     // The value is rounded down, so that an uptime just below a target is not printed as the target.
-    private static string Percent(JsonNode? fraction) =>
-        fraction is null
-            ? "-" : (decimal.Floor((decimal)Number(fraction) * 10_000) / 100).ToString("0.00'%'", CultureInfo.InvariantCulture);
+    private static string Uptime(JsonNode? figures) => figures?["uptime"] is not { } fraction ? "-"
+        : (decimal.Floor((decimal)Number(fraction) * 10_000) / 100).ToString("0.00'%'", CultureInfo.InvariantCulture)
+            + (IsTrue(figures["mostly_unknown"]) ? ReportFormat.MostlyUnknown : "");
 }
