@@ -26,10 +26,14 @@ internal readonly struct ChargerStatuses(Charger charger)
         var isChanged = false;
         var offsetMs = charger.Message.OffsetMs;
         var messageMs = charger.TimeMs;
-        foreach (var status in charger.Message.Statuses)
+        // The statuses of an EVSE and its connectors that have the same time are one change. The gun never had the states in between.
+        foreach (var change in charger.Message.Statuses.GroupBy(status => (status.Evse, TimeMs: TimeOf(status.TimeMs))))
         {
-            var timeMs = TimeOf(status.TimeMs);
-            if (charger.HasCapacityFor(status.Evse)) isChanged |= SetStatus(status.Evse, status.Connector, status.Status, "", timeMs, timeMs);
+            var (evse, timeMs) = change.Key;
+            if (!charger.HasCapacityFor(evse)) continue;
+            var remaining = change.Count();
+            foreach (var status in change)
+                isChanged |= SetStatus(evse, status.Connector, status.Status, "", timeMs, timeMs, isComplete: --remaining == 0);
         }
 
         foreach (var fault in charger.Message.Events)
@@ -62,13 +66,15 @@ internal readonly struct ChargerStatuses(Charger charger)
     private void ReportErrors() => charger.Items.Errors(charger.State.Faults, charger.Origin, charger.Output);
 
     // Returns true if the list of errors must be reported.
-    private bool SetStatus(int number, int? connector, string status, string errorCode, long ownMs, long timeMs)
+    private bool SetStatus(int number, int? connector, string status, string errorCode, long ownMs, long timeMs, bool isComplete = true)
     {
         timeMs = InOrderOfArrival(number, connector, ownMs, timeMs);
         if (number == 0) charger.Observations?.Status("", status, ownMs, timeMs);
-        if (GunOf(number, status) is { } gun)
+        var gun = GunOf(number, status);
+        var (shown, shownMs) = gun is not null && connector is { } within
+            ? StatusOfEvse(gun, Charger.NameOf(within), status, timeMs) : (status, timeMs);
+        if (gun is not null && isComplete)
         {
-            var (shown, shownMs) = connector is { } within ? StatusOfEvse(gun, Charger.NameOf(within), status, timeMs) : (status, timeMs);
             // The view cannot order statuses that have the same time.
             var floorMs = charger.State.StatusFloorMs;
             if (shownMs >= floorMs
