@@ -60,7 +60,7 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     {
         if (StatusOf(status) is not { } known) return;
         // A record that is read again must not replace the statuses that followed it.
-        var timeMs = IsOldRecord ? ownMs : AfterBoot(gun, orderedMs);
+        var timeMs = IsOldRecord ? ownMs : AfterBoot(gun, AfterClockStep(gun, ownMs, orderedMs));
         Add(new ChargerEvent { Gun = gun, Status = known, TimeMs = timeMs, ShiftMs = timeMs - ownMs, Message = Message.IdHash });
     }
 
@@ -185,6 +185,25 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         {
             Add(new ChargerEvent { Kind = ChargerEventKind.Rejection, TimeMs = charger.TimeMs, Message = Message.IdHash });
         }
+    }
+
+    // A status that is ordered after its own arrival shows that the clock was ahead. The statuses that are still in the future move back.
+    private long AfterClockStep(string gun, long ownMs, long orderedMs)
+    {
+        var timeMs = Math.Max(ownMs, charger.RecordMs);
+        if (orderedMs <= timeMs) return orderedMs;
+        var later = State.Events.Skip(ChargerEvents.IndexFrom(State.Events, timeMs + 1));
+        foreach (var early in later.Where(known => known.Gun == gun && known.Kind is ChargerEventKind.Status or ChargerEventKind.Error).ToList())
+        {
+            var shiftMs = timeMs - Math.Max(orderedMs, early.TimeMs);
+            views.Change(early, early.TimeMs + shiftMs, () =>
+            {
+                Events.Remove(early);
+                Events.Insert(new ChargerEvent(early) { TimeMs = early.TimeMs + shiftMs, ShiftMs = early.ShiftMs + shiftMs });
+            });
+        }
+
+        return timeMs;
     }
 
     // A boot can set the clock back, and a charger need not report connector 0 again. Returns the time of the gun's status.
