@@ -14,9 +14,6 @@ namespace Analytics.Actors.Core.Charging.Chargers;
 /// </remarks>
 internal readonly struct ChargerContacts(Charger charger, ChargerReliability views)
 {
-    // A longer limit can hide outages that matter to an operator.
-    private const long LongLimitMs = 3 * HourMs;
-
     /// <summary>When a silence begins to count, must be judged again, or needs a warning.</summary>
     public long DueMs
     {
@@ -136,7 +133,7 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         if (Limit.Source == LimitSource.Setting && Limit.Ms < State.Heartbeat.IntervalMs) Warn($"{interval}. {limit}, so \"offlineAfter\" is too short.");
         else if (Limit.Source == LimitSource.Setting) return;
         else if (Limit.Source == LimitSource.Observed && State.AnnouncedMs > 0) Warn($"{interval}, but was told {Format(State.AnnouncedMs)}. {limit}.");
-        else if (Limit.Ms > LongLimitMs) Warn($"{interval}. {limit}, so shorter outages are missing.");
+        else if (Limit.Ms > OfflineLimit.LongMs) Warn($"{interval}. {limit}, so shorter outages are missing.");
     }
 
     private void WarnIfInDoubt(long timeMs)

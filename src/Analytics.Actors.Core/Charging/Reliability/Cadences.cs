@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// </summary>
 internal static class Cadences
 {
-    private const long DistanceMinMs = 1_000, RepeatMaxMs = 30_000;
+    private const long DistanceMinMs = 1_000, RepeatMaxMs = 30_000, BurstMaxMs = 120_000;
 
     /// <param name="expectedMs">The interval that is likely while none is known, or 0.</param>
     public static void Observe(this Cadence cadence, long timeMs, long expectedMs = 0)
@@ -21,7 +21,8 @@ internal static class Cadences
         cadence.Count = IsSimilar(distanceMs, cadence.DistanceMs) ? Math.Min(cadence.Count + 1, 4) : 1;
         cadence.DistanceMs = distanceMs;
         // An interval that is too short causes false outages, so it needs the most evidence.
-        if (cadence.IntervalMs > 0) expectedMs = cadence.IntervalMs;
+        // An announcement only guards the first interval against a burst.
+        if (cadence.IntervalMs > 0 || distanceMs > BurstMaxMs) expectedMs = cadence.IntervalMs;
         var needed = expectedMs == 0 ? 2 : distanceMs > expectedMs ? 3 : 4;
         if (cadence.Count >= needed && !IsSimilar(distanceMs, cadence.IntervalMs)) cadence.IntervalMs = distanceMs;
     }

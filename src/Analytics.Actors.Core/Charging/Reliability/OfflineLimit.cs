@@ -7,6 +7,9 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// <param name="settingMs">The value of <c>offlineAfter</c>.</param>
 internal readonly struct OfflineLimit(ReliabilityState state, long? settingMs)
 {
+    /// <summary>A longer limit can hide outages that matter to an operator.</summary>
+    public const long LongMs = 3 * HourMs;
+
     // Real heartbeat intervals are up to a day long.
     private const long UnknownIntervalMs = DayMs;
 
@@ -18,7 +21,7 @@ internal readonly struct OfflineLimit(ReliabilityState state, long? settingMs)
         KnownMs > 0 ? Of(KnownMs) : state.Heartbeat.LastMs > 0 ? 5 * MinuteMs : HourMs);
 
     /// <summary>If no interval is known, the silence from which that is worth a warning. Otherwise null.</summary>
-    public long? DoubtMs => Source != LimitSource.Default ? null : ClaimedMs > 0 ? Of(ClaimedMs) : HourMs;
+    public long? DoubtMs => Source != LimitSource.Default ? null : ClaimedMs > 0 ? Math.Min(Of(ClaimedMs), LongMs) : HourMs;
 
     public LimitSource Source => settingMs is not null ? LimitSource.Setting : KnownMs == 0 ? LimitSource.Default
         : ClaimedMs > KnownMs || Cadences.IsSimilar(KnownMs, state.AnnouncedMs) ? LimitSource.Announced : LimitSource.Observed;
@@ -31,7 +34,9 @@ internal readonly struct OfflineLimit(ReliabilityState state, long? settingMs)
 
     public void Announce(long intervalMs, long recordMs)
     {
-        if (Cadences.IsSimilar(intervalMs, KnownMs)) state.ClaimedAtMs = 0;
+        // Heartbeats have already settled an announcement that is repeated at each boot.
+        var isSettled = KnownMs > 0 && state.ClaimedAtMs == 0 && intervalMs == state.AnnouncedMs;
+        if (isSettled || Cadences.IsSimilar(intervalMs, KnownMs)) state.ClaimedAtMs = 0;
         else if (ClaimedMs != intervalMs) state.ClaimedAtMs = recordMs;
         state.AnnouncedMs = intervalMs;
         state.AnnouncedAtMs = recordMs;
