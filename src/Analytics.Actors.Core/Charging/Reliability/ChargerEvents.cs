@@ -40,6 +40,10 @@ internal readonly struct ChargerEvents(ReliabilityState state)
     public void Insert(ChargerEvent added)
     {
         var index = IndexFrom(Events, added.TimeMs + 1);
+        // A delivery begins at the down status that it refutes. The charger may send that status again with the same time.
+        while (added.Kind == ChargerEventKind.Status && index > 0 && Events[index - 1] is { Kind: ChargerEventKind.Delivery } delivery
+            && delivery.TimeMs == added.TimeMs)
+            index--;
         Events.Insert(index, added);
         if (added.Kind is not (ChargerEventKind.Status or ChargerEventKind.Registration)) return;
 
