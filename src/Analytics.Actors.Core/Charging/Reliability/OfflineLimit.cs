@@ -49,7 +49,7 @@ internal readonly struct OfflineLimit(ReliabilityState state, long? settingMs)
         var knownMs = KnownMs;
         var previousMs = cadence.LastMs;
         var keepsKnown = Cadences.IsSimilar(recordMs - previousMs, knownMs);
-        cadence.Observe(recordMs, ClaimedMs);
+        cadence.Observe(recordMs, ClaimedMs, burstLength: 10);
         var isConfirmed = !keepsKnown && Cadences.IsSimilar(recordMs - Math.Max(previousMs, state.AnnouncedAtMs), ClaimedMs);
         if (isConfirmed) cadence.IntervalMs = ClaimedMs;
         // The timer that was running at the announcement may still expire once.
