@@ -10,6 +10,7 @@ internal sealed partial class UnreliableCharger
     private const int WhPerMinute = 180;
 
     private readonly (string Value, int Time)[] statuses = new (string, int)[3];
+    private readonly bool[] wasDownSent = new bool[3];
     private readonly int[] registers = [0, 250_000, 4_100_000];
     private readonly List<(string Action, string Fields, string Result)> queue = [];
     private int now, nextHeartbeat, callCount;
@@ -75,6 +76,7 @@ internal sealed partial class UnreliableCharger
 
     private void Reconnect(bool boots)
     {
+        TolerateUnmeteredMinutes();
         if (boots) SendBoot("Accepted", announcedInterval);
         var isStatusFirst = Has(UptimeQuirks.StatusBeforeQueue) && (!Has(UptimeQuirks.StatusAfterQueue) || Chance(2));
         if (isStatusFirst) SendAllStatuses(resendsTimeOfChange);
@@ -83,6 +85,21 @@ internal sealed partial class UnreliableCharger
         if (!isStatusFirst) SendAllStatuses(resendsTimeOfChange);
         nextHeartbeat = now + interval;
     }
+
+    // A status that is first sent at a reconnection can fall before the first reading of a session, or after its last one.
+    private void TolerateUnmeteredMinutes()
+    {
+        foreach (var visit in visits.Where(visit => visit.Succeeds && visit.Start < now && now < visit.End))
+        {
+            var start = visit.Start + 1;
+            var lastReading = start + (visit.End - 1 - start) / sampleMinutes * sampleMinutes;
+            var visibilities = guns[visit.Gun - 1].Visibilities;
+            if (wasDownSent[visit.Gun] && now <= start + sampleMinutes) Array.Fill(visibilities, Visibility.Tolerated, start, now - start);
+            if (IsDown(statuses[visit.Gun].Value) && now >= lastReading) Array.Fill(visibilities, Visibility.Tolerated, now, visit.End - now);
+        }
+    }
+
+    private static bool IsDown(string status) => status is "Faulted" or "Unavailable";
 
     private void SendAllStatuses(bool withTimeOfChange)
     {
@@ -97,6 +114,7 @@ internal sealed partial class UnreliableCharger
     {
         if (gun > 0 && !HasGunStatuses) return;
         var status = isV2 && statuses[gun].Value == "Preparing" ? "Occupied" : statuses[gun].Value;
+        if (!IsSilent) wasDownSent[gun] = IsDown(status);
         var timestamp = $"'timestamp':'{Time(time)}'";
         if (!isV2)
         {
@@ -114,7 +132,7 @@ internal sealed partial class UnreliableCharger
         else
         {
             // The EVSE, its connector or both report a down status. The other one stays available.
-            var sender = status is "Faulted" or "Unavailable" ? Pick("EVSE", "Connector", "both") : "both";
+            var sender = IsDown(status) ? Pick("EVSE", "Connector", "both") : "both";
             List<string> events =
             [
                 Event(Invariant($"'name':'EVSE','evse':{{'id':{gun}}}"), sender == "Connector" ? "Available" : status),

@@ -31,6 +31,8 @@ internal sealed record UptimeJudgement(UptimeVerdict Verdict, string Reason, boo
 /// <item>A silence up to <see cref="SilenceLimit"/> may be missed, because it looks like one lost heartbeat. If that limit is two hours
 /// or more, the silence is hidden instead of tolerated.</item>
 /// <item>While the charger's clock is wrong, a change may move by <see cref="ClockErrorMinutes"/>.</item>
+/// <item>If a gun goes down or recovers within the first or last distance between the readings of a session, the readings do not show
+/// whether energy flowed during the down status.</item>
 /// <item>A wrong minute that no message can show needs the warning that names the cause. No warning excuses any other minute.</item>
 /// <item>Each session is one successful attempt. Each failed visit has a failed attempt, and no other attempt has failed.</item>
 /// <item>No successful attempt lies wholly within an outage.</item>
@@ -130,5 +132,5 @@ internal static class UptimeRule
 
     private static bool Matches(TrueVisit visit, ReportedAttempt attempt) =>
         attempt.Succeeded == visit.Succeeds && attempt.Start <= visit.End + ClockErrorMinutes + 1
-        && attempt.End >= visit.Start - ClockErrorMinutes && attempt.Gun == Invariant($"{visit.Gun}");
+        && attempt.Start >= visit.Start - ClockErrorMinutes && attempt.Gun == Invariant($"{visit.Gun}");
 }
