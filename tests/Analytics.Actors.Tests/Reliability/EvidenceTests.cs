@@ -91,7 +91,7 @@ public sealed class EvidenceTests
     {
         var fleet = Idle().At(10, Status(11.5, 1, "Faulted")).At(10.5, Status(10.5, 1, "Unavailable"), Status(10.5, 1, "Available").Replace("'m'", "'n'"));
 
-        fleet.At(11, Status(11.5, 1, "Faulted")).Timeline().ShouldBe("available 0, faulted 11.5, available 12");
+        fleet.At(11, Status(11.5, 1, "Faulted")).Timeline().ShouldBe("available 0, faulted 10, available 10.5");
     }
 
     [Theory]

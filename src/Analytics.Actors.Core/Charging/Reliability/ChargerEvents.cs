@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
@@ -23,7 +24,8 @@ internal readonly struct ChargerEvents(ReliabilityState state)
     /// <summary>True if the same message has added the event before.</summary>
     public bool Contains(ChargerEvent added)
     {
-        for (var index = IndexFrom(Events, added.TimeMs - added.ShiftMs); index < Events.Count; index++)
+        // A status from a clock that was ahead may have been moved back.
+        for (var index = IndexFrom(Events, added.TimeMs - added.ShiftMs - ChargerClock.ToleranceMs); index < Events.Count; index++)
         {
             var known = Events[index];
             if (known.TimeMs - known.ShiftMs != added.TimeMs - added.ShiftMs || known.Kind != added.Kind) continue;
