@@ -194,7 +194,7 @@ internal sealed class GunVisits
 
     private void CloseIfOver(long timeMs)
     {
-        if (!visit.Exists || timeMs < visit.BusyUntilMs) return;
+        if (!visit.Exists || timeMs <= visit.BusyUntilMs) return;
         var idleMs = timeMs - visit.EndMs;
         if (visit.HasOnlyId ? idleMs > ChargerIds.TimeoutMs : !visit.IsPlugged || (visit.IsDecided && idleMs > RetryMs)) Close();
     }
