@@ -25,9 +25,10 @@ internal readonly struct ChargerClock(Charger charger)
 
     /// <summary>
     /// True while old messages arrive. A record timestamp then says nothing about the charger's present, because history may be replayed.
+    /// An old status alone is no such sign once the backend's time has confirmed the record timestamps.
     /// </summary>
     public bool IsSendingBacklog =>
-        RecordMs - State.NewestHourMs is > 2 * HourMs and var ageMs
+        State is not { IsLive: true, MeteredMs: 0 } && RecordMs - State.NewestHourMs is > 2 * HourMs and var ageMs
             && RecordMs - State.BacklogMinuteMs < (ageMs > DayMs ? HourMs : PauseMs);
 
     private TrackedState State => charger.State;
