@@ -13,7 +13,7 @@ internal sealed partial class UnreliableCharger
     private readonly bool[] wasDownSent = new bool[3];
     private readonly int[] registers = [0, 250_000, 4_100_000];
     private readonly List<(string Action, string Fields, string Result)> queue = [];
-    private int now, nextHeartbeat, callCount;
+    private int now, lastBoot, nextHeartbeat, callCount;
     private double lastArrival;
 
     /// <summary>The frames with the minutes of their record timestamps, in the order of arrival.</summary>
@@ -24,6 +24,9 @@ internal sealed partial class UnreliableCharger
     private string Timestamp => $"'timestamp':'{Time(Clock)}'";
 
     private bool IsSilent => links[now] == Link.Silent;
+
+    // A charger that keeps the interval and then fails sends the same messages as one whose daily heartbeat falls here.
+    private bool ConfirmsInterval => Math.Abs(now - lastBoot - announcedInterval) <= announcedInterval / 10 + 1;
 
     private void Render()
     {
@@ -36,7 +39,7 @@ internal sealed partial class UnreliableCharger
             foreach (var step in stepsByMinute[now]) step();
             foreach (var gun in guns) registers[gun.Number] += gun.States[now] == TrueState.Charging ? WhPerMinute : 0;
             if (links[now] != Link.Online) continue;
-            if (Has(UptimeQuirks.NoHeartbeats) ? now % Day == dailyHeartbeat : now >= nextHeartbeat) SendHeartbeats();
+            if (Has(UptimeQuirks.NoHeartbeats) ? now % Day == dailyHeartbeat && !ConfirmsInterval : now >= nextHeartbeat) SendHeartbeats();
         }
 
         Send("DataTransfer", "'vendorId':'Example'", "'status':'Accepted'");
@@ -71,6 +74,7 @@ internal sealed partial class UnreliableCharger
             isV2 ? "'reason':'Unknown','chargingStation':{'vendorName':'Example','model':'E2'}"
                 : "'chargePointVendor':'Example','chargePointModel':'E1'",
             Invariant($"'status':'{result}','currentTime':'{Time(now)}','interval':{60 * intervalMinutes}"));
+        lastBoot = now;
         nextHeartbeat = now + interval;
     }
 
