@@ -99,7 +99,8 @@ internal sealed partial class UnreliableCharger
             var lastReading = start + (visit.End - 1 - start) / sampleMinutes * sampleMinutes;
             var visibilities = guns[visit.Gun - 1].Visibilities;
             if (wasDownSent[visit.Gun] && now <= start + sampleMinutes) Array.Fill(visibilities, Visibility.Tolerated, start, now - start);
-            if (IsDown(statuses[visit.Gun].Value) && now >= lastReading) Array.Fill(visibilities, Visibility.Tolerated, now, visit.End - now);
+            if (IsDown(statuses[visit.Gun].Value) && now >= lastReading)
+                Array.Fill(visibilities, Visibility.Tolerated, now, visit.End - now);
         }
     }
 

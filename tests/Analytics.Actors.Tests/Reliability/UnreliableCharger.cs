@@ -51,7 +51,8 @@ internal sealed partial class UnreliableCharger
         this.random = random;
         this.quirks = quirks;
         isV2 = Has(UptimeQuirks.NotifyEvents | UptimeQuirks.OnlyNewCalls) || (HasGunStatuses && Chance(2));
-        hasResults = Has(UptimeQuirks.RefusedBoots | UptimeQuirks.RejectedRemoteStarts | UptimeQuirks.IgnoredInterval | UptimeQuirks.IntervalZero)
+        hasResults = Has(UptimeQuirks.RefusedBoots | UptimeQuirks.RejectedRemoteStarts)
+            || Has(UptimeQuirks.IgnoredInterval | UptimeQuirks.IntervalZero)
             || (!Has(UptimeQuirks.OnlyNewCalls) && !Chance(4));
         resendsTimeOfChange = Chance(3);
         hasBrokenConnector = Has(UptimeQuirks.NotifyEvents) && Chance(3);
@@ -66,7 +67,8 @@ internal sealed partial class UnreliableCharger
         end = Math.Max(Day, Plan() + 30);
         Render();
         TolerateClockErrors();
-        Truth = new UptimeTruth([.. guns.Select(gun => new TrueGun(gun.Number, gun.States[..end], gun.Visibilities[..end]))], visits, interval);
+        Truth = new UptimeTruth(
+            [.. guns.Select(gun => new TrueGun(gun.Number, gun.States[..end], gun.Visibilities[..end]))], visits, interval);
     }
 
     private enum Link { Online, Silent, Booting }

@@ -82,7 +82,8 @@ public sealed class UptimeQuirkProperties(ITestOutputHelper output)
         return new ReportedUptime(
             observer.Items("availability", "guns").ToDictionary(
                 gun => (string)gun["gunNo"]!,
-                gun => gun["intervals"]!.AsArray().Select(item => new ReportedInterval(MinuteOf(item!["start"]), (string)item["state"]!)).ToList()),
+                gun => gun["intervals"]!.AsArray()
+                    .Select(item => new ReportedInterval(MinuteOf(item!["start"]), (string)item["state"]!)).ToList()),
             [
                 .. observer.Items("attempts", "recent").Select(item =>
                     new ReportedAttempt((string)item["gunNo"]!, MinuteOf(item["start"]), MinuteOf(item["end"]), (bool)item["succeeded"]!)),
@@ -126,7 +127,9 @@ public sealed class UptimeQuirkProperties(ITestOutputHelper output)
         public HashSet<string> Warnings { get; } = [];
 
         public IEnumerable<JsonNode> Items(string view, string field) =>
-            lastCalls.TryGetValue(view, out var call) ? JsonNode.Parse(call.Input.ToJson())![view]![field]!.AsArray().OfType<JsonNode>() : [];
+            lastCalls.TryGetValue(view, out var call)
+                ? JsonNode.Parse(call.Input.ToJson())![view]![field]!.AsArray().OfType<JsonNode>()
+                : [];
 
         public CallOutcome? OnCall(OfflineRunner runner, ModuleCall call)
         {

@@ -80,7 +80,8 @@ internal static class UptimeRule
         if (reported.Attempts.FirstOrDefault(attempt => attempt.Succeeded && IsWithinOutage(attempt, reported)) is { } impossible)
             return Result(UptimeVerdict.SuccessWhileDown, $"{impossible} lies within an outage");
         if (wrongMinute is not null)
-            return Result(reported.Warnings.Count == 0 ? UptimeVerdict.WrongWithoutWarning : UptimeVerdict.WrongWithOtherWarning, wrongMinute);
+            return Result(
+                reported.Warnings.Count == 0 ? UptimeVerdict.WrongWithoutWarning : UptimeVerdict.WrongWithOtherWarning, wrongMinute);
         if (AttemptErrors(truth, reported).FirstOrDefault() is { } wrongAttempt) return Result(UptimeVerdict.WrongAttempts, wrongAttempt);
         return Result(isExcused ? UptimeVerdict.ExcusedByWarning : UptimeVerdict.Right, "");
 
@@ -130,7 +131,13 @@ internal static class UptimeRule
             yield return $"{attempt} did not happen";
     }
 
-    private static bool Matches(TrueVisit visit, ReportedAttempt attempt) =>
-        attempt.Succeeded == visit.Succeeds && attempt.Start <= visit.End + ClockErrorMinutes + 1
-        && attempt.Start >= visit.Start - ClockErrorMinutes && attempt.Gun == Invariant($"{visit.Gun}");
+    // An attempt is longer than its visit if the statuses before or after it were lost.
+    private static bool Matches(TrueVisit visit, ReportedAttempt attempt)
+    {
+        if (attempt.Succeeded != visit.Succeeds || attempt.Gun != Invariant($"{visit.Gun}")) return false;
+        var middle = (visit.Start + visit.End) / 2;
+        return visit.Succeeds
+            ? attempt.Start <= middle && middle <= attempt.End
+            : attempt.Start >= visit.Start - ClockErrorMinutes && attempt.Start <= visit.End + ClockErrorMinutes + 1;
+    }
 }

@@ -192,8 +192,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     {
         var timeMs = Math.Max(ownMs, charger.RecordMs);
         if (orderedMs <= timeMs) return orderedMs;
-        var later = State.Events.Skip(ChargerEvents.IndexFrom(State.Events, timeMs + 1));
-        foreach (var early in later.Where(known => known.Gun == gun && known.Kind is ChargerEventKind.Status or ChargerEventKind.Error).ToList())
+        var later = State.Events.Skip(ChargerEvents.IndexFrom(State.Events, timeMs + 1)).Where(known => known.Gun == gun);
+        foreach (var early in later.Where(known => known.Kind is ChargerEventKind.Status or ChargerEventKind.Error).ToList())
         {
             var shiftMs = timeMs - Math.Max(orderedMs, early.TimeMs);
             views.Change(early, early.TimeMs + shiftMs, () =>
