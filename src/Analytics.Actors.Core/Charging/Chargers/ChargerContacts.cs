@@ -45,7 +45,8 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         var isAnnounced = message.HeartbeatMs > 0 && recordMs >= State.LastMs;
         if (isAnnounced) new OfflineLimit(views.Edit(), null).Announce(message.HeartbeatMs, recordMs);
 
-        var isResponse = message is { Action: OcppAction.Result, CurrentTimeMs: null } && message.IdHash == State.BackendCall && State.BackendCall != 0;
+        var isResponse = message is { Action: OcppAction.Result, CurrentTimeMs: null } && message.IdHash == State.BackendCall
+            && State.BackendCall != 0;
         if (message.Sender != OcppSender.Charger && !isResponse) return isAnnounced || message.IsBootResult;
         if (recordMs < State.LastMs)
         {
@@ -125,14 +126,17 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
             var silence = State.Silences[index];
             if (silence.FromMs < State.FloorMs || silence.LimitMs == Limit.Ms) continue;
             var again = new ChargerSilence { FromMs = silence.FromMs, UntilMs = silence.UntilMs, LimitMs = Limit.Ms };
-            Replace(index, 1, again.UntilMs - again.FromMs > Limit.Ms ? [Judge(again)] : [], new TimelinePart(State.FloorMs, silence.FromMs));
+            Replace(index, 1, again.UntilMs - again.FromMs > Limit.Ms ? [Judge(again)] : [],
+                new TimelinePart(State.FloorMs, silence.FromMs));
         }
 
         var interval = $"The charger sends a heartbeat every {Format(State.Heartbeat.IntervalMs)}";
         var limit = $"It counts as offline after a silence of {Format(Limit.Ms)}";
-        if (Limit.Source == LimitSource.Setting && Limit.Ms < State.Heartbeat.IntervalMs) Warn($"{interval}. {limit}, so \"offlineAfter\" is too short.");
+        if (Limit.Source == LimitSource.Setting && Limit.Ms < State.Heartbeat.IntervalMs)
+            Warn($"{interval}. {limit}, so \"offlineAfter\" is too short.");
         else if (Limit.Source == LimitSource.Setting) return;
-        else if (Limit.Source == LimitSource.Observed && State.AnnouncedMs > 0) Warn($"{interval}, but was told {Format(State.AnnouncedMs)}. {limit}.");
+        else if (Limit.Source == LimitSource.Observed && State.AnnouncedMs > 0)
+            Warn($"{interval}, but was told {Format(State.AnnouncedMs)}. {limit}.");
         else if (Limit.Ms > OfflineLimit.LongMs) Warn($"{interval}. {limit}, so shorter outages are missing.");
     }
 
@@ -146,14 +150,16 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
 
     private void Warn(string text) => views.Warn(ChargerWarningKind.HeartbeatInterval, "", charger.RecordMs, text);
 
-    private static string Format(long ms) => DurationText.Of(ms < 10 * MinuteMs ? (ms + 500) / 1_000 * 1_000 : (ms + 30_000) / MinuteMs * MinuteMs);
+    private static string Format(long ms) =>
+        DurationText.Of(ms < 10 * MinuteMs ? (ms + 500) / 1_000 * 1_000 : (ms + 30_000) / MinuteMs * MinuteMs);
 
     private ChargerSilence Judge(ChargerSilence silence, long? clockMs = null)
     {
         if (silence.UntilMs > 0 && silence.UntilMs - silence.FromMs <= silence.LimitMs)
             return new ChargerSilence(silence) { IsOffline = false };
         var protocol = charger.Context.Topic;
-        return Silences.Judge(silence, ChargerSource.ActivityOf(protocol, charger.Output), clockMs ?? charger.Output.SourceClockMs(protocol));
+        return Silences.Judge(
+            silence, ChargerSource.ActivityOf(protocol, charger.Output), clockMs ?? charger.Output.SourceClockMs(protocol));
     }
 
     private void Replace(int index, int count, List<ChargerSilence> added, TimelinePart part)

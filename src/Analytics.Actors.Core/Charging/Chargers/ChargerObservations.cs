@@ -8,7 +8,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
-/// <summary>Records a charger's boots, statuses, ids, transactions, energy and errors as the events from which its views are derived.</summary>
+/// <summary>
+/// Records a charger's boots, statuses, ids, transactions, energy and errors as the events from which its views are derived.
+/// </summary>
 internal sealed class ChargerObservations(Charger charger, ChargerReliability views)
 {
     private const long StatusAfterBootMs = 5 * MinuteMs, BootLoopMs = 30 * MinuteMs;
@@ -48,7 +50,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         views.Edit().UnreportedDueMs = 0;
         foreach (var gun in State.Unreported)
         {
-            if (Events.Newest(ChargerEventKind.Status, gun) is { Status: not (GunStatus.Faulted or GunStatus.Unavailable or GunStatus.Unknown) } stale)
+            if (Events.Newest(
+                ChargerEventKind.Status, gun) is { Status: not (GunStatus.Faulted or GunStatus.Unavailable or GunStatus.Unknown) } stale)
                 Insert(new ChargerEvent { Gun = gun, Status = GunStatus.Unknown, TimeMs = Math.Max(State.UnreportedSinceMs, stale.TimeMs) });
         }
     }
@@ -96,7 +99,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     {
         var ended = new ChargerEvent
         {
-            Kind = ChargerEventKind.Transaction, Gun = gun, TimeMs = session.State.BeginMs, UntilMs = session.EndMs, Code = whole.StopReason,
+            Kind = ChargerEventKind.Transaction, Gun = gun, TimeMs = session.State.BeginMs, UntilMs = session.EndMs,
+            Code = whole.StopReason,
         };
         if (!double.IsNaN(kwh)) ended.Kwh = kwh + (session.ExportKwh > 0 ? session.ExportKwh : 0);
         // An OCPP 2 transaction can begin at the plug-in. Without an id and without the state Charging, it has delivered nothing.
@@ -124,7 +128,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         var isStart = sample.Phase == SamplePhase.Start;
         // The start of the export register can follow the first readings of the import register.
         var isImportStart = isStart && double.IsNaN(sample.ExportKwh);
-        if (double.IsNaN(sample.Kwh) && double.IsNaN(sample.IntervalKwh) && (!isImportStart || sample.TimeMs == LastSampleOf(gun).TimeMs)) return;
+        if (double.IsNaN(sample.Kwh) && double.IsNaN(sample.IntervalKwh) && (!isImportStart || sample.TimeMs == LastSampleOf(gun).TimeMs))
+            return;
         var last = LastSampleOf(gun);
         if (!isStart && sample.TimeMs <= last.TimeMs) return;
 
@@ -166,7 +171,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         if (!Add(id)) return;
 
         // A card that lies on the reader is presented every few seconds. The first ids and the newest one show the attempt.
-        var alike = ChargerIds.Near(State.Events, id.TimeMs).Where(known => known.Kind == ChargerEventKind.Id && known.Gun == id.Gun).ToList();
+        var alike = ChargerIds.Near(State.Events, id.TimeMs)
+            .Where(known => known.Kind == ChargerEventKind.Id && known.Gun == id.Gun).ToList();
         if (alike.Count <= IdsPerTimeoutMax || !alike.Contains(id)) return;
         var dropped = ReferenceEquals(alike[^1], id) ? alike[^2] : id;
         views.Change(dropped, alike[0].TimeMs, () => Events.Remove(dropped));

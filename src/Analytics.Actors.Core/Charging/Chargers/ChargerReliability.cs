@@ -86,7 +86,9 @@ internal sealed class ChargerReliability(Charger charger)
         }
     }
 
-    /// <summary>Notes whether the current message is history. The first live message calls the modules, so that they see a running outage.</summary>
+    /// <summary>
+    /// Notes whether the current message is history. The first live message calls the modules, so that they see a running outage.
+    /// </summary>
     public void NoteWarm(bool isWarm)
     {
         isStable |= State.IsWarm && !isWarm;
@@ -107,12 +109,15 @@ internal sealed class ChargerReliability(Charger charger)
         if (OrNever(State.IdsDueMs) <= presentMs) ChangeAttempts(GunsWithPendingIds(), State.IdsDueMs, () => State.IdsClockMs = presentMs);
     }
 
-    /// <summary>Drops what no message within the allowed lateness can change. Only the charger's messages may move the floor, not timers.</summary>
+    /// <summary>
+    /// Drops what no message within the allowed lateness can change. Only the charger's messages may move the floor, not timers.
+    /// </summary>
     public void Trim()
     {
         var silences = State.Silences;
         var floorMs = (charger.IsTimeUnknown ? 0 : charger.PresentMs) - charger.Context.Topic.LatenessMs;
-        if (floorMs - State.FloorMs < HourMs && !(silences.Count > CorrectableSilencesMax && silences[^CorrectableSilencesMax].FromMs > State.FloorMs))
+        if (floorMs - State.FloorMs < HourMs
+            && !(silences.Count > CorrectableSilencesMax && silences[^CorrectableSilencesMax].FromMs > State.FloorMs))
             return;
         // An offline queue covers the whole silence before it.
         floorMs = Math.Min(floorMs, silences.FirstOrDefault(silence => silence.UntilMs > floorMs)?.FromMs ?? floorMs);
@@ -122,7 +127,8 @@ internal sealed class ChargerReliability(Charger charger)
             return;
 
         var unfinished = charger.Items.HasAttempts ? GunsOf("", withPlaceholder: true) : [];
-        new ChargerEvents(Edit()).Drop(floorMs, unfinished.ToDictionary(gun => gun, gun => new GunVisits(State, gun, floorMs).FirstStartMs));
+        new ChargerEvents(Edit()).Drop(
+            floorMs, unfinished.ToDictionary(gun => gun, gun => new GunVisits(State, gun, floorMs).FirstStartMs));
         List<ChargerSilence> kept = [.. silences.Where(silence => silence.UntilMs > State.FloorMs || silence.DueMs > 0)];
         if (kept.Count > SilencesMax)
         {
@@ -137,11 +143,14 @@ internal sealed class ChargerReliability(Charger charger)
     public bool MayWarn(ChargerWarningKind kind, long timeMs)
     {
         for (var index = 0; index < State.Basis?.Warnings.Count; index++)
-            if (State.Basis.Warnings[index] is var known && known.Kind == ChargerWarning.NameOf(kind)) return timeMs - known.TimeMs >= DayMs;
+            if (State.Basis.Warnings[index] is var known && known.Kind == ChargerWarning.NameOf(kind))
+                return timeMs - known.TimeMs >= DayMs;
         return true;
     }
 
-    /// <summary>Raises a warning that affects the uptime, at most once per kind and day. The station stores it with the timelines.</summary>
+    /// <summary>
+    /// Raises a warning that affects the uptime, at most once per kind and day. The station stores it with the timelines.
+    /// </summary>
     public void Warn(ChargerWarningKind kind, string gun, long timeMs, string text)
     {
         if (!MayWarn(kind, timeMs)) return;
@@ -153,17 +162,21 @@ internal sealed class ChargerReliability(Charger charger)
         charger.Warn(warning);
     }
 
-    /// <summary>Ends a message or timer. The station hears of each gun at least once a day, and when the basis of its uptime changes.</summary>
+    /// <summary>
+    /// Ends a message or timer. The station hears of each gun at least once a day, and when the basis of its uptime changes.
+    /// </summary>
     public void Commit()
     {
         if (State.FirstMs == 0) return;
         AnnounceGuns();
         var isNewDay = State.AsOfMs >= State.DayEndMs || State.AsOfMs < State.DayEndMs - DayMs - 2 * HourMs;
-        if (!isNewDay && !isStable && !hasNewWarning && State.Basis?.OfflineAfterMs == Limit.Ms && State.Basis.Source == Limit.Source) return;
+        if (!isNewDay && !isStable && !hasNewWarning && State.Basis?.OfflineAfterMs == Limit.Ms && State.Basis.Source == Limit.Source)
+            return;
         var clock = charger.Context.Times.Clock;
         Edit().DayEndMs = clock.EndOfPeriod(clock.StartOfPeriod(State.AsOfMs, DayMs), DayMs);
         foreach (var gun in charger.Items.HasAvailability ? GunsOf("", withPlaceholder: false) : [])
-            Send(ItemOf(gun, GunIntervals.Of(State, gun, new TimelinePart(State.FloorMs, long.MaxValue))) with { IsStable = isStable, Basis = Basis() });
+            Send(ItemOf(gun,
+                GunIntervals.Of(State, gun, new TimelinePart(State.FloorMs, long.MaxValue))) with { IsStable = isStable, Basis = Basis() });
         Basis();
         isStable = false;
         hasNewWarning = false;
@@ -177,7 +190,9 @@ internal sealed class ChargerReliability(Charger charger)
         return basis;
     }
 
-    /// <summary>Returns the guns that the views know, or one of them. Until a message names a connector, the charger stands for its guns.</summary>
+    /// <summary>
+    /// Returns the guns that the views know, or one of them. Until a message names a connector, the charger stands for its guns.
+    /// </summary>
     /// <param name="withPlaceholder">True to include that gun in any case, because attempts without a connector count for it.</param>
     private List<string> GunsOf(string gun, bool withPlaceholder)
     {
@@ -232,8 +247,10 @@ internal sealed class ChargerReliability(Charger charger)
     {
         if (after.IdsDueMs > 0) State.IdsDueMs = Math.Min(after.IdsDueMs, OrNever(State.IdsDueMs));
         if (sent.SequenceEqual(after.Decided)) return;
-        foreach (var attempt in sent.Except(after.Decided)) charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: true, Origin, charger.Output);
-        foreach (var attempt in after.Decided.Except(sent)) charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: false, Origin, charger.Output);
+        foreach (var attempt in sent.Except(after.Decided))
+            charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: true, Origin, charger.Output);
+        foreach (var attempt in after.Decided.Except(sent))
+            charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: false, Origin, charger.Output);
     }
 
     private AvailabilityItem ItemOf(string gun, List<GunInterval> intervals)

@@ -108,7 +108,8 @@ internal readonly struct ChargerStatuses(Charger charger)
 
         var gun = number == 0 ? "" : Charger.NameOf(number);
         var previous = charger.State.Faults.Where(known => known.Gun == gun && known.RecordMs > 0).MaxBy(known => known.TimeMs);
-        if (previous is null || timeMs >= previous.TimeMs || charger.RecordMs - previous.RecordMs is not (>= 0 and var stepMs)) return timeMs;
+        if (previous is null || timeMs >= previous.TimeMs || charger.RecordMs - previous.RecordMs is not (>= 0 and var stepMs))
+            return timeMs;
         var isPrompt = charger.RecordMs - ownMs <= ChargerClock.ToleranceMs;
         var isAfterBoot = previous.RecordMs < charger.State.BootMs;
         var continues = previous.ShiftMs > 0 && ownMs >= previous.TimeMs - previous.ShiftMs;

@@ -114,7 +114,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
 
     private void RejectFurtherGun(int number, ReadOnlyMemory<byte> frame, in ItemOrigin origin) => charger.Output.Reject(
         Topic.Views[0].Name,
-        new Rejection("too-many-guns", FormattableString.Invariant($"The message names gun {number}, but charger \"{charger.Output.Device}\" ")
+        new Rejection(
+            "too-many-guns", FormattableString.Invariant($"The message names gun {number}, but charger \"{charger.Output.Device}\" ")
             + $"already has {Charger.GunsMax} guns. Only the data of those guns was used. Check that the record key names one charger."),
         frame, origin);
 

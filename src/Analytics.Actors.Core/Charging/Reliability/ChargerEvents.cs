@@ -3,7 +3,9 @@ using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
-/// <summary>Keeps the recent events of a charger sorted, free of repeats and bounded. The bound also limits the cost of a message.</summary>
+/// <summary>
+/// Keeps the recent events of a charger sorted, free of repeats and bounded. The bound also limits the cost of a message.
+/// </summary>
 internal readonly struct ChargerEvents(ReliabilityState state)
 {
     private const int EventsPerGun = 100, GunsWithOwnShare = 10, RepeatsKept = 4;
@@ -30,14 +32,16 @@ internal readonly struct ChargerEvents(ReliabilityState state)
             var known = Events[index];
             if (known.TimeMs - known.ShiftMs != added.TimeMs - added.ShiftMs || known.Kind != added.Kind) continue;
             if (known.Gun != added.Gun && !(known.IsUnaddressed && added.IsUnaddressed)) continue;
-            if (known.Kind == ChargerEventKind.Transaction || (known.Message, known.Status, known.Code) == (added.Message, added.Status, added.Code))
+            if (known.Kind == ChargerEventKind.Transaction
+                || (known.Message, known.Status, known.Code) == (added.Message, added.Status, added.Code))
                 return true;
         }
 
         return false;
     }
 
-    public ChargerEvent? Newest(ChargerEventKind kind, string gun) => Previous(Events.Count, kind, gun) is >= 0 and var index ? Events[index] : null;
+    public ChargerEvent? Newest(ChargerEventKind kind, string gun) =>
+        Previous(Events.Count, kind, gun) is >= 0 and var index ? Events[index] : null;
 
     public void Insert(ChargerEvent added)
     {
@@ -50,7 +54,8 @@ internal readonly struct ChargerEvents(ReliabilityState state)
         if (added.Kind is not (ChargerEventKind.Status or ChargerEventKind.Registration)) return;
 
         // Some chargers repeat their status every minute. The first and the newest few of such a run are enough to place a late status.
-        for (var count = 1; Previous(index, added.Kind, added.Gun) is >= 0 and var previous && Events[previous].Status == added.Status; count++)
+        for (var count = 1; Previous(index, added.Kind, added.Gun) is >= 0 and var previous
+            && Events[previous].Status == added.Status; count++)
         {
             // A delivery ends a down status, so the next such status is no repeat.
             if (Previous(index, ChargerEventKind.Delivery, null, downTo: previous) >= 0) return;
@@ -89,7 +94,8 @@ internal readonly struct ChargerEvents(ReliabilityState state)
         foreach (var known in Events.Reverse())
         {
             var isRunning = known is { Kind: ChargerEventKind.Transaction, UntilMs: 0 } && baselines.Add((ChargerEventKind.Id, known.Gun));
-            var lastMs = known.Kind == ChargerEventKind.Error ? known.TimeMs + GunIntervals.ErrorSkewMs : Math.Max(known.TimeMs, known.UntilMs);
+            var lastMs = known.Kind == ChargerEventKind.Error
+                ? known.TimeMs + GunIntervals.ErrorSkewMs : Math.Max(known.TimeMs, known.UntilMs);
             var fromMs = Math.Min(floorMs, known.Gun.Length == 0 ? chargerFromMs : attemptsFromMs.GetValueOrDefault(known.Gun, floorMs));
             if (lastMs < fromMs && !isRunning)
             {

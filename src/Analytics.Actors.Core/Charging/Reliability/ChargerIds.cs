@@ -21,7 +21,9 @@ internal static class ChargerIds
         .Where(call => call.Kind is ChargerEventKind.Id or ChargerEventKind.Transaction && call.Message == message)
         .MinBy(call => Math.Abs(timeMs - call.TimeMs));
 
-    /// <summary>Returns the gun of an id whose message names none. The result is empty if the id was presented to stop a transaction.</summary>
+    /// <summary>
+    /// Returns the gun of an id whose message names none. The result is empty if the id was presented to stop a transaction.
+    /// </summary>
     public static string GunOf(IList<ChargerEvent> events, ChargerEvent id, IReadOnlyList<string> guns)
     {
         HashSet<string> busy = [];
@@ -61,7 +63,8 @@ internal static class ChargerIds
         for (var index = ChargerEvents.IndexFrom(events, timeMs + 1) - 1; index >= 0 && closest is null; index--)
         {
             var known = events[index];
-            if (known.Kind is ChargerEventKind.Status or ChargerEventKind.Transaction && excluded.Add(known.Gun) && IsPlugIn(known)) closest = known;
+            if (known.Kind is ChargerEventKind.Status or ChargerEventKind.Transaction && excluded.Add(known.Gun) && IsPlugIn(known))
+                closest = known;
         }
 
         var later = Near(events, timeMs)

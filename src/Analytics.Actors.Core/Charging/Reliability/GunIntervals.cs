@@ -35,7 +35,8 @@ internal static class GunIntervals
         var nextSilence = 0;
         for (var timeMs = long.MinValue; timeMs < part.UntilMs;)
         {
-            while (nextEvent < charger.Events.Count && charger.Events[nextEvent].TimeMs <= timeMs) evidence.Take(charger.Events, nextEvent++);
+            while (nextEvent < charger.Events.Count && charger.Events[nextEvent].TimeMs <= timeMs)
+                evidence.Take(charger.Events, nextEvent++);
             var (silence, nextMs) = Silences.StateAt(charger.Silences, ref nextSilence, timeMs);
             var state = evidence.StateAt(timeMs, silence);
             if (evidence.StateAt(timeMs, null) is var online && online != reported.State) reported = (online, timeMs);
@@ -55,7 +56,8 @@ internal static class GunIntervals
 
         void End(long endMs)
         {
-            var interval = new GunInterval { StartMs = Math.Max(floorMs, current.StartMs), State = current.State, IsOnline = current.IsOnline };
+            var interval =
+                new GunInterval { StartMs = Math.Max(floorMs, current.StartMs), State = current.State, IsOnline = current.IsOnline };
             if (current.State is Availability.Faulted or Availability.Unavailable)
                 interval.ErrorCodes.AddRange(ErrorCodesOf(charger.Events, gun, current.ErrorsFromMs, endMs - 1));
             timeline.Add(interval);
@@ -84,7 +86,8 @@ internal static class GunIntervals
         while (timeline is [.., var last] && last.StartMs >= interval.StartMs) timeline.RemoveAt(timeline.Count - 1);
         if (timeline is not [.., var previous] || !previous.HasStateOf(interval)) timeline.Add(interval);
         else if (interval.ErrorCodes.Count > 0)
-            previous.ErrorCodes.AddRange([.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(ErrorCodesMax - previous.ErrorCodes.Count)]);
+            previous.ErrorCodes.AddRange(
+                [.. interval.ErrorCodes.Except(previous.ErrorCodes).Take(ErrorCodesMax - previous.ErrorCodes.Count)]);
     }
 
     /// <summary>Replaces the timeline from the start of the first interval until a time. Null stands for the end of the timeline.</summary>

@@ -39,7 +39,9 @@ internal sealed class GunVisits
         Close(isDecided: waitsForPlug ? IdsDueMs == 0 : visit.IsDecided);
     }
 
-    /// <summary>The attempts whose outcome is known. They are a function of the events, so repeats and restarts do not change them.</summary>
+    /// <summary>
+    /// The attempts whose outcome is known. They are a function of the events, so repeats and restarts do not change them.
+    /// </summary>
     public List<ChargeAttempt> Decided { get; } = [];
 
     /// <summary>When an attempt that has only an id times out, or 0.</summary>

@@ -3,7 +3,9 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
-/// <summary>Derives the silence after which a charger is offline. An announced heartbeat interval counts once a heartbeat confirms it.</summary>
+/// <summary>
+/// Derives the silence after which a charger is offline. An announced heartbeat interval counts once a heartbeat confirms it.
+/// </summary>
 /// <param name="settingMs">The value of <c>offlineAfter</c>.</param>
 internal readonly struct OfflineLimit(ReliabilityState state, long? settingMs)
 {

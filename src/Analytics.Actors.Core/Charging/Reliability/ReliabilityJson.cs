@@ -133,7 +133,8 @@ internal static class ReliabilityJson
         Source = (LimitSource)IndexOf(Sources, json, "source"u8),
         Warnings =
         {
-            json.GetProperty("warnings"u8).EnumerateObject().Select(kind => new UptimeWarning { Kind = kind.Name, TimeMs = kind.Value.GetInt64() }),
+            json.GetProperty("warnings"u8).EnumerateObject()
+                .Select(kind => new UptimeWarning { Kind = kind.Name, TimeMs = kind.Value.GetInt64() }),
         },
     };
 

@@ -23,7 +23,8 @@ internal static class Silences
         for (var gap = 0; gap < silence.Unknown.Count; gap++)
         {
             var unknown = silence.Unknown[gap];
-            if (timeMs < unknown.UntilMs) return timeMs < unknown.FromMs ? (state, unknown.FromMs) : (Availability.Unknown, unknown.UntilMs);
+            if (timeMs < unknown.UntilMs)
+                return timeMs < unknown.FromMs ? (state, unknown.FromMs) : (Availability.Unknown, unknown.UntilMs);
         }
 
         return (state, EndOf(silence));
