@@ -156,4 +156,72 @@ public sealed class EvidenceTests
 
         fleet.At(30, Stop(30, 7, 5_000)).Until(31).Attempts().ShouldBe("1 no-transaction 1-2, 2 ok 1-30");
     }
+
+    [Fact]
+    public void A_refused_remote_start_without_a_connector_fails_while_another_gun_is_free() => Idle().At(1, Start(1, 2, 1_000), Result(7))
+        .At(10, Call("RemoteStartTransaction", "'idTag':'B'", "r"), "[3,'r',{'status':'Rejected'}]").Attempts().ShouldBe("0 no-transaction 10-10");
+
+    [Theory]
+    [InlineData(20.05)]
+    [InlineData(80)]
+    public void A_few_watt_hours_after_a_fault_do_not_end_it(double stop)
+    {
+        var fleet = Idle().At(10, Status(10, 1, "Charging"), Start(10, 1, 1_000), Result(7)).At(15, Meter(15, 1, 7, Wh(2_000)))
+            .At(20, Status(20, 1, "Faulted"), Meter(20, 1, 7, Wh(3_000))).At(stop, Stop(stop, 7, 3_002)).Until(81);
+
+        fleet.Timeline().ShouldBe("available 0, occupied 10, faulted 20");
+        fleet.Attempts().ShouldStartWith("1 fault");
+    }
+
+    [Fact]
+    public void Many_small_readings_end_a_fault_and_add_few_events()
+    {
+        var fleet = Idle().At(1, Status(1, 1, "Faulted"), Status(1, 2, "Faulted", "GroundFailure"));
+        for (var minute = 10; minute <= 600; minute++)
+            fleet.At(minute, Meter(minute, 1, 7, Wh(60 * minute)), Status(minute, 2, "Faulted", "GroundFailure"));
+
+        fleet.Timeline().ShouldStartWith("available 0, faulted 1, occupied 10");
+        fleet.Timeline("2").ShouldBe("available 0, faulted 1 GroundFailure");
+        Warnings(fleet).ShouldBe(["charging-while-down"]);
+    }
+
+    [Fact]
+    public void A_stop_after_a_power_failure_does_not_make_the_silence_occupied() => Idle()
+        .At(1, Status(1, 1, "Charging"), Start(1, 1, 0), Result(7)).Beat(5, 60).At(480, [.. Boot(480), Stop(480, 7, 11_000), Status(480, 1, "Available")])
+        .Until(481).Timeline().ShouldBe("available 0, occupied 1, offline 60, available 480");
+
+    [Fact]
+    public void The_fault_of_connector_0_stays_if_it_is_reported_after_the_guns_with_its_old_time() => Idle().At(5, Status(5, 0, "Faulted"))
+        .At(60, [.. Boot(60), Status(60, 1, "Available")]).At(60.1, Status(5, 0, "Faulted").Replace("'m'", "'n'"))
+        .Timeline().ShouldBe("available 0, faulted 5");
+
+    [Fact]
+    public void A_status_with_the_time_of_the_boot_counts_as_reported() =>
+        Idle().At(60, [Status(60, 1, "Available"), .. Boot(60)]).Until(70).Timeline().ShouldBe("available 0");
+
+    [Fact]
+    public void A_status_ends_a_refusal_if_the_result_of_the_last_boot_is_missing() => Idle().At(10, Boot(10, 30, "Pending"))
+        .At(11, BootCall, Status(11, 1, "Available")).Timeline().ShouldBe("available 0, unavailable 10, available 11");
+
+    [Fact]
+    public void A_short_offline_queue_after_the_current_status_keeps_its_times() => Idle().At(10, Status(10, 1, "Available"))
+        .At(10.02, Status(8, 1, "Faulted")).Timeline().ShouldBe("available 0, faulted 8, available 10");
+
+    [Fact]
+    public void Delivered_energy_ends_the_own_status_of_an_EVSE() => new FleetNode().At(1, Availability(1, "EVSE", "'id':1", "Faulted"))
+        .At(10, Start(10, 1, 1_000), Result(7)).At(20, Meter(20, 1, 7, Wh(3_000))).At(30, Stop(30, 7, 5_000))
+        .At(31, Availability(31, "Connector", "'id':1,'connectorId':1", "Available")).Timeline().ShouldEndWith("available 31");
+
+    [Theory]
+    [InlineData(0, "Default")]
+    [InlineData(300_000, "Observed")]
+    public void A_stored_interval_of_an_earlier_release_counts_only_if_a_heartbeat_has_kept_it(long distanceMs, string source)
+    {
+        var state = new ReliabilityState { LastMs = 1, Heartbeat = new Cadence { IntervalMs = 300_000, DistanceMs = distanceMs } };
+        var limit = new OfflineLimit(state, null);
+        limit.Upgrade();
+
+        limit.Source.ToString().ShouldBe(source);
+        limit.SuspectMs.ShouldBe(OfflineLimit.Of(300_000));
+    }
 }

@@ -23,6 +23,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     private ChargerEvents Events => new(State);
     private OcppMessage Message => charger.Message;
 
+    private bool IsBootRefused => Events.Newest(ChargerEventKind.Registration, "") is { Status: GunStatus.Unavailable };
+
     // True for a record that is read again, or that a newer record has overtaken.
     private bool IsOldRecord => charger.RecordMs < State.LastMs;
 
@@ -50,9 +52,10 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         views.Edit().UnreportedDueMs = 0;
         foreach (var gun in State.Unreported)
         {
-            if (Events.Newest(
-                ChargerEventKind.Status, gun) is { Status: not (GunStatus.Faulted or GunStatus.Unavailable or GunStatus.Unknown) } stale)
-                Insert(new ChargerEvent { Gun = gun, Status = GunStatus.Unknown, TimeMs = Math.Max(State.UnreportedSinceMs, stale.TimeMs) });
+            var newest = Events.Newest(ChargerEventKind.Status, gun);
+            if (newest is null or { Status: GunStatus.Faulted or GunStatus.Unavailable or GunStatus.Unknown }) continue;
+            if (newest.TimeMs < State.UnreportedSinceMs)
+                Insert(new ChargerEvent { Gun = gun, Status = GunStatus.Unknown, TimeMs = State.UnreportedSinceMs });
         }
     }
 
@@ -63,15 +66,18 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     {
         if (StatusOf(status) is not { } known) return;
         // A record that is read again must not replace the statuses that followed it.
-        var timeMs = IsOldRecord ? ownMs : AfterBoot(gun, AfterClockStep(gun, ownMs, orderedMs));
+        var timeMs = IsOldRecord ? ownMs : AfterClockStep(gun, ownMs, orderedMs);
+        if (charger.RecordMs >= charger.State.BootMs) timeMs = AfterBoot(gun, timeMs);
         Add(new ChargerEvent { Gun = gun, Status = known, TimeMs = timeMs, ShiftMs = timeMs - ownMs, Message = Message.IdHash });
     }
 
     public void Error(string gun, string code, long timeMs)
     {
         if (code is "" or "Faulted") return;
-        if (Message.Action == OcppAction.StatusNotification) timeMs = IsOldRecord ? charger.TimeMs : Math.Max(timeMs, State.FloorMs);
-        Add(new ChargerEvent { Kind = ChargerEventKind.Error, Gun = gun, Code = code, TimeMs = timeMs });
+        var isOfStatus = Message.Action == OcppAction.StatusNotification;
+        if (isOfStatus) timeMs = IsOldRecord ? charger.TimeMs : Math.Max(timeMs, State.FloorMs);
+        var error = new ChargerEvent { Kind = ChargerEventKind.Error, Gun = gun, Code = code, TimeMs = timeMs };
+        if (!isOfStatus || !Events.IsRepeatedError(error)) Add(error);
     }
 
     /// <summary>Takes an id from the current message, or the result for an id or a boot.</summary>
@@ -105,7 +111,7 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         if (!double.IsNaN(kwh)) ended.Kwh = kwh + (session.ExportKwh > 0 ? session.ExportKwh : 0);
         // An OCPP 2 transaction can begin at the plug-in. Without an id and without the state Charging, it has delivered nothing.
         else if (session.State is { HasStart: true, ChargingMs: 0, HasReadings: false } && whole.IdTagHash == 0) ended.Kwh = 0;
-        if (ended.Kwh >= GunVisits.SuccessKwh) WarnIfDown(gun, ended.TimeMs, ended.UntilMs);
+        if (ended.Kwh >= GunVisits.SuccessKwh) EndDownState(gun, ended.TimeMs, ended.UntilMs);
 
         var events = Events;
         var starts = events.StartsOf(ended);
@@ -138,7 +144,12 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         // The samples of a queue can alternate with those of a newer session.
         var isSameSession = !isStart && last.TimeMs >= charger.Timelines.Find(gun, sample.TimeMs - 1)?.State.StartMs;
         var kw = isSameSession && last.TimeMs > 0 ? kwh * HourMs / stepMs : double.NaN;
-        if (!(last.Kw >= MeteringLimits.ChargingKw)) last.ActiveFromMs = last.TimeMs;
+        if (!(last.Kw >= MeteringLimits.ChargingKw))
+        {
+            last.ActiveFromMs = last.TimeMs;
+            last.NotUpKwh = 0;
+        }
+
         // After a power failure, the stop has the energy of the few minutes before the failure.
         var untilMs = stepMs > Plausibility.DenseMs && kw < last.Kw / 2 ? last.TimeMs + (long)(kwh / last.Kw * HourMs)
             : kw >= MeteringLimits.ChargingKw ? sample.TimeMs : 0;
@@ -153,9 +164,11 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
 
     private void BootResult()
     {
-        var wasRefused = Events.Newest(ChargerEventKind.Registration, "") is { Status: GunStatus.Unavailable };
-        if (!Message.IsRefusal && !wasRefused) return;
-        var status = Message.IsRefusal ? GunStatus.Unavailable : GunStatus.Available;
+        if (Message.IsRefusal || IsBootRefused) Register(Message.IsRefusal ? GunStatus.Unavailable : GunStatus.Available);
+    }
+
+    private void Register(GunStatus status)
+    {
         Add(new ChargerEvent { Kind = ChargerEventKind.Registration, Status = status, TimeMs = charger.PresentMs, Message = Message.IdHash });
         // A charger that is not accepted must repeat its boot.
         if (!IsOldRecord) State.BootCount = 0;
@@ -215,6 +228,9 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     // A boot can set the clock back, and a charger need not report connector 0 again. Returns the time of the gun's status.
     private long AfterBoot(string gun, long timeMs)
     {
+        // A charger reports after its boot is accepted, so the input lacks that result.
+        if (State.BootCount > 0 && IsBootRefused) Register(GunStatus.Available);
+        if (Events.Newest(ChargerEventKind.Status, gun) is { Status: GunStatus.Unknown } ended) timeMs = Math.Max(timeMs, ended.TimeMs);
         if (State.Unreported.Count == 0) return timeMs;
         var unreported = views.Edit().Unreported;
         if (unreported.Remove(gun) && Events.Newest(ChargerEventKind.Status, gun)?.TimeMs is { } newestMs && newestMs > timeMs)
@@ -227,6 +243,7 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
 
     private RegisterSample LastSampleOf(string gun)
     {
+        views.Edit();
         for (var index = 0; index < State.Samples.Count; index++)
             if (State.Samples[index].Gun == gun) return State.Samples[index];
         State.Samples.Add(new RegisterSample { Gun = gun });
@@ -237,14 +254,24 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     {
         // A status between two readings may have ended the charging, unless the energy cannot have flowed before it.
         var maxKw = Math.Max(UsualPowerMaxKw, last.Kw > 0 ? Plausibility.PowerMargin * last.Kw : 0);
-        var certainMs = last.TimeMs + (long)(kwh / maxKw * HourMs);
-        var upUntilMs = GunEvidence.Before(State.Events, last.Gun, untilMs).UpUntilMs;
-        if (upUntilMs <= certainMs && upUntilMs < untilMs)
+        var (state, upUntilMs) = GunEvidence.Before(State.Events, last.Gun, untilMs);
+        last.NotUpKwh = upUntilMs >= untilMs ? 0
+            : upUntilMs <= last.TimeMs ? last.NotUpKwh + kwh : Math.Max(0, kwh - maxKw * (upUntilMs - last.TimeMs) / HourMs);
+        // A meter still counts a few watt-hours after a fault.
+        if (last.NotUpKwh >= GunVisits.SuccessKwh)
         {
-            WarnIfDown(last.Gun, Math.Min(certainMs, untilMs - 1), untilMs);
-            AddDelivery(last.Gun, Math.Max(last.ActiveFromMs, upUntilMs), untilMs);
+            last.NotUpKwh = 0;
+            EndDownState(last.Gun, untilMs - 1, untilMs);
+            var continues = !state.IsDown() && Events.Newest(ChargerEventKind.Delivery, last.Gun)?.UntilMs == upUntilMs;
+            if (continues) ExtendDelivery(last.Gun, Math.Max(last.ActiveFromMs, upUntilMs), untilMs);
+            else AddDelivery(last.Gun, Math.Max(last.ActiveFromMs, upUntilMs), untilMs);
             return;
         }
+
+        // A boot between two distant readings can follow a power failure, which leaves the time of the energy unknown.
+        var bootMs = charger.State.BootMs;
+        if (double.IsNaN(last.Kw) && untilMs - last.TimeMs > Plausibility.DenseMs && bootMs > last.TimeMs && bootMs <= untilMs + MinuteMs)
+            return;
 
         var isInSilence = false;
         for (var index = State.Silences.Count - 1; index >= 0 && State.Silences[index].UntilMs > last.TimeMs; index--)
@@ -263,10 +290,11 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
             views.Change(previous, fromMs, () => previous.UntilMs = untilMs);
     }
 
-    private void WarnIfDown(string gun, long fromMs, long untilMs)
+    private void EndDownState(string gun, long fromMs, long untilMs)
     {
         var state = GunEvidence.Before(State.Events, gun, fromMs + 1).State;
         if (!state.IsDown() || GunEvidence.Before(State.Events, gun, untilMs).UpUntilMs > fromMs) return;
+        new ChargerStatuses(charger).ForgetOwnStatusOfEvse(gun, untilMs);
         views.Warn(ChargerWarningKind.ChargingWhileDown, gun, fromMs,
             $"The gun delivered energy while it was {ReliabilityJson.NameOf(state)}. That state has ended. "
             + "The gun counts as occupied, and afterwards as unknown until it reports a status.");

@@ -6,6 +6,7 @@ namespace Analytics.Actors.Core.Charging.Chargers;
 internal readonly struct ChargerStatuses(Charger charger)
 {
     private const int RecentStatusesMax = 16;
+    private const long QueueStepMs = 5_000;
 
     // An EVSE has the status of its connector that comes last here. Using one connector makes the others unavailable.
     private static readonly string[] Precedence = ["Unavailable", "Faulted", "Available", "Reserved", "Occupied"];
@@ -63,6 +64,13 @@ internal readonly struct ChargerStatuses(Charger charger)
         }
     }
 
+    /// <summary>Keeps a status that delivered energy has ended from overriding the later statuses of the connectors.</summary>
+    public void ForgetOwnStatusOfEvse(string gun, long untilMs)
+    {
+        if (charger.State.Connectors.FirstOrDefault(known => known.Gun == gun && known.Component == "0" && known.TimeMs < untilMs) is { } own)
+            charger.State.Connectors.Edit().Remove(own);
+    }
+
     private void ReportErrors() => charger.Items.Errors(charger.State.Faults, charger.Origin, charger.Output);
 
     // Returns true if the list of errors must be reported.
@@ -110,7 +118,10 @@ internal readonly struct ChargerStatuses(Charger charger)
         var previous = charger.State.Faults.Where(known => known.Gun == gun && known.RecordMs > 0).MaxBy(known => known.TimeMs);
         if (previous is null || timeMs >= previous.TimeMs || charger.RecordMs - previous.RecordMs is not (>= 0 and var stepMs))
             return timeMs;
-        var isPrompt = charger.RecordMs - ownMs <= ChargerClock.ToleranceMs;
+        // An offline queue can follow the current status at once. It is later than that status, unlike a clock that has been corrected.
+        var lagMs = charger.RecordMs - ownMs;
+        var isQueued = stepMs <= QueueStepMs && lagMs > Math.Abs(previous.RecordMs - (previous.TimeMs - previous.ShiftMs));
+        var isPrompt = lagMs <= ChargerClock.ToleranceMs && !isQueued;
         var isAfterBoot = previous.RecordMs < charger.State.BootMs;
         var continues = previous.ShiftMs > 0 && ownMs >= previous.TimeMs - previous.ShiftMs;
         return (stepMs > 0 && (isPrompt || isAfterBoot)) || continues ? previous.TimeMs + stepMs : timeMs;

@@ -91,7 +91,12 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         if (!stored.Transactions.All(ChargerUpgrade.IsReconciled)) ChargerUpgrade.Adopt(stored);
         // Events that ended when the views were removed would look like a silence if the views were added again.
         if (charger.Reliability is null) stored.Reliability = null;
-        else if (stored.Reliability is { Basis: null } earlier) ChargerIds.Upgrade(earlier, stored.Guns);
+        if (stored.Reliability is { Basis: null } earlier)
+        {
+            ChargerIds.Upgrade(earlier, stored.Guns);
+            new OfflineLimit(earlier, null).Upgrade();
+        }
+
         charger.State = new TrackedState(stored, charger);
     }
 

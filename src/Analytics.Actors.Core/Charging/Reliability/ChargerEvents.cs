@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Protocol;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
 
@@ -38,6 +39,16 @@ internal readonly struct ChargerEvents(ReliabilityState state)
         }
 
         return false;
+    }
+
+    /// <summary>True if the gun has reported the error within the last hour, and has kept its status since then.</summary>
+    public bool IsRepeatedError(ChargerEvent error)
+    {
+        if (Newest(ChargerEventKind.Error, error.Gun) is not { } last || last.Code != error.Code) return false;
+        var first = Previous(IndexFrom(Events, last.TimeMs + 1), ChargerEventKind.Status, error.Gun);
+        if (first < 0 || error.TimeMs - last.TimeMs is < 0 or >= HourMs) return false;
+        var status = Events[first].Status;
+        return Events.Skip(first).All(known => known.Kind != ChargerEventKind.Status || known.Gun != error.Gun || known.Status == status);
     }
 
     public ChargerEvent? Newest(ChargerEventKind kind, string gun) =>

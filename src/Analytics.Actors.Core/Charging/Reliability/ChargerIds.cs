@@ -36,10 +36,11 @@ internal static class ChargerIds
         }
 
         var closest = ClosestStart(events, id.TimeMs, [.. busy]);
+        var hasFailed = id.IsRejected || id.IsRefused;
         // The id has the record timestamp, and the stop has the time of a clock that may be some minutes off.
-        if (stopMs <= TimeoutMs && !(Math.Abs(closest?.TimeMs - id.TimeMs ?? long.MaxValue) <= stopMs) && !id.IsRejected) return "";
+        if (stopMs <= TimeoutMs && !(Math.Abs(closest?.TimeMs - id.TimeMs ?? long.MaxValue) <= stopMs) && !hasFailed) return "";
         if (closest is not null) return closest.Gun;
-        if (busy.Count > 0 && (busy.Count >= guns.Count || !id.IsRejected)) return "";
+        if (busy.Count > 0 && (busy.Count >= guns.Count || !hasFailed)) return "";
         return guns is [var only] ? only : WholeCharger;
     }
 

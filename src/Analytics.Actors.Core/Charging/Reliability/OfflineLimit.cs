@@ -44,6 +44,15 @@ internal readonly struct OfflineLimit(ReliabilityState state, long? settingMs)
         state.AnnouncedAtMs = recordMs;
     }
 
+    /// <summary>Turns an interval that an earlier release has stored without a confirming heartbeat into an announced one.</summary>
+    public void Upgrade()
+    {
+        var storedMs = KnownMs;
+        if (storedMs == 0 || Cadences.IsSimilar(state.Heartbeat.DistanceMs, storedMs)) return;
+        state.Heartbeat.IntervalMs = 0;
+        Announce(storedMs, state.LastMs);
+    }
+
     /// <summary>Takes a heartbeat. If it settles the interval, the result is the time since which that interval has applied.</summary>
     public long? Observe(long recordMs)
     {
