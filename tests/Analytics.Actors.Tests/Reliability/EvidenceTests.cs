@@ -132,6 +132,15 @@ public sealed class EvidenceTests
         fleet.Until(700).Timeline().ShouldBe("available 0, offline 600");
     }
 
+    [Fact]
+    public void The_warning_about_an_interval_is_repeated_daily_while_it_applies()
+    {
+        var fleet = Idle();
+        for (var hour = 4; hour <= 72; hour += 4) fleet.At(hour * 60, Heartbeat);
+
+        Warnings(fleet).ShouldBe(["heartbeat-interval", "heartbeat-interval", "heartbeat-interval"]);
+    }
+
     [Theory]
     [InlineData("BatterySwap", true)]
     [InlineData("ClosePeriodicEventStream", true)]

@@ -58,7 +58,12 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         if (State.FirstMs == 0) Begin(recordMs);
         else EndSilence(recordMs);
         views.Edit().LastMs = recordMs;
-        if (message.Action == OcppAction.Heartbeat && Limit.Observe(recordMs) is { } sinceMs) ApplyInterval(sinceMs);
+        if (message.Action == OcppAction.Heartbeat)
+        {
+            if (Limit.Observe(recordMs) is { } sinceMs) ApplyInterval(sinceMs);
+            WarnAboutInterval();
+        }
+
         views.NoteWarm(charger.Origin.IsWarm);
         views.Advance(recordMs, charger.PresentMs);
         views.Trim();
@@ -129,15 +134,23 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
             Replace(index, 1, again.UntilMs - again.FromMs > Limit.Ms ? [Judge(again)] : [],
                 new TimelinePart(State.FloorMs, silence.FromMs));
         }
+    }
 
-        var interval = $"The charger sends a heartbeat every {Format(State.Heartbeat.IntervalMs)}";
-        var limit = $"It counts as offline after a silence of {Format(Limit.Ms)}";
-        if (Limit.Source == LimitSource.Setting && Limit.Ms < State.Heartbeat.IntervalMs)
-            Warn($"{interval}. {limit}, so \"offlineAfter\" is too short.");
-        else if (Limit.Source == LimitSource.Setting) return;
-        else if (Limit.Source == LimitSource.Observed && State.AnnouncedMs > 0)
-            Warn($"{interval}, but was told {Format(State.AnnouncedMs)}. {limit}.");
-        else if (Limit.Ms > OfflineLimit.LongMs) Warn($"{interval}. {limit}, so shorter outages are missing.");
+    // The warning is repeated daily, so that it is within every period whose uptime it affects.
+    private void WarnAboutInterval()
+    {
+        var intervalMs = State.Heartbeat.IntervalMs;
+        if (!charger.Items.HasAvailability || intervalMs == 0 || State.ClaimedAtMs > 0) return;
+        if (!views.MayWarn(ChargerWarningKind.HeartbeatInterval, charger.RecordMs)) return;
+        var problem = Limit.Source switch
+        {
+            LimitSource.Setting => Limit.Ms < intervalMs ? "The value of \"offlineAfter\" is too short." : null,
+            LimitSource.Observed when State.AnnouncedMs > 0 => $"The backend has announced an interval of {Format(State.AnnouncedMs)}.",
+            _ => Limit.Ms > OfflineLimit.LongMs ? "Shorter outages are missing." : null,
+        };
+        if (problem is null) return;
+        views.Warn(ChargerWarningKind.HeartbeatInterval, "", charger.RecordMs,
+            $"The charger sends a heartbeat every {Format(intervalMs)}, and counts as offline after a silence of {Format(Limit.Ms)}. {problem}");
     }
 
     private void WarnIfInDoubt(long timeMs)
@@ -147,8 +160,6 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
             $"The charger was silent for more than {Format(dueMs - 1 - State.LastMs)}, and no heartbeat has shown its interval so far. "
             + $"Until then, it counts as offline only after {Format(Limit.Ms)}. If the input has no heartbeats, set the limit yourself.");
     }
-
-    private void Warn(string text) => views.Warn(ChargerWarningKind.HeartbeatInterval, "", charger.RecordMs, text);
 
     private static string Format(long ms) =>
         DurationText.Of(ms < 10 * MinuteMs ? (ms + 500) / 1_000 * 1_000 : (ms + 30_000) / MinuteMs * MinuteMs);
