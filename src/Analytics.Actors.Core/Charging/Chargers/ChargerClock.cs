@@ -167,7 +167,8 @@ internal readonly struct ChargerClock(Charger charger)
         if (delayMs <= ToleranceMs || Math.Abs(delayMs - State.LagMs) > JitterMs)
         {
             (State.LagMs, State.LagSinceMs) = delayMs <= ToleranceMs ? (0, 0) : (delayMs, RecordMs);
-            State.IsLive &= delayMs <= ToleranceMs;
+            // A charger reports a lasting status with the time at which it began.
+            State.IsLive &= delayMs <= ToleranceMs || (State.MeteredMs == 0 && !Message.IsMetering);
             return;
         }
 
