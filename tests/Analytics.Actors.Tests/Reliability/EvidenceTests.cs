@@ -233,4 +233,30 @@ public sealed class EvidenceTests
         limit.Source.ToString().ShouldBe(source);
         limit.SuspectMs.ShouldBe(OfflineLimit.Of(300_000));
     }
+
+    [Fact]
+    public void A_down_status_that_follows_the_queued_energy_is_ended_with_a_warning()
+    {
+        var fleet = Idle().Beat(5, 20).At(100, Start(30, 1, 1_000), Result(7), Meter(60, 1, 7, Wh(6_000)), Status(30, 1, "Unavailable"));
+
+        fleet.At(101, Stop(101, 7, 9_000)).Until(102).Timeline().ShouldBe("available 0, offline 20, occupied 30, unknown 101");
+        Warnings(fleet).ShouldBe(["charging-while-down"]);
+    }
+
+    [Fact]
+    public void A_late_status_follows_one_that_had_arrived_before_its_time() => Idle().At(10, Status(13, 1, "Available"))
+        .At(40, Status(11, 1, "Faulted")).Timeline().ShouldEndWith("faulted 40");
+
+    [Fact]
+    public void A_burst_of_heartbeats_is_no_interval()
+    {
+        var fleet = Idle();
+        for (var beat = 0; beat < 6; beat++) fleet.At(30 + beat / 6.0, Heartbeat);
+
+        fleet.At(60, Heartbeat).Timeline().ShouldBe("available 0");
+    }
+
+    [Fact]
+    public void An_old_first_status_does_not_move_a_refused_boot() => new FleetNode()
+        .At(0, [.. Boot(0), Status(-600, 1, "Available")]).At(10, Boot(10, 300, "Rejected")).Timeline().ShouldBe("available 0, unavailable 10");
 }

@@ -68,7 +68,11 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         // A record that is read again must not replace the statuses that followed it.
         var timeMs = IsOldRecord ? ownMs : AfterClockStep(gun, ownMs, orderedMs);
         if (charger.RecordMs >= charger.State.BootMs) timeMs = AfterBoot(gun, timeMs);
-        Add(new ChargerEvent { Gun = gun, Status = known, TimeMs = timeMs, ShiftMs = timeMs - ownMs, Message = Message.IdHash });
+        var added = new ChargerEvent { Gun = gun, Status = known, TimeMs = timeMs, ShiftMs = timeMs - ownMs, Message = Message.IdHash };
+        if (!Add(added) || !GunEvidence.IsDownStatus(known) || !ReferenceEquals(Events.Newest(ChargerEventKind.Status, gun), added)) return;
+        // The readings that end the status can arrive before it.
+        if (Events.Newest(ChargerEventKind.Delivery, gun) is { } delivery && delivery.TimeMs >= timeMs)
+            WarnOfDelivery(gun, delivery.TimeMs, known == GunStatus.Faulted ? Availability.Faulted : Availability.Unavailable);
     }
 
     public void Error(string gun, string code, long timeMs)
@@ -295,10 +299,12 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         var state = GunEvidence.Before(State.Events, gun, fromMs + 1).State;
         if (!state.IsDown() || GunEvidence.Before(State.Events, gun, untilMs).UpUntilMs > fromMs) return;
         new ChargerStatuses(charger).ForgetOwnStatusOfEvse(gun, untilMs);
-        views.Warn(ChargerWarningKind.ChargingWhileDown, gun, fromMs,
-            $"The gun delivered energy while it was {ReliabilityJson.NameOf(state)}. That state has ended. "
-            + "The gun counts as occupied, and afterwards as unknown until it reports a status.");
+        WarnOfDelivery(gun, fromMs, state);
     }
+
+    private void WarnOfDelivery(string gun, long timeMs, Availability state) => views.Warn(ChargerWarningKind.ChargingWhileDown, gun, timeMs,
+        $"The gun delivered energy while it was {ReliabilityJson.NameOf(state)}. That state has ended. "
+        + "The gun counts as occupied, and afterwards as unknown until it reports a status.");
 
     // Returns false for a repeat, and for an event that is too old to change anything.
     private bool Add(ChargerEvent added)

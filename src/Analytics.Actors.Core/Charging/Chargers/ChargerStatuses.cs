@@ -105,7 +105,7 @@ internal readonly struct ChargerStatuses(Charger charger)
     }
 
     // A clock can step back between two statuses. A status with an earlier time still follows the gun's previous status if it is
-    // prompt, if it is the first after a boot, or if it continues a time that has stepped back.
+    // prompt or newer than that status's arrival, if it is the first after a boot, or if it continues a time that has stepped back.
     private long InOrderOfArrival(int number, int? connector, long ownMs, long timeMs)
     {
         var recent = charger.State.RecentStatuses;
@@ -121,7 +121,7 @@ internal readonly struct ChargerStatuses(Charger charger)
         // An offline queue can follow the current status at once. It is later than that status, unlike a clock that has been corrected.
         var lagMs = charger.RecordMs - ownMs;
         var isQueued = stepMs <= QueueStepMs && lagMs > Math.Abs(previous.RecordMs - (previous.TimeMs - previous.ShiftMs));
-        var isPrompt = lagMs <= ChargerClock.ToleranceMs && !isQueued;
+        var isPrompt = (lagMs <= ChargerClock.ToleranceMs || ownMs >= previous.RecordMs) && !isQueued;
         var isAfterBoot = previous.RecordMs < charger.State.BootMs;
         var continues = previous.ShiftMs > 0 && ownMs >= previous.TimeMs - previous.ShiftMs;
         return (stepMs > 0 && (isPrompt || isAfterBoot)) || continues ? previous.TimeMs + stepMs : timeMs;
