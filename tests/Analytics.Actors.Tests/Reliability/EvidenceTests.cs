@@ -239,7 +239,7 @@ public sealed class EvidenceTests
     {
         var fleet = Idle().Beat(5, 20).At(100, Start(30, 1, 1_000), Result(7), Meter(60, 1, 7, Wh(6_000)), Status(30, 1, "Unavailable"));
 
-        fleet.At(101, Stop(101, 7, 9_000)).Until(102).Timeline().ShouldBe("available 0, offline 20, occupied 30, unknown 101");
+        fleet.At(101, Stop(101, 7, 13_000)).Until(102).Timeline().ShouldBe("available 0, offline 20, occupied 30, unknown 101");
         Warnings(fleet).ShouldBe(["charging-while-down"]);
     }
 
@@ -259,4 +259,15 @@ public sealed class EvidenceTests
     [Fact]
     public void An_old_first_status_does_not_move_a_refused_boot() => new FleetNode()
         .At(0, [.. Boot(0), Status(-600, 1, "Available")]).At(10, Boot(10, 300, "Rejected")).Timeline().ShouldBe("available 0, unavailable 10");
+
+    [Fact]
+    public void A_reading_from_a_clock_that_is_ahead_leaves_no_outage_in_a_session() => Idle()
+        .At(1, Status(1, 1, "Charging"), Start(1, 1, 0), Result(7)).Beat(5, 20).At(20, Meter(24, 1, 7, Wh(4_000)))
+        .At(60, Meter(40, 1, 7, Wh(7_000)), Meter(60, 1, 7, Wh(11_000))).Timeline().ShouldBe("available 0, occupied 1");
+
+    [Theory]
+    [InlineData(3_600, 0)]
+    [InlineData(7_200, 1)]
+    public void A_long_announced_interval_raises_a_warning_after_a_silence_of_an_hour(int seconds, int count) =>
+        Warnings(new FleetNode().At(0, Boot(0, seconds)).Until(70)).Count().ShouldBe(count);
 }

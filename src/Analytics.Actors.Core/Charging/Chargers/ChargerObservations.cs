@@ -277,10 +277,12 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         if (double.IsNaN(last.Kw) && untilMs - last.TimeMs > Plausibility.DenseMs && bootMs > last.TimeMs && bootMs <= untilMs + MinuteMs)
             return;
 
-        var isInSilence = false;
+        var silentFromMs = long.MaxValue;
         for (var index = State.Silences.Count - 1; index >= 0 && State.Silences[index].UntilMs > last.TimeMs; index--)
-            isInSilence |= State.Silences[index].FromMs < untilMs;
-        if (isInSilence) ExtendDelivery(last.Gun, last.TimeMs, untilMs);
+            silentFromMs = State.Silences[index].FromMs;
+        // A clock that is ahead dates the last reading before a silence into that silence.
+        var isAhead = last.ActiveFromMs <= silentFromMs && last.TimeMs - silentFromMs is > 0 and <= ChargerClock.ToleranceMs;
+        if (silentFromMs < untilMs) ExtendDelivery(last.Gun, isAhead ? silentFromMs : last.TimeMs, untilMs);
     }
 
     private void AddDelivery(string gun, long fromMs, long untilMs) =>

@@ -23,7 +23,7 @@ internal readonly struct OfflineLimit(ReliabilityState state, long? settingMs)
         KnownMs > 0 ? Of(KnownMs) : state.Heartbeat.LastMs > 0 ? 5 * MinuteMs : HourMs);
 
     /// <summary>If no interval is known, the silence from which that is worth a warning. Otherwise null.</summary>
-    public long? DoubtMs => Source != LimitSource.Default ? null : ClaimedMs > 0 ? Math.Min(Of(ClaimedMs), LongMs) : HourMs;
+    public long? DoubtMs => Source != LimitSource.Default ? null : ClaimedMs > 0 && Of(ClaimedMs) <= LongMs ? Of(ClaimedMs) : HourMs;
 
     public LimitSource Source => settingMs is not null ? LimitSource.Setting : KnownMs == 0 ? LimitSource.Default
         : ClaimedMs > KnownMs || Cadences.IsSimilar(KnownMs, state.AnnouncedMs) ? LimitSource.Announced : LimitSource.Observed;
