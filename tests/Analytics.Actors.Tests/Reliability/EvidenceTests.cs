@@ -270,4 +270,19 @@ public sealed class EvidenceTests
     [InlineData(7_200, 1)]
     public void A_long_announced_interval_raises_a_warning_after_a_silence_of_an_hour(int seconds, int count) =>
         Warnings(new FleetNode().At(0, Boot(0, seconds)).Until(70)).Count().ShouldBe(count);
+
+    [Fact]
+    public void Quick_attempts_keep_their_ids()
+    {
+        var fleet = new FleetNode().At(0, Status(0, 1, "Available"));
+        for (var step = 1; step <= 7; step++)
+        {
+            var minute = step / 2.0;
+            fleet.At(minute, Status(minute, 1, "Preparing"))
+                .At(minute + 0.1, Call("Authorize", "'idTag':'X'", $"a{step}"), $"[3,'a{step}',{{'idTagInfo':{{'status':'Invalid'}}}}]")
+                .At(minute + 0.2, Status(minute + 0.2, 1, "Available"));
+        }
+
+        fleet.Attempts().Split(", ").Select(attempt => attempt.Split(' ')[1]).ShouldBe(Enumerable.Repeat("not-authorized", 7));
+    }
 }

@@ -188,8 +188,10 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         if (!Add(id)) return;
 
         // A card that lies on the reader is presented every few seconds. The first ids and the newest one show the attempt.
-        var alike = ChargerIds.Near(State.Events, id.TimeMs)
-            .Where(known => known.Kind == ChargerEventKind.Id && known.Gun == id.Gun).ToList();
+        // A status or a transaction between two ids can separate two attempts.
+        var alike = ChargerIds.Near(State.Events, id.TimeMs).Where(known => known.Gun == id.Gun).ToList();
+        alike.RemoveRange(0, alike.FindLastIndex(known => known.Kind is ChargerEventKind.Status or ChargerEventKind.Transaction) + 1);
+        alike.RemoveAll(known => known.Kind != ChargerEventKind.Id);
         if (alike.Count <= IdsPerTimeoutMax || !alike.Contains(id)) return;
         var dropped = ReferenceEquals(alike[^1], id) ? alike[^2] : id;
         views.Change(dropped, alike[0].TimeMs, () => Events.Remove(dropped));
