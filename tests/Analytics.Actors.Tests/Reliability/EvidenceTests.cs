@@ -285,4 +285,8 @@ public sealed class EvidenceTests
 
         fleet.Attempts().Split(", ").Select(attempt => attempt.Split(' ')[1]).ShouldBe(Enumerable.Repeat("not-authorized", 7));
     }
+
+    [Fact]
+    public void A_boot_ends_an_up_status_from_a_clock_that_is_ahead() =>
+        Idle().At(10, Status(12, 1, "Preparing")).At(11, Boot(11)).Until(20).Timeline().ShouldEndWith("unknown 12");
 }

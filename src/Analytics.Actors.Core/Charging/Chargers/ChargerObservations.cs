@@ -54,8 +54,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         {
             var newest = Events.Newest(ChargerEventKind.Status, gun);
             if (newest is null or { Status: GunStatus.Faulted or GunStatus.Unavailable or GunStatus.Unknown }) continue;
-            if (newest.TimeMs < State.UnreportedSinceMs)
-                Insert(new ChargerEvent { Gun = gun, Status = GunStatus.Unknown, TimeMs = State.UnreportedSinceMs });
+            if (charger.State.Faults.Any(known => known.Gun == gun && known.RecordMs >= charger.State.BootMs)) continue;
+            Insert(new ChargerEvent { Gun = gun, Status = GunStatus.Unknown, TimeMs = Math.Max(State.UnreportedSinceMs, newest.TimeMs) });
         }
     }
 
