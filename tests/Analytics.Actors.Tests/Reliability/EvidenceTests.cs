@@ -289,4 +289,8 @@ public sealed class EvidenceTests
     [Fact]
     public void A_boot_ends_an_up_status_from_a_clock_that_is_ahead() =>
         Idle().At(10, Status(12, 1, "Preparing")).At(11, Boot(11)).Until(20).Timeline().ShouldEndWith("unknown 12");
+
+    [Fact]
+    public void Each_day_of_a_silence_without_a_known_interval_has_a_warning() =>
+        Warnings(Idle().Until(5 * 1_440)).ShouldBe(["heartbeat-interval", "heartbeat-interval", "heartbeat-interval"]);
 }

@@ -31,9 +31,11 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     private OfflineLimit Limit => views.Limit;
     private bool IsSilent => State.Silences is [.., { UntilMs: 0 }];
 
-    private long DoubtDueMs => State.LastMs + Limit.DoubtMs + 1 is { } dueMs && views.MayWarn(ChargerWarningKind.HeartbeatInterval, dueMs)
-        ? dueMs
-        : DueTimes.Never;
+    // The warning is repeated daily until the silence counts as an outage.
+    private long DoubtDueMs => State.LastMs + Limit.DoubtMs + 1 is { } firstMs
+        && Math.Max(firstMs, views.NextWarningMs(ChargerWarningKind.HeartbeatInterval)) is var dueMs && dueMs <= State.LastMs + Limit.Ms
+            ? dueMs
+            : DueTimes.Never;
 
     /// <summary>Takes the current message. Returns true if it shows that the charger is online, or answers its boot.</summary>
     public bool Receive()
@@ -141,7 +143,7 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     {
         var intervalMs = State.Heartbeat.IntervalMs;
         if (!charger.Items.HasAvailability || intervalMs == 0 || State.ClaimedAtMs > 0) return;
-        if (!views.MayWarn(ChargerWarningKind.HeartbeatInterval, charger.RecordMs)) return;
+        if (charger.RecordMs < views.NextWarningMs(ChargerWarningKind.HeartbeatInterval)) return;
         var problem = Limit.Source switch
         {
             LimitSource.Setting => Limit.Ms < intervalMs ? "The value of \"offlineAfter\" is too short." : null,
@@ -155,10 +157,12 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
 
     private void WarnIfInDoubt(long timeMs)
     {
-        if (DoubtDueMs is var dueMs && dueMs > timeMs) return;
-        views.Warn(ChargerWarningKind.HeartbeatInterval, "", dueMs,
-            $"The charger was silent for more than {Format(dueMs - 1 - State.LastMs)}, and no heartbeat has shown its interval so far. "
-            + $"Until then, it counts as offline only after {Format(Limit.Ms)}. If the input has no heartbeats, set the limit yourself.");
+        while (DoubtDueMs is var dueMs && dueMs <= timeMs && dueMs != DueTimes.Never)
+        {
+            views.Warn(ChargerWarningKind.HeartbeatInterval, "", dueMs,
+                $"The charger was silent for more than {Format(dueMs - 1 - State.LastMs)}, and no heartbeat has shown its interval so far. "
+                + $"Until then, it counts as offline only after {Format(Limit.Ms)}. If the input has no heartbeats, set the limit yourself.");
+        }
     }
 
     private static string Format(long ms) =>

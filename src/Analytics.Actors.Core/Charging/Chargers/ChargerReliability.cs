@@ -140,12 +140,12 @@ internal sealed class ChargerReliability(Charger charger)
         silences.AddRange(kept.TakeLast(SilencesMax));
     }
 
-    public bool MayWarn(ChargerWarningKind kind, long timeMs)
+    /// <summary>Returns the earliest time at which a warning of a kind can be raised.</summary>
+    public long NextWarningMs(ChargerWarningKind kind)
     {
         for (var index = 0; index < State.Basis?.Warnings.Count; index++)
-            if (State.Basis.Warnings[index] is var known && known.Kind == ChargerWarning.NameOf(kind))
-                return timeMs - known.TimeMs >= DayMs;
-        return true;
+            if (State.Basis.Warnings[index] is var known && known.Kind == ChargerWarning.NameOf(kind)) return known.TimeMs + DayMs;
+        return long.MinValue;
     }
 
     /// <summary>
@@ -153,7 +153,7 @@ internal sealed class ChargerReliability(Charger charger)
     /// </summary>
     public void Warn(ChargerWarningKind kind, string gun, long timeMs, string text)
     {
-        if (!MayWarn(kind, timeMs)) return;
+        if (timeMs < NextWarningMs(kind)) return;
         var warning = new ChargerWarning(kind, gun, timeMs, text);
         var warnings = (Edit().Basis ??= new UptimeBasis()).Warnings;
         if (warnings.FirstOrDefault(known => known.Kind == warning.Name) is { } earlier) earlier.TimeMs = timeMs;
