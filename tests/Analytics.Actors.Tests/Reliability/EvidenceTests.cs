@@ -293,4 +293,14 @@ public sealed class EvidenceTests
     [Fact]
     public void Each_day_of_a_silence_without_a_known_interval_has_a_warning() =>
         Warnings(Idle().Until(5 * 1_440)).ShouldBe(["heartbeat-interval", "heartbeat-interval", "heartbeat-interval"]);
+
+    [Fact]
+    public void Statuses_between_boots_and_their_refusals_do_not_split_the_outage()
+    {
+        var fleet = Idle();
+        for (var minute = 10; minute < 30; minute += 5)
+            fleet.At(minute, BootCall, Status(minute, 1, "Available")).At(minute + 0.1, Boot(minute + 0.1, 300, "Rejected")[1]);
+
+        fleet.Timeline().ShouldBe("available 0, unavailable 10.1");
+    }
 }

@@ -168,6 +168,10 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
 
     private void BootResult()
     {
+        // A charger may send a status without waiting for the result. That status did not show an accepted boot.
+        if (Message.IsRefusal && !IsOldRecord && Events.Newest(ChargerEventKind.Registration, "") is { Status: GunStatus.Available } assumed
+            && assumed.TimeMs >= charger.State.BootMs)
+            views.Change(assumed, assumed.TimeMs, () => Events.Remove(assumed));
         if (Message.IsRefusal || IsBootRefused) Register(Message.IsRefusal ? GunStatus.Unavailable : GunStatus.Available);
     }
 
