@@ -303,4 +303,14 @@ public sealed class EvidenceTests
 
         fleet.Timeline().ShouldBe("available 0, unavailable 10.1");
     }
+
+    [Fact]
+    public void A_fault_of_an_EVSE_after_its_energy_stays() => new FleetNode().At(1, Availability(1, "EVSE", "'id':1", "Unavailable"))
+        .At(10, Start(10, 1, 1_000), Result(7)).At(29.9, Availability(29.9, "EVSE", "'id':1", "Faulted")).At(30, Stop(30, 7, 3_000))
+        .Until(31).At(31, Availability(31, "Connector", "'id':1,'connectorId':1", "Available")).Timeline().ShouldEndWith("faulted 29.9");
+
+    [Fact]
+    public void A_fault_that_returns_after_delivered_energy_has_its_error_code() => Idle().At(5, Status(5, 1, "Faulted", "GroundFailure"))
+        .At(10, Start(10, 1, 1_000), Result(7)).At(20, Meter(20, 1, 7, Wh(3_000))).At(40, Status(40, 1, "Faulted", "GroundFailure"))
+        .Timeline().ShouldEndWith("faulted 40 GroundFailure");
 }

@@ -306,7 +306,7 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     {
         var state = GunEvidence.Before(State.Events, gun, fromMs + 1).State;
         if (!state.IsDown() || GunEvidence.Before(State.Events, gun, untilMs).UpUntilMs > fromMs) return;
-        new ChargerStatuses(charger).ForgetOwnStatusOfEvse(gun, untilMs);
+        new ChargerStatuses(charger).ForgetOwnStatusOfEvse(gun, fromMs + 1);
         WarnOfDelivery(gun, fromMs, state);
     }
 

@@ -47,6 +47,7 @@ internal readonly struct ChargerEvents(ReliabilityState state)
         if (Newest(ChargerEventKind.Error, error.Gun) is not { } last || last.Code != error.Code) return false;
         var first = Previous(IndexFrom(Events, last.TimeMs + 1), ChargerEventKind.Status, error.Gun);
         if (first < 0 || error.TimeMs - last.TimeMs is < 0 or >= HourMs) return false;
+        if (Newest(ChargerEventKind.Delivery, error.Gun)?.UntilMs > last.TimeMs) return false;
         var status = Events[first].Status;
         return Events.Skip(first).All(known => known.Kind != ChargerEventKind.Status || known.Gun != error.Gun || known.Status == status);
     }
