@@ -43,6 +43,19 @@ public sealed class FleetGunTests
     }
 
     [Fact]
+    public void A_gun_that_is_named_late_is_unknown_since_the_first_message_of_its_charger()
+    {
+        GunAvailability[] guns = [Since("A", "1", 100), Since("A", "2", 10), Since("B", "3", 10)];
+        FleetGun.Of(Views, Period, guns, []).Select(gun => gun.Figures.IsMostlyUnknown).ShouldBe([false, true, false]);
+
+        static GunAvailability Since(string charger, string gun, int hours) => new()
+        {
+            Gun = gun, Charger = charger,
+            Intervals = { new GunInterval { StartMs = Period.UntilMs - hours * HourMs, State = Availability.Available } },
+        };
+    }
+
+    [Fact]
     public void The_figures_of_a_stored_timeline_equal_a_count_of_its_hours()
     {
         var random = new Random(52);

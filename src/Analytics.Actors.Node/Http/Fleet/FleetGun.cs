@@ -38,11 +38,15 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
         SourceViews views, FleetPeriod period, IReadOnlyList<GunAvailability> timelines, IReadOnlyList<GunAttempts> attempts)
     {
         var unmatched = attempts.ToDictionary(gun => gun.Gun, StringComparer.Ordinal);
-        foreach (var timeline in timelines.Where(timeline => timeline.Intervals.Count > 0))
+        var timed = timelines.Where(timeline => timeline.Intervals.Count > 0).ToList();
+        // A gun that is named late is unknown since its charger's first message.
+        var firstMs = timed.GroupBy(timeline => timeline.Charger, timeline => timeline.Intervals[0].StartMs, StringComparer.Ordinal)
+            .ToDictionary(starts => starts.Key, starts => Math.Max(period.FromMs, starts.Min()), StringComparer.Ordinal);
+        foreach (var timeline in timed)
         {
             unmatched.Remove(timeline.Gun, out var counts);
             var figures = FleetFigures.Sum(
-                [TimesOf(timeline.Intervals, period), views.Attempts is null ? default : CountsOf(counts, period)]);
+                [TimesOf(timeline.Intervals, period, firstMs[timeline.Charger]), views.Attempts is null ? default : CountsOf(counts, period)]);
             yield return new FleetGun(timeline.Gun, timeline.Charger, timeline.Intervals[^1], Outage.OpenSince(timeline.Intervals), figures)
             {
                 Recency = RecencyOf(timeline.Intervals), Source = views.Source,
@@ -95,11 +99,11 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
         (gun.Gun == ChargerIds.WholeCharger || gun.Gun == $"{gun.Charger}/{ChargerIds.WholeCharger}")
         && all.Count(other => other.Charger == gun.Charger) > 1;
 
-    private static FleetFigures TimesOf(IReadOnlyList<GunInterval> timeline, FleetPeriod period)
+    private static FleetFigures TimesOf(IReadOnlyList<GunInterval> timeline, FleetPeriod period, long observedFromMs)
     {
         var upMs = 0L;
         var downMs = 0L;
-        var unknownMs = 0L;
+        var unknownMs = Math.Max(0, Math.Min(timeline[0].StartMs, period.UntilMs) - observedFromMs);
         foreach (var (interval, fromMs, untilMs) in Within(timeline, period))
         {
             if (interval.State.IsDown()) downMs += untilMs - fromMs;
