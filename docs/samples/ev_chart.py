@@ -18,6 +18,7 @@ SESSION_COLUMNS = ["session_id", "session_start", "session_end", "session_error"
 UPTIME_COLUMNS = ["uptime_reporting_start", "uptime_reporting_end", "uptime", "total_outage", "total_outage_excl"]
 OUTAGE_COLUMNS = ["outage_id", "outage_duration"]
 ID_LENGTH_MAX = 36
+KNOWN_STATES = ("available", "occupied", "faulted", "unavailable", "offline")
 TEXT_LENGTH_MAX = 255
 
 
@@ -101,6 +102,8 @@ def convert_sessions(sessions: list[tuple[Port, Row]], payment_method: str) -> l
 def convert_uptime(guns: list[tuple[Port, Row]]) -> list[list[str]]:
     known = [(port, gun) for port, gun in guns if gun["uptime"]]
     warn("Ports without a known uptime were omitted from modules 3 and 4", [port[1] for port, gun in guns if not gun["uptime"]])
+    warn("The uptime of these ports covers less than half of the time, because their state was mostly unknown",
+         [port[1] for port, gun in known if Decimal(gun["unknown_minutes"]) > sum(Decimal(gun[f"{state}_minutes"]) for state in KNOWN_STATES)])
     # A report ends at its last record, so it can be slightly shorter than the requested year.
     warn("Module 3 requires twelve months, but these ports have another period",
          [port[1] for port, gun in known if not timedelta(days=364) <= span(gun["from"], gun["to"]) <= timedelta(days=367)])

@@ -36,6 +36,13 @@ public sealed class EvChartTests : IDisposable
         error.ShouldMatch("(?s)their mean power as power_kw: 1,.*requires twelve months");
     }
 
+    [Fact, Trait("Tier", "Full")]
+    public async Task A_mostly_unknown_state_raises_a_warning()
+    {
+        var log = new ReportLog().Heartbeats("A", 0, 120).Status("A", 100, "Available");
+        (await ConvertAsync(files.Write("a.log", log.Lines), "A,1,S,a,n")).Error.ShouldContain("mostly unknown: 1, first a.");
+    }
+
     [Theory]
     [InlineData("A,1,S,a,n|A,2,S,a,n", "appears twice")]
     [InlineData("A,1,S,,n", "Fill in")]
