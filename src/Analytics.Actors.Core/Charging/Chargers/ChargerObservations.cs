@@ -271,10 +271,11 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
         if (last.NotUpKwh >= GunVisits.SuccessKwh)
         {
             last.NotUpKwh = 0;
-            EndDownState(last.Gun, untilMs - 1, untilMs);
+            var fromMs = Math.Max(last.ActiveFromMs, upUntilMs);
+            EndDownState(last.Gun, fromMs, untilMs);
             var continues = !state.IsDown() && Events.Newest(ChargerEventKind.Delivery, last.Gun)?.UntilMs == upUntilMs;
-            if (continues) ExtendDelivery(last.Gun, Math.Max(last.ActiveFromMs, upUntilMs), untilMs);
-            else AddDelivery(last.Gun, Math.Max(last.ActiveFromMs, upUntilMs), untilMs);
+            if (continues) ExtendDelivery(last.Gun, fromMs, untilMs);
+            else AddDelivery(last.Gun, fromMs, untilMs);
             return;
         }
 
