@@ -165,8 +165,11 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         }
     }
 
-    private static string Format(long ms) =>
-        DurationText.Of(ms < 10 * MinuteMs ? (ms + 500) / 1_000 * 1_000 : (ms + 30_000) / MinuteMs * MinuteMs);
+    private static string Format(long ms)
+    {
+        var unitMs = ms < 10 * MinuteMs ? 1_000 : ms < 10 * HourMs ? MinuteMs : HourMs;
+        return DurationText.Of((ms + unitMs / 2) / unitMs * unitMs);
+    }
 
     private ChargerSilence Judge(ChargerSilence silence, long? clockMs = null)
     {
