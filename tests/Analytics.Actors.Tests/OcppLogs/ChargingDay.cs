@@ -46,7 +46,8 @@ internal sealed class ChargingDay
 
     public void ShouldBeTheSampleMorning()
     {
-        Problems.ShouldBeEmpty(Messages);
+        // The samples have too few heartbeats to show an interval, so the view availability warns of the silence after their end.
+        Problems.Where(problem => !problem.StartsWith("heartbeat-interval:", StringComparison.Ordinal)).ShouldBeEmpty(Messages);
         Hours.ShouldBe(["CP1 08:00 4", "CP1 09:00 9", "CP1 10:00 2", "CP1 11:00 4"], Messages);
         Inputs("sessions").SelectMany(input => input["car_order"]!.AsArray())
             .Select(order => $"{order!["startChargeTime"]} {order["endChargeTime"]} {order["chargedEnergy"]}").Distinct()
