@@ -20,7 +20,7 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, field
 from datetime import date
-from typing import Any, Dict, List, Optional, Tuple, Union
+from typing import Any, Dict, List, Optional, Set, Tuple, Union
 
 import gun_states
 from analytics_actors import NoResult, State
@@ -63,10 +63,14 @@ def health(
     """
     memory = state or module_input.get("sohMemory") or {"until": "", "peaks": {}, "errors": {}}
     until, peaks = memory["until"], memory["peaks"]
-    previous = [gun for gun in (state or module_input).get("guns") or [] if not gun.get("down")]
+    # The result of reliability also has a field guns, whose entries have no health.
+    previous = [gun for gun in (state or module_input).get("guns") or [] if "health" in gun and not gun.get("down")]
     worn = {gun["gunNo"] for gun in previous if gun["health"] is not None and gun["health"] < 1}
     now, spans = _spans(hourly(module_input), until)
-    for span in spans:
+    is_daily = "dayCompleted" in module_input
+    for index, span in enumerate(spans):
+        if is_daily and index > 0:
+            worn = _worn([gun for gun in span if len(peaks.get(gun, [])) >= KEPT], peaks, settings)
         for gun, peak in span.items():
             kept = peaks.setdefault(gun, [])
             kept.append(peak)
@@ -90,6 +94,17 @@ def health(
     if all(gun["health"] is None for gun in [*guns, *result["guns"]]):
         result["error"] = f"no gun can be rated yet; a rating requires charging in {NEEDED} periods of {SPAN_HOURS} hours"
     return result
+
+
+def _worn(guns: List[str], peaks: Dict[str, List[float]], settings: Settings) -> Set[str]:
+    """Return those of the guns that are worn now.
+
+    A call that the module reliability triggers covers up to a day. It must drop the same peaks as a call after each span would.
+    """
+    if not guns:
+        return set()
+    parts = {gun: _parts(of) for gun, of in peaks.items() if len(of) >= NEEDED}
+    return {gun for gun in guns if _gun(gun, peaks, parts, settings)["health"] < 1}
 
 
 def _with_outages(guns: List[Dict[str, Any]], hosts: List[Dict[str, Any]], module_input: Dict[str, Any], settings: Settings) -> Dict[str, Any]:
@@ -176,14 +191,20 @@ def _hosts(module_input: Dict[str, Any], errors: Dict[str, Any], now: str, setti
     """Counts what is new in the newest record of errors, and compares the last 7 days with those before."""
     # Without the station's parameters, hostCode is that of the gun topic, which has a row of hosts.
     codes = list(dict.fromkeys(code for entry in _list(module_input.get("hostCode")) for code in _list(entry) if code != ""))
+    named = module_input.get("errorHost") or (codes[0] if len(codes) == 1 else "")
+    shown = [f"{kind} {code}" for kind in ERRORS for code in _list(module_input.get(kind))]
+    if not now and module_input.get("errorHost") and (shown or named in errors):
+        # The first closed hour dates these errors, but they may have ended before the next call.
+        errors[named] = {"shown": [], "days": {}, "undated": shown}
     if not now or not any(kind in module_input for kind in ERRORS):
         return [{"hostCode": host, "health": None, "reason": "no error data or no power data has been received yet"} for host in codes]
     today = date.fromisoformat(now[:10])
-    named = module_input.get("errorHost") or (codes[0] if len(codes) == 1 else "")
-    shown = [f"{kind} {code}" for kind in ERRORS for code in _list(module_input.get(kind))]
     result = []
     for host in dict.fromkeys([*codes, *errors, named]):
-        of = errors.setdefault(host, {"shown": [], "from": str(today), "days": {}})
+        of = errors.setdefault(host, {"shown": [], "days": {}})
+        of.setdefault("from", str(today))
+        if undated := of.pop("undated", None):
+            of.update(shown=undated, days={str(today): len(set(undated))})
         if host == named:
             if new := set(shown) - set(of["shown"]):
                 of["days"][str(today)] = of["days"].get(str(today), 0) + len(new)

@@ -19,6 +19,7 @@ from __future__ import annotations
 
 import json
 import math
+import zlib
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
@@ -32,6 +33,9 @@ KWH = (2, 5, 10, 20, 40)
 HOURS_MOST = 168
 #: A count that has faded so far is forgotten.
 FORGOTTEN = 0.02
+#: With a window trigger, the state identifies the counted orders of this many windows. The second limit bounds the size of the state.
+WINDOWS_MAX = 8
+CHECKSUMS_MAX = 10_000
 
 #: Counts of one cell of the table: faded within weeks, faded within months; and faded like the latter the sums of hours and of kWh.
 Cell = List[float]
@@ -62,7 +66,9 @@ def mine(
     memory = source.get("miningMemory") or {"orders": {}, "table": {}, "centres": []}
     previous = {name: source[name] for name in ("kinds", "forecast") if name in source}
     before = json.dumps(memory) if state is None else ""
-    result = _update(memory, previous, module_input, settings)
+    is_ocpp = any("charger" in order for order in module_input.get("car_order") or [])
+    update = _update_each if is_ocpp or "_window" in module_input else _update
+    result = update(memory, previous, module_input, settings)
     if state is None:
         # Only a result can carry the table back to such a caller.
         if isinstance(result, NoResult) and json.dumps(memory) != before:
@@ -73,6 +79,37 @@ def mine(
         state.clear()
         state.update({name: latest[name] for name in ("kinds", "forecast") if name in latest}, miningMemory=memory)
     return result
+
+
+def _update_each(
+    memory: Dict[str, Any], previous: Dict[str, Any], module_input: Dict[str, Any], settings: Settings
+) -> Union[Dict[str, Any], NoResult]:
+    """Count the orders one by one, so that the result does not depend on how a window or a charger's offline queue groups them."""
+    orders = module_input.get("car_order") or []
+    result: Union[Dict[str, Any], NoResult] = NoResult(_why_none(orders))
+    if "_window" in module_input:
+        orders = _take_uncounted(memory, module_input["_window"], orders)
+    for order in filter(_session, orders):
+        outcome = _update(memory, previous, {"car_order": [order]}, settings)
+        if not isinstance(outcome, NoResult):
+            previous = outcome
+        if isinstance(result, NoResult) or not isinstance(outcome, NoResult):
+            result = outcome
+    return result
+
+
+def _take_uncounted(memory: Dict[str, Any], window: Dict[str, Any], orders: List[Dict[str, Any]]) -> List[Dict[str, Any]]:
+    """Return the orders that no earlier call for this window had. A revision repeats all orders of its window."""
+    windows = memory.setdefault("windows", {})
+    if window["revision"] > 1 and window["start"] not in windows:
+        # The late orders cannot be identified. Counting the whole window again would be the larger error.
+        return []
+    counted = set(windows.get(window["start"], []))
+    checksums = [zlib.crc32(json.dumps(order, sort_keys=True).encode()) for order in orders]
+    windows[window["start"]] = sorted(counted.union(checksums))
+    while len(windows) > WINDOWS_MAX or sum(map(len, windows.values())) > CHECKSUMS_MAX:
+        del windows[min(windows)]
+    return [order for order, checksum in zip(orders, checksums) if checksum not in counted]
 
 
 def _update(memory: Dict[str, Any], previous: Dict[str, Any], module_input: Dict[str, Any], settings: Settings) -> Union[Dict[str, Any], NoResult]:
