@@ -22,6 +22,7 @@ import math
 import zlib
 from dataclasses import dataclass
 from datetime import datetime
+from functools import lru_cache
 from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
 
 from analytics_actors import NoResult, State
@@ -129,8 +130,8 @@ def _update(memory: Dict[str, Any], previous: Dict[str, Any], module_input: Dict
     for day, cell, hours, kwh in sorted(ended):
         memory.setdefault("from", day)
         passed = max(0.0, day - memory.get("to", day))
-        fades = [math.exp(-passed / settings.newDays)] + [math.exp(-passed / settings.usualDays)] * 3
-        table = {key: [value * fade for value, fade in zip(counts, fades)] for key, counts in table.items() if counts[1] > FORGOTTEN} if passed else table
+        if passed:
+            table = _fade(table, math.exp(-passed / settings.newDays), math.exp(-passed / settings.usualDays))
         table[cell] = [value + more for value, more in zip(table.get(cell, [0.0] * 4), (1, 1, hours, kwh))]
         memory["to"] = max(day, memory.get("to", day))
     memory["table"] = {key: [round(value, 3) for value in counts] for key, counts in table.items()}
@@ -143,6 +144,14 @@ def _update(memory: Dict[str, Any], previous: Dict[str, Any], module_input: Dict
         return previous
     groups, memory["centres"] = _group(table, memory["centres"], settings.kinds)
     return _describe(table, groups, days, settings)
+
+
+def _fade(table: Dict[str, Cell], new: float, usual: float) -> Dict[str, Cell]:
+    """Multiply the recent counts by ``new`` and the other columns by ``usual``."""
+    return {
+        key: [recent * new, count * usual, hours * usual, kwh * usual]
+        for key, (recent, count, hours, kwh) in table.items() if count > FORGOTTEN
+    }
 
 
 def _why_none(orders: List[Dict[str, Any]]) -> str:
@@ -171,6 +180,7 @@ def _session(order: Dict[str, Any]) -> Optional[Tuple[float, str, float, float]]
     return round((end - datetime(2020, 1, 1)).total_seconds() / 86400, 3), cell, hours, kwh
 
 
+@lru_cache(maxsize=None)
 def _point(cell: str) -> Tuple[float, ...]:
     """Where a cell lies among the others: 23 o'clock is beside 0, and three hours are as far as one class of length or energy."""
     hour, length, energy = map(int, cell.split())
@@ -185,9 +195,14 @@ def _group(table: Dict[str, Cell], centres: List[Sequence[float]], kinds: int) -
         centres = [*centres, points[max(table, key=lambda cell: table[cell][1] * min(math.dist(points[cell], centre) for centre in centres))]]
     groups: List[List[str]] = []
     for _ in range(5):
+        earlier = groups
         groups = [[] for _ in centres]
         for cell, point in points.items():
-            groups[min(range(len(centres)), key=lambda kind: math.dist(point, centres[kind]))].append(cell)
+            distances = [math.dist(point, centre) for centre in centres]
+            groups[distances.index(min(distances))].append(cell)
+        # The same groups give the same centres again.
+        if groups == earlier:
+            break
         weights = [sum(table[cell][1] for cell in group) for group in groups]
         centres = [[round(sum(table[cell][1] * points[cell][axis] for cell in group) / weight, 3) for axis in range(4)] if group else centre
                    for group, weight, centre in zip(groups, weights, centres)]
