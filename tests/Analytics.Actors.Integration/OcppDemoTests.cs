@@ -16,7 +16,7 @@ public class OcppDemoTests
         report.GetProperty("modules").EnumerateArray().Select(module => module.GetProperty("stations_with_result").GetInt32())
             .ShouldBe(Enumerable.Repeat(6, 10));
         var energy = report.GetProperty("energy");
-        energy.GetProperty("gun_hours").GetInt32().ShouldBeGreaterThanOrEqualTo(15 * 15 * 24);
+        energy.GetProperty("gun_hours").GetInt32().ShouldBeGreaterThanOrEqualTo(15 * 16 * 24);
         energy.GetProperty("charged_kwh").GetDouble().ShouldBeGreaterThan(1_000);
         energy.GetProperty("largest_error_kwh").GetDouble().ShouldBeLessThanOrEqualTo(0.01);
         var reliability = report.GetProperty("reliability");

@@ -22,7 +22,7 @@ public class FleetBenchTests(PostgreSqlServer database) : IClassFixture<PostgreS
         (await bench.ExitAsync(TimeSpan.FromMinutes(8))).ShouldBe(0, bench.State());
 
         var figures = JsonNode.Parse(bench.Output)!.AsArray().ToDictionary(figure => (string)figure!["variant"]!, figure => (double)figure!["value"]!);
-        figures["3 chargers, full week: backlog, module calls"].ShouldBeInRange(5, 20);
+        figures["3 chargers, full week: backlog, module calls"].ShouldBeInRange(3, 20);
         figures["3 chargers, full week: backlog, WAL"].ShouldBePositive();
         figures["3 chargers, full week: stored state"].ShouldBeGreaterThan(10);
         database.Execute("SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'analytics_bench%'").ShouldBe(0L);

@@ -40,11 +40,14 @@ public sealed class OcppPipelineTests
             root["modules"]!.AsObject().Remove("reliability");
             // Its list of triggers only leaves out the view availability.
             root["modules"]!["evaluation_model"]!.AsObject().Remove("trigger");
+            // The OCPP pipeline calls these modules daily. See DailyTriggerTests.
+            root["modules"]!["SOH_model"]!["dependsOn"]!.AsArray().RemoveAll(module => module is JsonValue);
+            root["modules"]!["SOH_model"]!.AsObject().Remove("trigger");
+            root["modules"]!["customer_mining"]!.AsObject().Remove("trigger");
             foreach (var (_, module) in root["modules"]!.AsObject())
             {
                 // The view availability takes the place of the gun topic.
-                foreach (var topics in new[] { module!["topics"], (module["trigger"] as JsonObject)?["event"] }.OfType<JsonArray>())
-                    topics.RemoveAll(topic => (string)topic! is ScheduleTopics.Gun or "CHARGER-AVAILABILITY");
+                module!["topics"]!.AsArray().RemoveAll(topic => (string)topic! is ScheduleTopics.Gun or "CHARGER-AVAILABILITY");
                 module.AsObject().Remove("requires");
                 module.AsObject().Remove("onIncomplete");
                 // The power view has a series per gun, and none for the station.

@@ -38,7 +38,7 @@ public sealed class ReliabilityPipelineTests : IDisposable
         WithoutRepeats(scores).ShouldBe([true, false, true, false]);
         var reasons = run.ResultsOf("SOH_model").Select(result => result.GetProperty("guns")[0].GetProperty("reason").GetString()!);
         WithoutRepeats(reasons.Select(reason => reason.StartsWith("a rating requires", StringComparison.Ordinal) ? "unrated" : reason.Split(' ')[0]))
-            .ShouldBe(["unrated", "faulted", "unrated", "offline"]);
+            .ShouldBe(["faulted", "unrated", "offline"]);
         // In the first hour, one of two guns is occupied for 12 minutes.
         run.ResultsOf("evaluation_model")[0].GetProperty("timeUtilisation").GetDouble().ShouldBe(0.1);
     }

@@ -41,6 +41,7 @@ public sealed class SuggestedPipelineTests : IDisposable
             Inputs(module).ShouldBe(Inputs(shipped.Modules[name]), ignoreOrder: true, name);
             module.RequiredTopics.ShouldBe(shipped.Modules[name].RequiredTopics, ignoreOrder: true, name);
             Triggers(module).ShouldBe(Triggers(shipped.Modules[name]), ignoreOrder: true, name);
+            module.Span.ShouldBe(shipped.Modules[name].Span, name);
         }
 
         // In the shipped pipeline, some modules read their own results for an upgrade.
@@ -108,7 +109,7 @@ public sealed class SuggestedPipelineTests : IDisposable
     {
         var log = files.Write("steve.log", LogFiles.Lines(LogFiles.Steve));
         await SuggestAsync(log);
-        var run = await CommandRun.RunAsync("trace", "--records", log, "--pipeline", Target, "--advance", "2h");
+        var run = await CommandRun.RunAsync("trace", "--records", log, "--pipeline", Target, "--advance", "26h");
         run.Code.ShouldBe(0, run.Error);
         run.Error.ShouldNotContain("has no code");
         var effects = run.Lines.Select(line => JsonNode.Parse(line)!).ToLookup(effect => (string?)effect["event"]);

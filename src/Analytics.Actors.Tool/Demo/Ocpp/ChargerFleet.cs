@@ -11,8 +11,8 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 /// </summary>
 internal sealed class ChargerFleet
 {
-    /// <summary>The module customer_mining needs the longest history, which is 14 days of sessions.</summary>
-    public const int PastDays = 15;
+    /// <summary>The module customer_mining needs 14 days of sessions, and it receives the sessions of a day only on the next day.</summary>
+    public const int PastDays = 16;
     private const long TransferMs = 200;
 
     private static readonly string[] DeviceTopics =

@@ -67,6 +67,14 @@ internal sealed class UploadCollector(string deadLetterTopic, IReadOnlyCollectio
         try
         {
             using var upload = JsonDocument.Parse(value);
+            // A module with a window trigger uploads single results.
+            if (upload.RootElement.TryGetProperty("output", out var single))
+            {
+                if (!single.TryGetProperty("error", out _))
+                    results.Add((partition.Topic, upload.RootElement.GetProperty("station_id").ToString()));
+                return;
+            }
+
             foreach (var result in upload.RootElement.GetProperty("stations").EnumerateArray())
             {
                 if (result.TryGetProperty("error", out _)) continue;

@@ -14,9 +14,20 @@ internal static class OcppModules
         if (!views.Contains(Power)) yield break;
         yield return LoadPrediction(Power, "outputPowerPerGunAvg");
         yield return ("evaluation_model", Module([Power, Orders, Availability], Power).With("trigger", Trigger(Power, Orders)).Block());
-        yield return ("SOH_model", Module([Power, Errors, Availability], Power).With("code", "python:SOH_model:health").Block());
+        var health = Module([Power, Errors, Availability], Power).With("code", "python:SOH_model:health").NewLine();
+        if (views.Contains(Availability))
+        {
+            var triggers = DeclaredValue.List(views.Where(view => view == Errors).Prepend("MODULE-OUTPUT-RELIABILITY"));
+            health.With("dependsOn", DeclaredValue.List(["reliability"])).NewLine()
+                .With("trigger", new DeclaredValue.ObjectBuilder().With("event", triggers).Inline());
+        }
+
+        yield return ("SOH_model", health.Block());
         if (!views.Contains(Orders)) yield break;
-        yield return ("customer_mining", Module([Orders], Orders).With("code", "python:customer_mining:mine").Block());
+        var daily = new DeclaredValue.ObjectBuilder().With("window", "1d").With("lateness", "1h")
+            .With("late", new DeclaredValue.ObjectBuilder().With("correct", "1d").Inline()).Inline();
+        yield return ("customer_mining", Module([Orders], Orders).With("code", "python:customer_mining:mine").NewLine()
+            .With("trigger", daily).Block());
         yield return ("station_guidance", Module([Orders, Availability], "MODULE-OUTPUT-LOAD_PREDICTION", "MODULE-OUTPUT-EVALUATION_MODEL")
             .With("dependsOn", DeclaredValue.List(["load_prediction", "evaluation_model"])).Block());
 
