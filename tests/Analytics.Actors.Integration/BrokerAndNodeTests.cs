@@ -138,7 +138,7 @@ public class BrokerAndNodeTests
         distinct.Select(upload => upload.BatchId).ShouldBeUnique();
         foreach (var upload in distinct)
         {
-            upload.Stations.Keys.ShouldBe(batches[upload.BatchId], ignoreOrder: true, upload.BatchId);
+            upload.Stations.Keys.ShouldBe(batches[upload.BatchId], ignoreOrder: true, upload.Describe());
             upload.ExpectedCount.ShouldBe(batches[upload.BatchId].Count, upload.BatchId);
         }
 
@@ -202,8 +202,8 @@ public class BrokerAndNodeTests
     private sealed record SentRecord(Acknowledged Record, IReadOnlyList<string> Stations, bool IsFlow)
     {
         public static async Task<SentRecord> SendAsync(
-            SourceProducer producer, string topic, string json, IReadOnlyList<string> stations, bool isFlow = false) =>
-            new(await producer.SendAsync(topic, null, json), stations, isFlow);
+            SourceProducer producer, string topic, string json, IReadOnlyList<string> stations, long? flowTimestampMs = null) =>
+            new(await producer.SendAsync(topic, null, json, flowTimestampMs), stations, IsFlow: flowTimestampMs is not null);
 
         /// <summary>
         /// Returns the offsets of the shard's events. A station event has the index of its station's first item. Every shard applies a global record once.
@@ -217,14 +217,18 @@ public class BrokerAndNodeTests
         }
     }
 
-    private sealed record Upload(string BatchId, string Origin, int ExpectedCount, IReadOnlyDictionary<string, JsonElement> Stations)
+    private sealed record Upload(
+        string BatchId, string Origin, int ExpectedCount, IReadOnlyDictionary<string, JsonElement> Stations, JsonElement Json)
     {
+        /// <summary>Returns all fields except the results. They name the module, and say why a station has no result.</summary>
+        public string Describe() => string.Join(", ", Json.EnumerateObject().Where(field => field.Name != "stations"));
+
         public static Upload Read(ReadRecord record)
         {
             var json = JsonDocument.Parse(record.Value).RootElement;
             return new Upload(
                 json.GetProperty("batch_id").GetString()!, record.Origin.ShouldNotBeNull(), json.GetProperty("expected_count").GetInt32(),
-                json.GetProperty("stations").EnumerateArray().ToDictionary(station => station.GetProperty("station_id").GetString()!));
+                json.GetProperty("stations").EnumerateArray().ToDictionary(station => station.GetProperty("station_id").GetString()!), json);
         }
     }
 
@@ -234,6 +238,10 @@ public class BrokerAndNodeTests
         // The flow pauses this many records after the count that the test last waited for. Otherwise a slow restart would build an unlimited backlog.
         private const int AheadMax = 100;
         private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(15);
+
+        // All records share one timestamp. A window skips an update that is older than its data, so a record that another partition
+        // overtakes would otherwise have no result.
+        private readonly long timestampMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
         private readonly NodeProcesses processes;
         private readonly List<SentRecord> sent;
@@ -290,7 +298,7 @@ public class BrokerAndNodeTests
                     if (Count >= countMax) continue;
                     var stations = Enumerable.Range(0, StationsPerRecord)
                         .Select(position => Stations[(number * StationsPerRecord + position * 3) % Stations.Length]).Distinct().ToArray();
-                    var sends = SentRecord.SendAsync(processes.Producer, Param, ParamJson(stations), stations, isFlow: true);
+                    var sends = SentRecord.SendAsync(processes.Producer, Param, ParamJson(stations), stations, timestampMs);
                     lock (gate) sending.Add(sends);
                 }
             }
