@@ -4,7 +4,8 @@ using Analytics.Actors.Workshop.Bench.Workloads;
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>The module of the UC2 benchmark. It computes six statistics over the values of a station's last minute.</summary>
-internal sealed class Uc2Statistics : SynchronousModule
+/// <remarks>The class is public so that an installed node can load it from this assembly.</remarks>
+public sealed class Uc2Statistics : SynchronousModule
 {
     public override string Name => Uc2Workload.Module;
 

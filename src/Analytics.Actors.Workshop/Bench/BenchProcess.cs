@@ -6,7 +6,7 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Workshop.Bench;
 
 /// <summary>
-/// A child process of a benchmark, which runs this program with another command. The process exits when its standard input closes, and is
+/// A child process of a benchmark, such as this program with another command. The process exits when its standard input closes, and is
 /// killed if it does not.
 /// </summary>
 internal sealed class BenchProcess : IAsyncDisposable
@@ -20,6 +20,7 @@ internal sealed class BenchProcess : IAsyncDisposable
     private readonly List<(Predicate<string> IsResponse, TaskCompletionSource<string> Found)> waiting = [];
     private string lastLine = "";
 
+    /// <param name="command">The name of the process in error messages.</param>
     public BenchProcess(string command, ProcessStartInfo start)
     {
         this.command = command;
@@ -36,7 +37,7 @@ internal sealed class BenchProcess : IAsyncDisposable
 
     /// <param name="program">Another program that has the command, or null for this program.</param>
     public static BenchProcess StartOf(string? program, string command, params IEnumerable<string> arguments) => new(
-        command, program is null ? SelfLauncher.Of(typeof(BenchProcess).Assembly, arguments.Prepend(command))
+        $"analytics {command}", program is null ? SelfLauncher.Of(typeof(BenchProcess).Assembly, arguments.Prepend(command))
             : SelfLauncher.At(program, arguments.Prepend(command)));
 
     /// <summary>Writes a line to the process and returns the next output line that matches the predicate.</summary>
@@ -58,7 +59,7 @@ internal sealed class BenchProcess : IAsyncDisposable
         catch (TimeoutException)
         {
             throw new BenchFailedException(
-                $"\"analytics {command}\" did not respond within {limit.TotalSeconds:0} s. Last output: {lastLine}");
+                $"\"{command}\" did not respond within {limit.TotalSeconds:0} s. Last output: {lastLine}");
         }
     }
 
@@ -170,7 +171,7 @@ internal sealed class BenchProcess : IAsyncDisposable
         }
     }
 
-    private BenchFailedException Exited() => new($"\"analytics {command}\" exited. Last output: {lastLine}");
+    private BenchFailedException Exited() => new($"\"{command}\" exited. Last output: {lastLine}");
 
     private void FailWaiting()
     {

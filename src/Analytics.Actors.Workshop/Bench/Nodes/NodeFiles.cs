@@ -6,6 +6,9 @@ namespace Analytics.Actors.Workshop.Bench.Nodes;
 /// <summary>The configuration and the pipeline of a node under test. The node listens on free ports and logs JSON.</summary>
 internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Shards, string Pipeline)
 {
+    /// <summary>The folder with the code of the modules, or null for the default.</summary>
+    public string? CodeFolder { get; init; }
+
     /// <summary>Writes both files, and returns the path of the configuration.</summary>
     /// <param name="settings">Sections that replace the defaults. Without <c>store</c>, the node uses a SQLite file in the folder.</param>
     public async Task<string> WriteAsync(string folder, JsonObject? settings, CancellationToken cancellation)
@@ -28,6 +31,7 @@ internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Sha
             ["metrics"] = new JsonObject { ["port"] = 0 },
             ["log"] = new JsonObject { ["format"] = "json" },
         };
+        if (CodeFolder is not null) configuration["code"] = new JsonObject { ["folders"] = new JsonArray(CodeFolder) };
         foreach (var (name, value) in settings ?? []) configuration[name] = value?.DeepClone();
         var file = Path.Combine(folder, "node.json");
         await File.WriteAllTextAsync(file, configuration.ToJsonString(), cancellation).ConfigureAwait(false);

@@ -15,6 +15,6 @@ internal sealed record NodeLaunch(string? Build = null, int? Processors = null)
             : Build.EndsWith(".dll", StringComparison.OrdinalIgnoreCase) ? SelfLauncher.At("dotnet", arguments.Prepend(Build))
             : SelfLauncher.At(Build, arguments);
         if (Processors is { } count) start.Environment["DOTNET_PROCESSOR_COUNT"] = count.ToString(CultureInfo.InvariantCulture);
-        return new BenchProcess(BenchNodeCommand.Name, start);
+        return new BenchProcess($"analytics {BenchNodeCommand.Name}", start);
     }
 }
