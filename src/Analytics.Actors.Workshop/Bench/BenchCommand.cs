@@ -11,6 +11,7 @@ using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Terminal;
 using Analytics.Actors.Workshop.Bench.Fleet;
 using Analytics.Actors.Workshop.Bench.InProcess;
+using Analytics.Actors.Workshop.Bench.Peers;
 using Analytics.Actors.Workshop.Bench.ScaleOut;
 
 namespace Analytics.Actors.Workshop.Bench;
@@ -39,18 +40,21 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         var bootstrap = BootstrapOption.Create("BENCH_BOOTSTRAP", "an embedded broker");
         var program = new Option<FileInfo>("--program")
         {
-            Description = "Installed executable that the \"fleet\", \"restart\" and \"wal\" scenarios measure. [default: this program]",
+            Description = "Installed executable that the \"fleet\", \"kafka-streams\", \"restart\" and \"wal\" scenarios measure. "
+                + "[default: this program]",
             HelpName = "FILE",
         };
         program.AcceptExistingOnly();
         var postgres = new Option<string>("--postgres")
         {
-            Description = "PostgreSQL database in which \"fleet\", \"history\", \"scale-out\" and \"wal\" use a temporary schema. [default: SQLite only]",
+            Description = "PostgreSQL database in which \"fleet\", \"history\", \"kafka-streams\", \"scale-out\" and \"wal\" use a "
+                + "temporary schema. [default: SQLite only]",
             HelpName = "URL",
         };
         var cases = new Option<string>("--cases")
         {
-            Description = $"Comma-separated cases of \"fleet\" ({FleetCase.Names}) or \"scale-out\" ({ScaleOutCase.Names}). [default: all]",
+            Description = $"Comma-separated cases of \"fleet\" ({FleetCase.Names}), \"kafka-streams\" "
+                + $"({string.Join(", ", PeerCase.Names)}) or \"scale-out\" ({ScaleOutCase.Names}). [default: all]",
             HelpName = "LIST",
         };
         var build = new Option<FileInfo>("--node-build")
@@ -59,10 +63,16 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             HelpName = "FILE",
         };
         build.AcceptExistingOnly();
+        var libraries = new Option<string[]>("--kafka-libs")
+        {
+            Description = "Folder with the jars for the \"kafka-streams\" scenario, such as \"libs\" of an Apache Kafka download. "
+                + "Repeat the option for several folders.",
+            HelpName = "FOLDER",
+        };
         var list = new Option<bool>("--list") { Description = "List the scenarios without running them." };
         var command = new Command("bench", "Measure performance on this machine, with the plain Kafka client as a baseline.")
         {
-            names, runs, records, stations, seconds, cold, json, check, list, bootstrap, program, postgres, cases, build,
+            names, runs, records, stations, seconds, cold, json, check, list, bootstrap, program, postgres, cases, build, libraries,
         };
         command.SetAction((parse, cancellation) =>
         {
@@ -87,12 +97,14 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
                 Program = parse.GetValue(program)?.FullName,
                 NodeBuild = parse.GetValue(build)?.FullName,
                 Cases = parse.GetValue(cases),
+                KafkaLibraries = parse.GetValue(libraries) is { Length: > 0 } folders ? folders : null,
             };
-            var chosen = Chosen(parse.GetValue(names) ?? []);
-            // An unknown case is refused before any scenario has run. If both scenarios are chosen, --cases selects only from "scale-out".
-            if (chosen.Any(scenario => scenario is FleetScenario) && !chosen.Any(scenario => scenario is ScaleOutScenario))
-                FleetCase.Check(options.Cases);
-            else _ = ScaleOutCase.Select(options.Cases);
+            var named = parse.GetValue(names) ?? [];
+            var chosen = Chosen(named);
+            CheckCases(chosen, options.Cases);
+            // A run of all scenarios skips "kafka-streams", unless the user has passed its jars.
+            if (named.Contains(KafkaStreamsScenario.ScenarioName) || (named.Length == 0 && options.KafkaLibraries is not null))
+                KafkaStreamsScenario.Check(options);
             return RunAsync(
                 chosen, options, parse.GetResult(json) is not null, parse.GetValue(json), parse.GetValue(check), output,
                 parse.InvocationConfiguration.Error, cancellation);
@@ -101,12 +113,22 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             Examples:
               analytics bench
               analytics bench fleet --bootstrap localhost:9092 --postgres URL
+              analytics bench kafka-streams --bootstrap localhost:9092 --kafka-libs kafka_2.13-4.4.0/libs
               analytics bench mix --runs 9
               analytics bench latency --seconds 30 --json latency.json
               analytics bench scale-out --cases unkeyed-1,unkeyed-4
               analytics bench mix scale --json --check > figures.json
             """);
         return command;
+    }
+
+    // An unknown case is refused before any scenario has run. If several scenarios have cases, --cases selects from only one of them.
+    private static void CheckCases(IReadOnlyList<IBenchScenario> chosen, string? cases)
+    {
+        var hasScaleOut = chosen.Any(scenario => scenario is ScaleOutScenario);
+        if (!hasScaleOut && chosen.Any(scenario => scenario is FleetScenario)) FleetCase.Check(cases);
+        else if (!hasScaleOut && chosen.Any(scenario => scenario is KafkaStreamsScenario)) KafkaStreamsScenario.CheckCases(cases);
+        else _ = ScaleOutCase.Select(cases);
     }
 
     private static string? CheckedUrl(string? url)

@@ -52,8 +52,11 @@ internal sealed record BenchOptions
     /// <summary>Another build of this program that runs the nodes of the scale-out scenario, or null for this program.</summary>
     public string? NodeBuild { get; init; }
 
-    /// <summary>The comma-separated cases of the fleet or scale-out scenario, or null for all cases.</summary>
+    /// <summary>The comma-separated cases of the fleet, kafka-streams or scale-out scenario, or null for all cases.</summary>
     public string? Cases { get; init; }
+
+    /// <summary>The folders with the jars of Kafka Streams and its dependencies, or null if the user has named none.</summary>
+    public IReadOnlyList<string>? KafkaLibraries { get; init; }
 
     /// <summary>A PostgreSQL database in which a scenario may create and drop a schema, or null to measure SQLite only.</summary>
     public string? PostgreSqlUrl { get; init; }

@@ -1,0 +1,35 @@
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.Map;
+import java.util.Properties;
+import org.apache.kafka.streams.CloseOptions;
+import org.apache.kafka.streams.KafkaStreams;
+import org.apache.kafka.streams.StreamsConfig;
+import org.apache.kafka.streams.Topology;
+
+/** The command line of a Kafka Streams job: SERVERS APPLICATION-ID INPUT-TOPIC OUTPUT-TOPIC. */
+record Job(String servers, String id, String input, String output) {
+    static Job of(String[] args) {
+        return new Job(args[0], args[1], args[2], args[3]);
+    }
+
+    /** Runs the topology until standard input ends, so that the job cannot outlive the benchmark. */
+    void run(Topology topology, Map<String, Object> settings) throws IOException {
+        var properties = new Properties();
+        properties.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, servers);
+        properties.put(StreamsConfig.APPLICATION_ID_CONFIG, id);
+        properties.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 1_000);
+        properties.putAll(settings);
+        var streams = new KafkaStreams(topology, properties);
+        streams.setUncaughtExceptionHandler(failure -> {
+            // The benchmark reports only the last line of the output.
+            System.err.println(failure + ", caused by " + failure.getCause());
+            Runtime.getRuntime().halt(1);
+            return null;
+        });
+        streams.start();
+        System.in.transferTo(OutputStream.nullOutputStream());
+        // The benchmark can delete the consumer group only if the group has no members.
+        streams.close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
+    }
+}

@@ -1,0 +1,85 @@
+using Analytics.Actors.Node.Configuration;
+using static System.FormattableString;
+
+namespace Analytics.Actors.Workshop.Bench.Peers;
+
+/// <summary>Compares the node with Kafka Streams on the same topic. Kafka Streams is the baseline of every figure.</summary>
+internal sealed class KafkaStreamsScenario : IBenchScenario
+{
+    public const string ScenarioName = "kafka-streams";
+
+    private const int Partitions = 16;
+
+    public string Name => ScenarioName;
+
+    public string Description => "UC2 and the hourly energy of OCPP chargers, with Kafka Streams as the baseline.";
+
+    public static void Check(BenchOptions options)
+    {
+        if (options.BootstrapServers is null)
+            throw new BadArgumentsException(
+                $"\"{ScenarioName}\" does not run on the embedded broker. Start Apache Kafka, and pass --bootstrap HOST:PORT.");
+        JavaJobs.CheckLibraries(options.KafkaLibraries ?? []);
+    }
+
+    public static void CheckCases(string? list)
+    {
+        if (list?.Split(',', StringSplitOptions.TrimEntries).Except(PeerCase.Names).FirstOrDefault() is { } unknown)
+            throw new BadArgumentsException($"--cases: unknown case \"{unknown}\". Available cases: {string.Join(", ", PeerCase.Names)}.");
+    }
+
+    public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
+    {
+        if (options.BootstrapServers is null || options.KafkaLibraries is null)
+        {
+            progress.Report("Skipped. This scenario needs a JDK, --bootstrap HOST:PORT and --kafka-libs FOLDER.");
+            return [];
+        }
+
+        using var java = new JavaJobs(options.KafkaLibraries, Environment.GetEnvironmentVariable("JAVA_HOME"));
+        await java.CompileAsync(cancellation).ConfigureAwait(false);
+        List<BenchFigure> figures = [];
+        foreach (var name in PeerCase.Names.Intersect(options.Cases?.Split(',', StringSplitOptions.TrimEntries) ?? PeerCase.Names))
+        {
+            // The figures so far must not be lost if this case fails.
+            if (figures.Count > 0) progress.Report($"results so far:\n{BenchCommand.Table(figures)}");
+            figures.AddRange(await CompareAsync(name, java, options, progress, cancellation).ConfigureAwait(false));
+        }
+
+        return figures;
+    }
+
+    private async Task<IReadOnlyList<BenchFigure>> CompareAsync(
+        string name, JavaJobs java, BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
+    {
+        var job = PeerCase.Create(name, options, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        await using var broker = await BenchBroker.StartAsync(options, progress, cancellation, Partitions).ConfigureAwait(false);
+        progress.Report(Invariant($"{name}: producing {job.Records:N0} records for {job.Workload.Stations:N0} stations"));
+        var log = await broker.WriteAsync(job.Workload, job.Records, cancellation).ConfigureAwait(false);
+        List<JobUsage> ours = [];
+        List<JobUsage> theirs = [];
+        for (var number = 1; number <= options.Runs; number++)
+        {
+            var run = new PeerRun(job, broker, log.Partitions[0].Topic, number);
+            ours.Add(await run.NodeAsync(options, cancellation).ConfigureAwait(false));
+            Report(number, "node", ours[^1]);
+            theirs.Add(await run.KafkaStreamsAsync(java, cancellation).ConfigureAwait(false));
+            Report(number, "Kafka Streams", theirs[^1]);
+        }
+
+        return
+        [
+            Figure("CPU time", "s", usage => usage.ProcessorSeconds),
+            Figure("CPU time per record", "us/record", usage => usage.ProcessorSeconds * 1e6 / job.Records),
+            Figure("throughput", "records/s", usage => job.Records / usage.Seconds),
+            Figure("peak memory", "MB", usage => usage.PeakBytes / 1e6),
+            Figure("results", "results", usage => usage.Tally.Results),
+        ];
+
+        void Report(int number, string program, JobUsage usage) => progress.Report(Invariant(
+            $"{name}, {Runs.Label(number, options)}: {program} used {usage.ProcessorSeconds:0.0} s of CPU time for {usage.Tally.Summary}"));
+
+        BenchFigure Figure(string label, string unit, Converter<JobUsage, double> read) =>
+            Medians.Figure(Name, $"{name}: {label}", ours.ConvertAll(read), unit, theirs.ConvertAll(read));
+    }
+}
