@@ -33,7 +33,7 @@ internal sealed partial class RealKafka
     /// <summary>KRaft is production-ready since Kafka 3.3. Older brokers run with ZooKeeper.</summary>
     public bool UsesKRaft => Version >= new Version(3, 3);
 
-    private string Jars => folder is null
+    public string Jars => folder is null
         ? throw new InvalidOperationException(SkipReason())
         : Directory.Exists(Path.Combine(folder, "libs")) ? Path.Combine(folder, "libs") : folder;
 
