@@ -26,6 +26,9 @@ internal abstract class TopicWindow : INamed
 
     private protected WindowPlan Plan => Context.Plan;
 
+    /// <summary>True if <see cref="Shape"/> has been computed for the current version.</summary>
+    private protected bool HasCachedShape => shapedKnown;
+
     /// <summary>True if the window has changed since it was last checkpointed.</summary>
     internal bool IsDirty { get; set; }
 
@@ -235,7 +238,7 @@ internal abstract class TopicWindow : INamed
         shapedKnown = true;
     }
 
-    /// <summary>Increments the version and discards the cached shape. Every change must call this method.</summary>
+    /// <summary>Increments the version and discards the cached shape. Every change of the shape must call this method.</summary>
     protected void MarkChanged()
     {
         Version++;

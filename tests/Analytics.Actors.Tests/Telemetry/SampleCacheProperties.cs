@@ -2,7 +2,9 @@ using static Analytics.Actors.Tests.Telemetry.StoredSampleWindow;
 
 namespace Analytics.Actors.Tests.Telemetry;
 
-/// <summary>A window that has aggregated its recent samples period by period must equal a window that aggregates them all at once.</summary>
+/// <summary>
+/// A window that has aggregated its recent samples period by period must equal a window that aggregates them all at once.
+/// </summary>
 [Trait("Tier", "Full")]
 public class SampleCacheProperties
 {
@@ -37,14 +39,47 @@ public class SampleCacheProperties
             live.Apply(timeMs + 120 * MinuteMs,
                 $$"""{"gun":1,"t":{{timeMs}},"kw":{{random.Next(50)}},"register":{{register}},"status":"{{at / 50 % 2}}"{{span}}}""");
             if (step % 37 != 0 || !live.Window.HasInput) continue;
-            live.Checkpoint();
-            restored.Rows.Clear();
-            foreach (var (row, state) in live.Rows) restored.Rows[row] = state;
-            restored.Load();
-            live.Grid.ToJsonString().ShouldBe(restored.Grid.ToJsonString(), $"after step {step}");
+            Compare(live, restored, step);
             comparisons++;
         }
 
         comparisons.ShouldBeGreaterThan(20);
+    }
+
+    [Theory]
+    [MemberData(nameof(Cases))]
+    public void A_kept_input_equals_a_computation_from_scratch_after_each_late_repeated_or_corrected_sample(int number)
+    {
+        var random = TestSeed.Random(100 + number);
+        var series = number % 2 == 0 ? Series : Series[..Series.LastIndexOf(",\n", StringComparison.Ordinal)];
+        var fill = number % 4 < 2 ? "missing" : "zero";
+        var pipeline = PipelineOf(series, $$""" "lateness": "3h", "fill": "{{fill}}" """, number < 4 ? "15min" : "1h", 8);
+        var (live, restored) = (new StoredSampleWindow(pipeline), new StoredSampleWindow(pipeline));
+        var kept = 0;
+        for (var minute = 0; minute < 900; minute += random.Next(60) == 0 ? 70 : random.Next(3))
+        {
+            // A minute that occurs twice gives a repeat or a correction.
+            var at = random.Next(15) == 0 ? Math.Max(0, minute - random.Next(100)) : minute;
+            var timeMs = MidnightMs + at * MinuteMs;
+            var register = random.Next(4) == 0 ? "null" : $"{(random.Next(40) == 0 ? 0 : 1_000 + at + random.Next(2))}";
+            var span = random.Next(30) == 0 ? $$""","kwh":9,"end":{{timeMs + random.Next(1, 30) * MinuteMs}}""" : "";
+            var version = live.Window.Version;
+            live.Apply(timeMs + 120 * MinuteMs,
+                $$"""{"gun":{{random.Next(2)}},"t":{{timeMs}},"kw":{{random.Next(3)}},"register":{{register}},"status":"{{at / 50 % 2}}"{{span}}}""");
+            if (!live.Window.HasInput) continue;
+            if (live.Window.Version == version) kept++;
+            Compare(live, restored, minute);
+        }
+
+        if (series != Series) kept.ShouldBeGreaterThan(50);
+    }
+
+    private static void Compare(StoredSampleWindow live, StoredSampleWindow restored, int step)
+    {
+        live.Checkpoint();
+        restored.Rows.Clear();
+        foreach (var (row, state) in live.Rows) restored.Rows[row] = state;
+        restored.Load();
+        live.Grid.ToJsonString().ShouldBe(restored.Grid.ToJsonString(), $"after step {step}");
     }
 }

@@ -8,7 +8,9 @@ using Xunit.Abstractions;
 
 namespace Analytics.Actors.Tests.Telemetry;
 
-/// <summary>Measures a station whose 8 guns each report an energy register and a noisy power every minute, with 24 hours of lateness.</summary>
+/// <summary>
+/// Measures a station whose 8 guns each report an energy register and a noisy power every minute, with 24 hours of lateness.
+/// </summary>
 [Trait("Tier", "Full")]
 public class SampleCostTests(ITestOutputHelper output)
 {
@@ -46,12 +48,26 @@ public class SampleCostTests(ITestOutputHelper output)
 
         var rows = node.Checkpoints.SelectMany(checkpoint => checkpoint.Entities);
         var bytesPerSample = rows.Sum(row => row.Key.Length + (row.State?.Length ?? 0)) / (Guns * MeasuredMinutes);
-        output.WriteLine($"memory: {memory.Average():0} bytes on average, {memory.Max()} at most; checkpointed per sample: {bytesPerSample} bytes");
+        output.WriteLine(
+            $"memory: {memory.Average():0} bytes on average, {memory.Max()} at most; checkpointed per sample: {bytesPerSample} bytes");
         node.DeadLetters.ShouldBeEmpty();
         node.Calls[^1].Input["avg"]!.AsArray().SelectMany(row => row!.AsArray()).Count(value => value is not null).ShouldBe(168 * Guns);
         node.Checkpoints.Count.ShouldBeGreaterThanOrEqualTo(Guns * MeasuredMinutes);
         bytesPerSample.ShouldBeLessThanOrEqualTo(500);
         memory.Max().ShouldBeInRange(40_000, 100_000);
+    }
+
+    [Fact]
+    public void A_pending_call_stores_its_grid_only_after_a_closed_period_has_changed()
+    {
+        var stored = new StoredSampleWindow(StoredSampleWindow.PipelineOf(Series));
+        for (var minute = 0; minute < 65; minute++) stored.Apply(MidnightMs + minute * MinuteMs, [.. SamplesAt(minute)]);
+        var captured = Inputs.Pin(stored.Window, stored.Window.Shape()!);
+
+        stored.Apply(MidnightMs + 65 * MinuteMs, [.. SamplesAt(65)]);
+        captured.IsSuperseded.ShouldBeFalse();
+        stored.Apply(MidnightMs + 66 * MinuteMs, [.. SamplesAt(30)]);
+        captured.IsSuperseded.ShouldBeTrue();
     }
 
     [Fact]
@@ -67,8 +83,10 @@ public class SampleCostTests(ITestOutputHelper output)
     public void A_gap_of_years_between_samples_takes_no_memory()
     {
         const long EarlyMs = MidnightMs - 20 * 365 * 1440 * MinuteMs;
-        var stored = new StoredSampleWindow(StoredSampleWindow.PipelineOf("""{ "from": "kw", "kind": "gauge" }""", "\"lateness\": \"10min\"", "1min", 200));
-        var times = Enumerable.Range(0, 100).Select(minute => EarlyMs + minute * MinuteMs).Append(MidnightMs).Append(MidnightMs + 15 * MinuteMs);
+        var stored = new StoredSampleWindow(
+            StoredSampleWindow.PipelineOf("""{ "from": "kw", "kind": "gauge" }""", "\"lateness\": \"10min\"", "1min", 200));
+        var times = Enumerable.Range(0, 100).Select(minute => EarlyMs + minute * MinuteMs).Append(MidnightMs)
+            .Append(MidnightMs + 15 * MinuteMs);
         foreach (var timeMs in times) stored.Apply(timeMs, $$"""{"gun":1,"t":{{timeMs}},"kw":7}""");
         var before = GC.GetAllocatedBytesForCurrentThread();
         var grid = stored.Grid;
@@ -94,7 +112,8 @@ public class SampleCostTests(ITestOutputHelper output)
         var history = Enumerable.Range(0, window).Select(hour => hour * 60).Concat(Enumerable.Range(window * 60, 1440));
         stored.Apply(MidnightMs + start * MinuteMs, [.. history.SelectMany(SamplesAt)]);
         var allocated = 0L;
-        var withinPeriod = Enumerable.Range(start + 1, 59).SelectMany(SamplesAt).Select(sample => new ReadOnlyMemory<byte>(Encoding.UTF8.GetBytes(sample)));
+        var withinPeriod = Enumerable.Range(start + 1, 59).SelectMany(SamplesAt)
+            .Select(sample => new ReadOnlyMemory<byte>(Encoding.UTF8.GetBytes(sample)));
         stored.Apply(MidnightMs + start * MinuteMs, [.. SamplesAt(start)]);
         foreach (var sample in withinPeriod)
         {
@@ -144,8 +163,10 @@ public class SampleCostTests(ITestOutputHelper output)
 
             for (; type is not null; type = type.BaseType)
             {
-                foreach (var field in type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly))
-                    if (!field.FieldType.IsPrimitive && field.GetValue(value) is { } child) pending.Push((child, field.FieldType.IsValueType));
+                foreach (var field in type.GetFields(
+                    BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly))
+                    if (!field.FieldType.IsPrimitive && field.GetValue(value) is { } child)
+                        pending.Push((child, field.FieldType.IsValueType));
             }
         }
 
@@ -153,7 +174,8 @@ public class SampleCostTests(ITestOutputHelper output)
     }
 
     // Objects of the runtime, such as handles and delegates, cannot safely be inspected or instantiated.
-    private static bool IsData(Type type) => type.IsArray || type == typeof(string) || (!type.IsSubclassOf(typeof(Delegate)) && type.Namespace is { } space
+    private static bool IsData(Type type) =>
+        type.IsArray || type == typeof(string) || (!type.IsSubclassOf(typeof(Delegate)) && type.Namespace is { } space
         && (type.IsValueType ? type.IsGenericType || space.StartsWith("Analytics", StringComparison.Ordinal)
             : ((string[])["Analytics", "Google", "System.Collections"]).Any(prefix => space.StartsWith(prefix, StringComparison.Ordinal))));
 

@@ -53,6 +53,11 @@ internal sealed class GridColumn
             : new GridColumn(null, 0, values, width, null);
     }
 
+    /// <summary>Creates a column from a copy of doubles, and stores them as integers if possible.</summary>
+    public static GridColumn CopyOf(ReadOnlySpan<double> values, int width) => TryScale(values, out var integers, out var decimals)
+        ? new GridColumn(integers, decimals, null, width, null)
+        : new GridColumn(null, 0, values.ToArray(), width, null);
+
     /// <summary>Creates a column from a copy of parsed numbers.</summary>
     public static GridColumn Of(ReadOnlySpan<GridNumber> numbers, int width, Dictionary<int, byte[]>? exact)
     {
@@ -319,7 +324,7 @@ internal sealed class GridColumn
         integers = [];
         foreach (var value in values)
         {
-            if (double.IsNaN(value)) continue;
+            if (double.IsNaN(value) || BitConverter.DoubleToInt64Bits(value) == 0) continue;
             while (!IsInteger(value, GridNumber.PowerOf(decimals), out _))
                 if (++decimals > GridNumber.DecimalsMax) return false;
         }

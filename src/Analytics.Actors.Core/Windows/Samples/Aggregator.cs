@@ -10,7 +10,7 @@ internal enum CounterAnomaly { Glitch = 0, Reset = 1, Jump = 2, Stale = 3 }
 /// Computes one <see cref="Aggregation"/> of one key from its samples in time order. The result depends only on that sequence, and so not
 /// on the order in which the samples arrived.
 /// </summary>
-internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
+internal sealed class Aggregator(Aggregation definition)
 {
     public const int AnomalyKinds = 4;
     private const double HourMs = 3_600_000;
@@ -24,8 +24,9 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     private PeriodCells cells = new(0, []);
     private long previousMs, suspectMs, coveredMs;
 
-    // In a partial copy, the first period that is not taken from the original.
-    private long cellsFrom;
+    // A partial copy has only the cells from this period on. It reads the earlier cells from the original.
+    private long cellsFrom = long.MinValue;
+    private Aggregator? original;
 
     // NaN means that there is none. A suspect is a counter reading that the next reading will either confirm or expose as a glitch.
     private double previous = double.NaN, suspect = double.NaN, beforeReset = double.NaN;
@@ -34,9 +35,6 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     private long[] anomalies = [];
 
     public ReadOnlySpan<long> Anomalies => anomalies;
-
-    /// <summary>No earlier period has a value.</summary>
-    public long FirstPeriod => cells.First;
 
     /// <summary>The time until which the last sample can still contribute to a period.</summary>
     public long NeededUntilMs => double.IsNaN(previous) ? long.MinValue : Kind switch
@@ -47,6 +45,9 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         _ => previousMs,
     };
 
+    /// <summary>The earliest time that a newer sample can add to. Only the growth of a counter reaches back, to its last reading.</summary>
+    public long OpenFromMs => Kind == SeriesKind.Counter && !double.IsNaN(previous) ? previousMs : long.MaxValue;
+
     public long SizeBytes => 120 + cells.Values.Length * sizeof(double);
 
     private SeriesKind Kind => definition.Sampling.Kind;
@@ -56,28 +57,26 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
     public Aggregator CloneFrom(long timeMs, in Periods periods)
     {
         var copy = (Aggregator)MemberwiseClone();
+        copy.original = this;
         copy.cellsFrom = FirstChangeable(timeMs, periods);
         copy.cells = cells.From(copy.cellsFrom);
         return copy;
     }
 
-    /// <inheritdoc cref="TrackAggregates.CloneOnto"/>
-    public Aggregator CloneOnto(Aggregator original, long keptFrom)
+    public Aggregator Clone()
     {
         var copy = (Aggregator)MemberwiseClone();
-        copy.cells = PeriodCells.Join(original.cells, cellsFrom, cells, keptFrom);
+        copy.cells = cells.From(cellsFrom);
         return copy;
     }
 
     /// <inheritdoc cref="TrackAggregates.TrimTo"/>
-    public void TrimTo(Aggregator original, long timeMs, in Periods periods)
+    public void TrimTo(long timeMs, in Periods periods)
     {
-        var from = original.FirstChangeable(timeMs, periods);
-        if (from > cellsFrom)
-        {
-            cells = cells.From(from);
-            cellsFrom = from;
-        }
+        var from = original!.FirstChangeable(timeMs, periods);
+        if (from <= cellsFrom) return;
+        cells = cells.From(from);
+        cellsFrom = from;
     }
 
     /// <summary>Takes the next sample.</summary>
@@ -97,7 +96,7 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         }
 
         // Any message shows that the device is alive, so the period is 0 kW unless a measurement says otherwise.
-        if (layout.TracksTransactions && Aggregate == SeriesAggregate.Mean) AddTo(periods.IndexOf(timeMs), 0, periods);
+        if (definition.Layout.TracksTransactions && Aggregate == SeriesAggregate.Mean) AddTo(periods.IndexOf(timeMs), 0, periods);
     }
 
     /// <summary>Ends the current run of samples at this time. Nothing is held or interpolated beyond it.</summary>
@@ -140,15 +139,16 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         Cover(previousMs, untilMs, previous, periods);
     }
 
-    /// <summary>The value of a period in the module input, or NaN.</summary>
-    /// <param name="lengthMs">The length of the period, or its elapsed time if it is still running.</param>
-    public double ValueOf(long period, double lengthMs) => Aggregate switch
+    /// <summary>The value of a period, or NaN. A partial copy does not have all periods.</summary>
+    public double ValueOf(long period, double lengthMs) => Scale(cells[period], lengthMs);
+
+    /// <summary>Writes the values for the module input into the periods that have none yet. Returns true if it wrote any.</summary>
+    /// <param name="lengths">The length of each period, or its elapsed time if it is still running.</param>
+    public bool FillIn(Span<double> values, long firstPeriod, ReadOnlySpan<double> lengths)
     {
-        SeriesAggregate.Rate => cells[period] * HourMs / lengthMs,
-        SeriesAggregate.Share => cells[period] / lengthMs,
-        SeriesAggregate.Mean when layout.CountsGapsAsZero => cells[period] / lengthMs,
-        _ => cells[period],
-    };
+        var hasEarlier = original is not null && FillIn(original.cells, long.MinValue, cellsFrom, values, firstPeriod, lengths);
+        return FillIn(cells, cellsFrom, long.MaxValue, values, firstPeriod, lengths) || hasEarlier;
+    }
 
     /// <summary>Moves the cells to the periods of another time zone.</summary>
     public void Rebase(in Periods from, in Periods to) =>
@@ -177,6 +177,32 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
             steps = new CounterSteps(state.Unchanged, state.StepMs, state.Step, state.IsolatedSteps);
     }
 
+    private double Scale(double cell, double lengthMs) => Aggregate switch
+    {
+        SeriesAggregate.Rate => cell * HourMs / lengthMs,
+        SeriesAggregate.Share => cell / lengthMs,
+        SeriesAggregate.Mean when definition.Layout.CountsGapsAsZero => cell / lengthMs,
+        _ => cell,
+    };
+
+    // Rounding removes the error that floating-point sums accumulate.
+    private bool FillIn(in PeriodCells source, long from, long until, Span<double> values, long firstPeriod, ReadOnlySpan<double> lengths)
+    {
+        var hasValue = false;
+        until = Math.Min(until, Math.Min(source.First + source.Values.Length, firstPeriod + values.Length));
+        for (var period = Math.Max(from, Math.Max(source.First, firstPeriod)); period < until; period++)
+        {
+            var index = (int)(period - firstPeriod);
+            if (!double.IsNaN(values[index])) continue;
+            var value = Scale(source[period], lengths[index]);
+            if (double.IsNaN(value)) continue;
+            values[index] = value == 0 ? 0 : Math.Round(value, 9) + 0.0;
+            hasValue = true;
+        }
+
+        return hasValue;
+    }
+
     private long FirstChangeable(long timeMs, in Periods periods) =>
         periods.IndexOf((double.IsNaN(previous) ? timeMs : Math.Min(timeMs, previousMs)) - 1);
 
@@ -196,7 +222,7 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
 
     private void AddReading(long timeMs, double reading, bool isStart, in Periods periods)
     {
-        if (layout.TracksTransactions && previous - reading is > 0 and < RoundingKwh) reading = previous;
+        if (definition.Layout.TracksTransactions && previous - reading is > 0 and < RoundingKwh) reading = previous;
         if (!double.IsNaN(suspect) && IsPlausible(previousMs, previous, timeMs, reading))
         {
             Count(CounterAnomaly.Glitch);
@@ -246,7 +272,8 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
         to >= from && RateOf(to - from, toMs - fromMs) <= definition.RateMax;
 
     // The floor keeps the resolution of a meter from looking like a jump between two close readings.
-    private double RateOf(double increase, long ms) => increase * HourMs / Math.Max(ms, layout.TracksTransactions ? 60_000 : 1_000);
+    private double RateOf(double increase, long ms) =>
+        increase * HourMs / Math.Max(ms, definition.Layout.TracksTransactions ? 60_000 : 1_000);
 
     private void Grow(long fromMs, long toMs, double increase, in Periods periods)
     {
@@ -286,7 +313,7 @@ internal sealed class Aggregator(Aggregation definition, SampleLayout layout)
             case SeriesAggregate.Last:
                 cell = level;
                 break;
-            case SeriesAggregate.Mean when !layout.CountsGapsAsZero:
+            case SeriesAggregate.Mean when !definition.Layout.CountsGapsAsZero:
                 coveredMs = (isFirst ? 0 : coveredMs) + ms;
                 cell = coveredMs == ms ? level : cell + (level - cell) * ms / coveredMs;
                 break;

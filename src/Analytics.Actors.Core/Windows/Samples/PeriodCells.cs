@@ -36,24 +36,9 @@ internal struct PeriodCells(long first, double[] values)
 
     public readonly double this[long period] => period >= first && period - first < values.Length ? values[period - first] : double.NaN;
 
-    /// <summary>Copies the cells before a period from one range, and the other cells from a second range.</summary>
-    /// <param name="keptFrom">An earlier range that ends before this period is dropped, so that a long gap takes no memory.</param>
-    public static PeriodCells Join(in PeriodCells earlier, long period, in PeriodCells later, long keptFrom)
-    {
-        var head = earlier.Values[..(int)Math.Clamp(period - earlier.First, 0, earlier.Values.Length)];
-        var tail = later.From(period);
-        if (head.IsEmpty || earlier.First + head.Length <= keptFrom) return tail;
-        if (tail.Values.IsEmpty) return new PeriodCells(earlier.First, [.. head]);
-        var joined = new double[tail.First + tail.Values.Length - earlier.First];
-        Array.Fill(joined, double.NaN);
-        head.CopyTo(joined);
-        tail.Values.CopyTo(joined.AsSpan((int)(tail.First - earlier.First)));
-        return new PeriodCells(earlier.First, joined);
-    }
-
     /// <summary>Copies the cells from a period on.</summary>
     public readonly PeriodCells From(long period) =>
-        new(Math.Max(first, period), values[(int)Math.Clamp(period - first, 0, values.Length)..]);
+        period <= first ? new(first, [.. values]) : new(period, values[(int)Math.Min(period - first, values.Length)..]);
 
     /// <summary>Returns the cell of a period for writing.</summary>
     /// <param name="keptFrom">Cells before this period are dropped when the range has to grow.</param>

@@ -25,6 +25,8 @@ internal sealed record SampleColumn(string Signature, string Path, FieldSelectio
 /// <param name="RateMax">The highest plausible increase of a counter per hour.</param>
 internal sealed record Aggregation(string Signature, int Column, int LengthColumn, SeriesSampling Sampling, bool IsKeyed, double RateMax)
 {
+    public required SampleLayout Layout { get; init; }
+
     /// <summary>
     /// True for a delta among the row series. Its amounts are stored with the key of their item, and summed over all keys.
     /// </summary>
@@ -54,6 +56,7 @@ internal sealed class SampleLayout
         Series = [.. grid.KeyedSeries.Select(series => Add(series, true, topic.Fill)), .. grid.RowSeries.Select(series => Add(series, false, topic.Fill))];
         Columns = [.. columns];
         Aggregations = [.. aggregations];
+        FirstOfEachColumn = [.. aggregations.Index().DistinctBy(aggregation => aggregation.Item.Column).Select(first => first.Index)];
         HasCounter = columns.Exists(column => column.Kind == SeriesKind.Counter);
         HasState = columns.Exists(column => column.Kind == SeriesKind.State);
         SessionColumns = [.. aggregations.Where(aggregation => SessionSeries.Is(aggregation.Sampling)).Select(aggregation => aggregation.Column)];
@@ -81,6 +84,9 @@ internal sealed class SampleLayout
 
     public SampleColumn[] Columns { get; }
     public Aggregation[] Aggregations { get; }
+
+    /// <summary>The index of the first aggregation of each column that has any.</summary>
+    public int[] FirstOfEachColumn { get; }
 
     /// <summary>The keyed series, then the row series.</summary>
     public SampledSeries[] Series { get; }
@@ -135,7 +141,10 @@ internal sealed class SampleLayout
             var length = sampling.Until is { } until
                 ? ColumnOf(new SampleColumn($"{isKeyed} {until} length", until, series, isKeyed, true)) : -1;
             var rateMax = series.Numbers?.Max ?? double.MaxValue;
-            var added = new Aggregation($"{signature} {sampling.Aggregate} {sampling.Until}", column, length, sampling, isKeyed, rateMax);
+            var added = new Aggregation($"{signature} {sampling.Aggregate} {sampling.Until}", column, length, sampling, isKeyed, rateMax)
+            {
+                Layout = this,
+            };
             var index = aggregations.FindIndex(known => known.Signature == added.Signature && known.Sampling.MaxGapMs == sampling.MaxGapMs
                 && known.RateMax == added.RateMax);
             if (index < 0) aggregations.Add(added);

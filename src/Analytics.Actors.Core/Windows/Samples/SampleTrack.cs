@@ -31,6 +31,9 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
 
     public long NewestMs => Math.Max(SettledMs, Recent.NewestMs);
 
+    /// <summary>The lowest <see cref="Aggregator.OpenFromMs"/> at the last call of <see cref="Aggregate"/>.</summary>
+    public long OpenFromMs { get; private set; } = long.MinValue;
+
     public long SizeBytes => 200 + Recent.SizeBytes + settled.SizeBytes + (cached?.SizeBytes ?? 0);
 
     /// <summary>True if the track contributes nothing to the periods from this time on.</summary>
@@ -58,13 +61,15 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
         }
     }
 
-    /// <summary>Returns the aggregators after all samples, with the last values held until the given time.</summary>
+    /// <summary>
+    /// Returns the aggregators after all samples, with the last values held until the given time. They are valid until the track changes.
+    /// </summary>
     public Aggregator?[] Aggregate(long untilMs, in Periods periods)
     {
         var through = cached is null ? null : Recent.UnchangedThrough;
         var oldestMs = Recent.Count == 0 ? untilMs : Recent.OldestMs;
         if (through is null) cached = settled.CloneFrom(oldestMs, periods);
-        else cached!.TrimTo(settled, oldestMs, periods);
+        else cached!.TrimTo(oldestMs, periods);
 
         TrackAggregates? all = null;
         for (var chunk = through is { } last ? Recent.ChunkOf(last) : 0; chunk < Recent.Count; chunk++)
@@ -76,15 +81,14 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
                 if (through is { } done && sample.Compare(done) <= 0) continue;
                 if (sample.Phase == SamplePhase.Suspend && sample.TimeMs > untilMs) continue;
                 if (sample.TimeMs < untilMs - CacheDelayMs) through = sample;
-                else all ??= cached.CloneOnto(settled, periods.First);
+                else all ??= cached.Clone();
                 (all ?? cached).Add(sample, samples.ValuesOf(index), periods);
             }
         }
 
-        all ??= cached.CloneOnto(settled, periods.First);
-        // A single chunk is aggregated quickly, so its cache would only take memory.
-        cached = Recent.Count > 1 ? cached : null;
+        all ??= cached.Clone();
         Recent.UnchangedThrough = through;
+        OpenFromMs = all.All.Min(aggregator => aggregator?.OpenFromMs) ?? long.MaxValue;
         foreach (var aggregator in all.All) aggregator?.HoldUntil(untilMs, periods);
         return all.All;
     }

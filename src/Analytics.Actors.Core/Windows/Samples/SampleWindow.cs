@@ -114,6 +114,7 @@ internal sealed class SampleWindow : TopicWindow
         if (samples.Count >= SamplesMax) Settle(FinalUntilMs);
         var isFull = samples.Count >= SamplesMax;
         var isChanged = false;
+        var keepsInput = HasCachedShape && !isFull;
         var reader = Context.Samples;
         for (var index = 0; index < items.Length; index++)
         {
@@ -125,7 +126,11 @@ internal sealed class SampleWindow : TopicWindow
             }
             else if (reason is null)
             {
-                for (var sample = 0; sample < reader.Keys.Count; sample++) isChanged |= Add(reader, sample, nowMs);
+                for (var sample = 0; sample < reader.Keys.Count; sample++)
+                {
+                    keepsInput = keepsInput && !reader.IsHandover && IsAfterInput(reader.Keys[sample], reader.Samples[sample]);
+                    isChanged |= Add(reader, sample, nowMs);
+                }
             }
 
             if (reason is { } why) (rejected ??= []).Add(new RejectedItem(index, why, items[index]));
@@ -133,7 +138,7 @@ internal sealed class SampleWindow : TopicWindow
 
         if (isChanged)
         {
-            MarkChanged();
+            if (!keepsInput) MarkChanged();
             if (newestMs >= NextEndMs) CloseUntil(IsComplete(newestMs) ? newestMs : newestMs - 1);
         }
 
@@ -240,6 +245,12 @@ internal sealed class SampleWindow : TopicWindow
 
     // Only the first reading after the end of a period completes a counter's growth, so the timer waits until that reading is overdue.
     private long IdleWaitMs => NextEndMs > newestMs ? Math.Max(NextEndMs - newestMs, intervalSeconds * 1_100L) : NextEndMs - newestMs;
+
+    // Most samples only extend the open period. The cached input then stays valid, and checkpoints need not store it for pending calls.
+    private bool IsAfterInput(string key, in Sample sample) =>
+        HasInput && !Topic.IncludesOpenPeriod && Layout.SessionColumns.Length == 0 && sample.Id == 0
+        && samples.Tracks.TryGetValue(key, out var track) && sample.TimeMs > Math.Max(closedUntilMs, track.NewestMs)
+        && track.OpenFromMs > closedUntilMs;
 
     // A refused sample still advances the watermark. Otherwise no sample would ever leave a full window.
     private bool AdvanceWatermark(SampleReader reader, long nowMs)

@@ -1,12 +1,34 @@
+using System.Buffers;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Grids;
 
 namespace Analytics.Actors.Core.Windows.Samples;
 
-/// <summary>Computes the grid of a sampled window.</summary>
-internal static class SampledGrid
+/// <summary>Computes the grid of a sampled window from the aggregators of its tracks.</summary>
+internal readonly ref struct SampledGrid
 {
+    private readonly SampleLayout layout;
+    private readonly Periods periods;
+    private readonly int count;
+
+    // One row of periods each: the lengths, one more series, the totals of the row series, and the keyed series of each listed key.
+    private readonly Span<double> lengths, scratch, totals, keyed;
+
+    private SampledGrid(SampleLayout layout, Periods periods, int count, int rowSeries, Span<double> buffer)
+    {
+        this.layout = layout;
+        this.periods = periods;
+        this.count = count;
+        buffer.Fill(double.NaN);
+        lengths = buffer[..count];
+        scratch = buffer.Slice(count, count);
+        totals = buffer.Slice(2 * count, rowSeries * count);
+        keyed = buffer[((2 + rowSeries) * count)..];
+    }
+
+    private int KeyedCount => layout.Series.Length - (totals.Length / count);
+
     /// <summary>
     /// Aggregates all tracks from the first of <paramref name="periods"/> on, until the last one or for the length of the window.
     /// </summary>
@@ -17,50 +39,73 @@ internal static class SampledGrid
     public static GridColumns Compute(
         TopicConfiguration topic, SampleSet samples, Periods periods, long oldestMs, long untilMs, long[] anomalies)
     {
-        var layout = SampleLayout.For(topic);
-        List<(string Key, double[]?[] Series)> keyed = [];
-        var row = new double[]?[layout.Series.Length];
-        var keyedCount = topic.Grid!.KeyedSeries.Count;
-        var isRange = periods.Last < long.MaxValue;
-        var count = isRange ? (int)(periods.Last - periods.First + 1) : topic.Window;
-        var lengths = LengthsOf(periods, count, untilMs);
+        var count = periods.Last < long.MaxValue ? (int)(periods.Last - periods.First + 1) : topic.Window;
+        var rowSeries = topic.Grid!.RowSeries.Count;
+        var length = count * (2 + rowSeries + (topic.Grid.KeyedSeries.Count * samples.Tracks.Count));
+        var buffer = ArrayPool<double>.Shared.Rent(length);
+        var grid = new SampledGrid(SampleLayout.For(topic), periods, count, rowSeries, buffer.AsSpan(0, length));
+        var columns = grid.ToColumns(grid.Read(samples, untilMs, anomalies), oldestMs);
+        ArrayPool<double>.Shared.Return(buffer);
+        return columns;
+    }
+
+    // Returns the keys that have a value.
+    private List<string> Read(SampleSet samples, long untilMs, long[] anomalies)
+    {
+        MeasureLengths(untilMs);
+        List<string> keys = [];
         foreach (var track in samples.Tracks.Values)
         {
-            var aggregators = isRange ? track.AggregateRange(untilMs, periods) : track.Aggregate(untilMs, periods);
-            CountAnomalies(layout, aggregators, anomalies);
-            var series = Array.ConvertAll(layout.Series, series => ValuesOf(series, aggregators, periods.First, lengths));
-            for (var index = keyedCount; index < series.Length; index++) row[index] = Sum(row[index], series[index]);
-            if (series.Take(keyedCount).Any(values => values is not null)) keyed.Add((track.Key, series));
+            var aggregators = periods.Last < long.MaxValue ? track.AggregateRange(untilMs, periods) : track.Aggregate(untilMs, periods);
+            CountAnomalies(aggregators, anomalies);
+            var hasValue = false;
+            for (var series = 0; series < KeyedCount; series++) hasValue |= Fill(ValuesOf(keys.Count, series), series, aggregators);
+            if (hasValue) keys.Add(track.Key);
+            for (var series = KeyedCount; series < layout.Series.Length; series++)
+            {
+                scratch.Fill(double.NaN);
+                if (Fill(scratch, series, aggregators)) Add(scratch, TotalOf(series));
+            }
         }
 
         // Without any key, an idle window would have no place for its zeros.
-        if (keyed.Count == 0 && Array.Exists(layout.Series, series => series is { IsKeyed: true, IsZeroWhenIdle: true })
+        if (keys.Count == 0 && Array.Exists(layout.Series, series => series is { IsKeyed: true, IsZeroWhenIdle: true })
             && samples.Tracks.Values.Where(track => track.Key.Length > 0).MaxBy(track => track.NewestMs) is { } latest)
-            keyed.Add((latest.Key, new double[]?[keyedCount]));
+            keys.Add(latest.Key);
+        return keys;
+    }
+
+    private GridColumns ToColumns(List<string> keys, long oldestMs)
+    {
+        var observedFrom = (int)Math.Clamp(periods.IndexOf(oldestMs) - periods.First, 0, count);
+        var byKey = new GridColumn[KeyedCount];
+        var single = new GridColumn?[layout.Series.Length - KeyedCount];
+        for (var series = 0; series < layout.Series.Length; series++)
+        {
+            var isZeroWhenIdle = layout.Series[series].IsZeroWhenIdle;
+            var zeroFrom = isZeroWhenIdle ? observedFrom : count;
+            if (series < KeyedCount)
+                byKey[series] = Interleave(keyed[Math.Min(keyed.Length, series * count)..], keys.Count, zeroFrom);
+            else if (isZeroWhenIdle || TotalOf(series).ContainsAnyExcept(double.NaN))
+                single[series - KeyedCount] = Interleave(TotalOf(series), 1, zeroFrom);
+        }
 
         return new GridColumns
         {
             Axis = periods.Axis, EndLocalMs = (periods.First + count - 1) * periods.Axis.PeriodMs,
             OldestRowMs = periods.First * periods.Axis.PeriodMs,
             Count = count, AlignNewest = false, WithT = false, RowTimes = null,
-            Keys = [.. keyed.Select(track => JsonBuilder.Quote(track.Key))],
-            Keyed = [.. Enumerable.Range(0, keyedCount).Select(series => ColumnOf(series, keyed.ConvertAll(track => track.Series[series])))],
-            Single = [.. Enumerable.Range(keyedCount, layout.Series.Length - keyedCount)
-                .Select(series =>
-                    row[series] is not null || layout.Series[series].IsZeroWhenIdle ? ColumnOf(series, [row[series]]) : null)],
+            Keys = [.. keys.Select(JsonBuilder.Quote)], Keyed = byKey, Single = single,
         };
-
-        GridColumn ColumnOf(int series, List<double[]?> keys)
-        {
-            var zeroFrom = layout.Series[series].IsZeroWhenIdle ? periods.IndexOf(oldestMs) - periods.First : count;
-            return Interleave(keys, count, zeroFrom);
-        }
     }
 
+    private Span<double> ValuesOf(int key, int series) => keyed.Slice(((key * KeyedCount) + series) * count, count);
+
+    private Span<double> TotalOf(int series) => totals.Slice((series - KeyedCount) * count, count);
+
     // A running period has only its elapsed time. In its first second, that is too short to divide by.
-    private static double[] LengthsOf(Periods periods, int count, long untilMs)
+    private void MeasureLengths(long untilMs)
     {
-        var lengths = new double[count];
         var startMs = periods.StartOf(periods.First);
         for (var index = 0; index < count; index++)
         {
@@ -69,63 +114,48 @@ internal static class SampledGrid
             lengths[index] = elapsedMs >= endMs - startMs ? endMs - startMs : elapsedMs >= 1_000 ? elapsedMs : double.NaN;
             startMs = endMs;
         }
-
-        return lengths;
     }
 
-    private static double[]? Sum(double[]? total, double[]? part)
+    // Returns false if no period has a value.
+    private bool Fill(Span<double> values, int series, Aggregator?[] aggregators)
     {
-        if (total is null || part is null) return total ?? part;
+        var chain = layout.Series[series].Aggregations;
+        if (aggregators[chain[0]] is null) return false;
+        var hasValue = false;
+        foreach (var aggregation in chain) hasValue |= aggregators[aggregation]!.FillIn(values, periods.First, lengths);
+        return hasValue;
+    }
+
+    private static void Add(ReadOnlySpan<double> part, Span<double> total)
+    {
         for (var index = 0; index < total.Length; index++)
             if (!double.IsNaN(part[index]))
                 total[index] = double.IsNaN(total[index]) ? part[index] : Math.Round(total[index] + part[index], 9) + 0.0;
-        return total;
     }
 
-    // Returns null if no period has a value. Rounding removes the error that floating-point sums accumulate.
-    private static double[]? ValuesOf(SampledSeries series, Aggregator?[] aggregators, long firstPeriod, double[] lengths)
+    /// <param name="first">Begins with the series of the first key. That of each further key follows after all keyed series.</param>
+    private GridColumn Interleave(ReadOnlySpan<double> first, int width, int zeroFromRow)
     {
-        if (aggregators[series.Aggregations[0]] is null) return null;
-        var values = new double[lengths.Length];
-        Array.Fill(values, double.NaN);
-        var hasValue = false;
-        foreach (var aggregation in series.Aggregations)
+        var buffer = ArrayPool<double>.Shared.Rent(count * width);
+        for (var column = 0; column < width; column++)
         {
-            var aggregator = aggregators[aggregation]!;
-            for (var index = (int)Math.Clamp(aggregator.FirstPeriod - firstPeriod, 0, values.Length); index < values.Length; index++)
-            {
-                if (!double.IsNaN(values[index])) continue;
-                values[index] = Math.Round(aggregator.ValueOf(firstPeriod + index, lengths[index]), 9) + 0.0;
-                hasValue |= !double.IsNaN(values[index]);
-            }
-        }
-
-        return hasValue ? values : null;
-    }
-
-    private static GridColumn Interleave(List<double[]?> keys, int count, long zeroFromRow)
-    {
-        var values = new double[count * keys.Count];
-        for (var column = 0; column < keys.Count; column++)
-        {
-            var series = keys[column];
+            var series = first.Slice(column * KeyedCount * count, count);
             for (var row = 0; row < count; row++)
-            {
-                var value = series is null ? double.NaN : series[row];
-                values[(row * keys.Count) + column] = double.IsNaN(value) && row >= zeroFromRow ? 0 : value;
-            }
+                buffer[(row * width) + column] = row >= zeroFromRow && double.IsNaN(series[row]) ? 0 : series[row];
         }
 
-        return GridColumn.Of(values, keys.Count, null);
+        var interleaved = GridColumn.CopyOf(buffer.AsSpan(0, count * width), width);
+        ArrayPool<double>.Shared.Return(buffer);
+        return interleaved;
     }
 
     // Several aggregations of one counter find the same anomalies, so only the first one counts.
-    private static void CountAnomalies(SampleLayout layout, Aggregator?[] aggregators, long[] totals)
+    private void CountAnomalies(Aggregator?[] aggregators, long[] counts)
     {
-        foreach (var (index, _) in layout.Aggregations.Index().DistinctBy(aggregation => aggregation.Item.Column))
+        foreach (var index in layout.FirstOfEachColumn)
         {
-            if (aggregators[index] is not { } aggregator) continue;
-            for (var kind = 0; kind < aggregator.Anomalies.Length; kind++) totals[kind] += aggregator.Anomalies[kind];
+            var found = aggregators[index] is { } aggregator ? aggregator.Anomalies : [];
+            for (var kind = 0; kind < found.Length; kind++) counts[kind] += found[kind];
         }
     }
 }

@@ -4,7 +4,7 @@ namespace Analytics.Actors.Core.Windows.Samples;
 internal sealed class TrackAggregates(Aggregator?[] all)
 {
     public TrackAggregates(SampleLayout layout, bool isKeyed)
-        : this([.. layout.Aggregations.Select(each => each.IsKeyed == isKeyed || each.IsRowTotal ? new Aggregator(each, layout) : null)]) { }
+        : this([.. layout.Aggregations.Select(each => each.IsKeyed == isKeyed || each.IsRowTotal ? new Aggregator(each) : null)]) { }
 
     public Aggregator?[] All => all;
 
@@ -13,18 +13,18 @@ internal sealed class TrackAggregates(Aggregator?[] all)
 
     public long SizeBytes => all.Sum(aggregator => aggregator?.SizeBytes ?? 0);
 
-    /// <summary>Copies the aggregators without the periods that samples from this time on cannot change.</summary>
+    /// <summary>
+    /// Returns a partial copy. It reads the periods that samples from this time on cannot change from these aggregators.
+    /// </summary>
     public TrackAggregates CloneFrom(long timeMs, Periods periods) =>
         new(Array.ConvertAll(all, aggregator => aggregator?.CloneFrom(timeMs, periods))) { Activity = Activity };
 
-    /// <summary>Copies the aggregators, and takes the periods that <see cref="CloneFrom"/> has left out from the original.</summary>
-    public TrackAggregates CloneOnto(TrackAggregates original, long keptFrom) =>
-        new([.. all.Select((aggregator, index) => aggregator?.CloneOnto(original.All[index]!, keptFrom))]) { Activity = Activity };
+    public TrackAggregates Clone() => new(Array.ConvertAll(all, aggregator => aggregator?.Clone())) { Activity = Activity };
 
     /// <summary>Drops the periods whose values are final in the original, whose next sample is not before this time.</summary>
-    public void TrimTo(TrackAggregates original, long timeMs, in Periods periods)
+    public void TrimTo(long timeMs, in Periods periods)
     {
-        for (var index = 0; index < all.Length; index++) all[index]?.TrimTo(original.All[index]!, timeMs, periods);
+        foreach (var aggregator in all) aggregator?.TrimTo(timeMs, periods);
     }
 
     public void Add(in Sample sample, ReadOnlySpan<double> values, in Periods periods)
