@@ -86,11 +86,11 @@ public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousMo
         var knownMs = 0L;
         foreach (var gun in view.Guns)
         {
-            // Older days do not distinguish available from occupied.
-            var lastMerged = gun.Intervals.Index().LastOrDefault(interval => interval.Item.State == GunState.Up, (-1, default)).Index;
-            for (var index = lastMerged + 1; index < gun.Intervals.Count; index++)
+            for (var index = gun.Intervals.Count - 1; index >= 0 && gun.EndOf(index) > windowFromMs; index--)
             {
                 var interval = gun.Intervals[index];
+                // Older days do not distinguish available from occupied.
+                if (interval.State == GunState.Up) break;
                 var durationMs = Math.Max(0, Math.Min(toMs, gun.EndOf(index)) - Math.Max(windowFromMs, interval.StartMs));
                 if (interval.State != GunState.Unknown) knownMs += durationMs;
                 if (interval.State == GunState.Occupied) occupiedMs += durationMs;

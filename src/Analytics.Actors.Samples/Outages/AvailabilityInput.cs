@@ -1,4 +1,7 @@
+using System.Collections;
+using System.Collections.Concurrent;
 using System.Text.Json;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Modules;
 using NodaTime;
 using NodaTime.Text;
@@ -10,14 +13,23 @@ namespace Analytics.Actors.Samples.Outages;
 /// <param name="AsOfMs">The states are known up to this time.</param>
 internal sealed record AvailabilityInput(long AsOfMs, DateTimeZone Zone, IReadOnlyList<GunTimeline> Guns)
 {
-    private static readonly string[] StateNames = Array.ConvertAll(Enum.GetNames<GunState>(), name => name.ToLowerInvariant());
+    private const string FieldName = "availability";
+
+    private static readonly ConcurrentDictionary<string, DateTimeZone> Zones = new(StringComparer.Ordinal);
 
     public LocalDate Today => Instant.FromUnixTimeMilliseconds(AsOfMs).InZone(Zone).Date;
 
     /// <summary>Returns null if the field is absent, invalid or without guns.</summary>
     public static AvailabilityInput? Read(ModuleInput input)
     {
-        var view = Element(input, "availability");
+        var owner = input.Fragments.LastOrDefault(topic => topic.Fragment?.Names.Contains(FieldName) == true);
+        if (owner.Fragment is AvailabilityFragment typed && ZoneOf(typed.TimeZone) is { } known)
+        {
+            return new AvailabilityInput(
+                typed.AsOfMs, known, [.. typed.Guns.Select(gun => new GunTimeline(gun.GunNo, gun.Charger, new Intervals(gun.Intervals)))]);
+        }
+
+        var view = Element(input, FieldName);
         if (TimeOf(Field(view, "asOf")) is not { } asOfMs || ZoneOf(Text(Field(view, "timeZone"))) is not { } zone) return null;
         List<GunTimeline> guns = [.. Items(Field(view, "guns")).Select(GunOf).OfType<GunTimeline>().DistinctBy(gun => gun.Name)];
         return guns.Count == 0 ? null : new AvailabilityInput(asOfMs, zone, guns);
@@ -38,13 +50,23 @@ internal sealed record AvailabilityInput(long AsOfMs, DateTimeZone Zone, IReadOn
             var codes = Field(interval, "errorCodes");
             IReadOnlyList<string> errorCodes = Count(codes) == 0 ? [] : [.. Items(codes).Select(Text).OfType<string>()];
             var isOnline = Field(interval, "online").ValueKind == JsonValueKind.True;
-            intervals.Add(new StateInterval(startMs, StateOf(Field(interval, "state")), errorCodes, isOnline));
+            intervals.Add(new StateInterval(startMs, StateOf(Text(Field(interval, "state"))), errorCodes, isOnline));
         }
 
-        return intervals.Count > 0 && Text(Field(gun, "gunNo")) is { } name ? new GunTimeline(name, Text(Field(gun, "charger")) ?? "", intervals) : null;
+        return intervals.Count > 0 && Text(Field(gun, "gunNo")) is { } name
+            ? new GunTimeline(name, Text(Field(gun, "charger")) ?? "", intervals) : null;
     }
 
-    private static GunState StateOf(JsonElement state) => (GunState)Math.Max(0, Array.IndexOf(StateNames, Text(state)));
+    private static GunState StateOf(string? name) => name switch
+    {
+        "available" => GunState.Available,
+        "occupied" => GunState.Occupied,
+        "up" => GunState.Up,
+        "faulted" => GunState.Faulted,
+        "unavailable" => GunState.Unavailable,
+        "offline" => GunState.Offline,
+        _ => GunState.Unknown,
+    };
 
     // The limits keep calendar arithmetic from overflowing.
     private static long? TimeOf(JsonElement time) =>
@@ -55,7 +77,23 @@ internal sealed record AvailabilityInput(long AsOfMs, DateTimeZone Zone, IReadOn
     private static DateTimeZone? ZoneOf(string? name)
     {
         if (name is null) return null;
-        if (DateTimeZoneProviders.Tzdb.GetZoneOrNull(name) is { } zone) return zone;
-        return OffsetPattern.GeneralInvariantWithZ.Parse(name) is { Success: true } offset ? DateTimeZone.ForOffset(offset.Value) : null;
+        if (Zones.TryGetValue(name, out var zone)) return zone;
+        zone = DateTimeZoneProviders.Tzdb.GetZoneOrNull(name)
+            ?? (OffsetPattern.GeneralInvariantWithZ.Parse(name) is { Success: true } offset ? DateTimeZone.ForOffset(offset.Value) : null);
+        return zone is null ? null : Zones.GetOrAdd(name, zone);
+    }
+
+    /// <summary>Converts only the intervals that a module reads.</summary>
+    private sealed class Intervals(IReadOnlyList<TimelineInterval> source) : IReadOnlyList<StateInterval>
+    {
+        public int Count => source.Count;
+
+        public StateInterval this[int index] => Convert(source[index]);
+
+        public IEnumerator<StateInterval> GetEnumerator() => source.Select(Convert).GetEnumerator();
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+
+        private static StateInterval Convert(TimelineInterval one) => new(one.StartMs, StateOf(one.State), one.ErrorCodes, one.IsOnline);
     }
 }

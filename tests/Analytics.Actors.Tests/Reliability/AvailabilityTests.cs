@@ -17,11 +17,13 @@ public sealed class AvailabilityTests
     [Fact]
     public void Statuses_of_the_gun_and_of_its_charger_give_the_states()
     {
-        var fleet = new FleetNode().At(0, Status(0, 1, "Available"), Status(0, 2, "Available")).At(1, Status(1, 1, "Preparing")).At(2, Status(2, 1, "Charging"))
+        var fleet = new FleetNode().At(0, Status(0, 1, "Available"), Status(0, 2, "Available")).At(1, Status(1, 1, "Preparing"))
+            .At(2, Status(2, 1, "Charging"))
             .At(5, Status(5, 1, "Faulted", "GroundFailure")).At(6, Status(6, 1, "Faulted", "OverVoltage")).At(10, Status(10, 1, "Reserved"))
             .At(20, Status(20, 0, "Unavailable")).At(25, Status(25, 0, "Faulted", "ReaderFailure")).At(30, Status(30, 0, "Available"));
 
-        fleet.Timeline().ShouldBe("available 0, occupied 1, faulted 5 GroundFailure OverVoltage, occupied 10, unavailable 20, faulted 25 ReaderFailure, occupied 30");
+        fleet.Timeline()
+            .ShouldBe("available 0, occupied 1, faulted 5 GroundFailure OverVoltage, occupied 10, unavailable 20, faulted 25 ReaderFailure, occupied 30");
         fleet.Timeline("2").ShouldBe("available 0, unavailable 20, faulted 25 ReaderFailure, available 30");
     }
 
@@ -82,17 +84,22 @@ public sealed class AvailabilityTests
 
     [Theory]
     [InlineData("ChangeConfiguration", "'value':'3600','key':'HeartbeatInterval'")]
-    [InlineData("SetVariables", "'setVariableData':[{'attributeValue':'1','variable':{'name':'X'}},{'variable':{'name':'HeartbeatInterval'},'attributeValue':'3600'}]")]
+    [InlineData("SetVariables",
+        "'setVariableData':[{'attributeValue':'1','variable':{'name':'X'}},{'variable':{'name':'HeartbeatInterval'},'attributeValue':'3600'}]")]
     public void A_longer_interval_in_the_configuration_causes_no_outage(string action, string fields) =>
-        Started().At(11, Call(action, fields, "c")).At(70, Heartbeat).At(130, Heartbeat).Until(300).Timeline().ShouldBe("available 0, offline 130");
+        Started().At(11, Call(action, fields, "c")).At(70, Heartbeat).At(130, Heartbeat).Until(300).Timeline()
+            .ShouldBe("available 0, offline 130");
 
     [Fact]
     public void The_statuses_after_a_boot_replace_those_before_it()
     {
         var boot = Call("BootNotification", "");
-        Started().At(11, Status(11, 0, "Unavailable")).At(15, boot, Status(15, 1, "Available")).Timeline().ShouldBe("available 0, unavailable 11, available 15");
-        Started().At(11, Status(11, 0, "Faulted")).At(15, boot, Status(15, 0, "Faulted"), Status(15, 1, "Available")).Timeline().ShouldBe("available 0, faulted 11");
-        Started().At(11, Status(11, 1, "Unavailable")).At(15, boot, Status(9, 1, "Available")).Timeline().ShouldBe("available 0, unavailable 11, available 15");
+        Started().At(11, Status(11, 0, "Unavailable")).At(15, boot, Status(15, 1, "Available")).Timeline()
+            .ShouldBe("available 0, unavailable 11, available 15");
+        Started().At(11, Status(11, 0, "Faulted")).At(15, boot, Status(15, 0, "Faulted"), Status(15, 1, "Available")).Timeline()
+            .ShouldBe("available 0, faulted 11");
+        Started().At(11, Status(11, 1, "Unavailable")).At(15, boot, Status(9, 1, "Available")).Timeline()
+            .ShouldBe("available 0, unavailable 11, available 15");
     }
 
     [Fact]
@@ -106,7 +113,8 @@ public sealed class AvailabilityTests
 
     [Fact]
     public void The_option_offlineAfter_replaces_the_heartbeat_interval() =>
-        Started(""", "offlineAfter": "30min" """).At(39, Heartbeat).At(70, Heartbeat).Timeline().ShouldBe("available 0, offline 39, available 70");
+        Started(""", "offlineAfter": "30min" """).At(39, Heartbeat).At(70, Heartbeat).Timeline()
+            .ShouldBe("available 0, offline 39, available 70");
 
     [Fact]
     public void Calls_of_the_backend_end_no_silence_but_their_results_do()
@@ -129,7 +137,8 @@ public sealed class AvailabilityTests
 
     [Fact]
     public void An_offline_queue_turns_the_time_with_energy_into_occupied() => Started()
-        .At(3_000, Start(100, 1, 3000), Result(7), Meter(115, 1, 7, Wh(5000)), Meter(130, 1, 7, Wh(7000)), Meter(145, 1, 7, Wh(7000)), Stop(160, 7, 7000))
+        .At(3_000, Start(100, 1, 3000), Result(7), Meter(115, 1, 7, Wh(5000)), Meter(130, 1, 7, Wh(7000)), Meter(145, 1, 7, Wh(7000)),
+            Stop(160, 7, 7000))
         .Timeline().ShouldBe("available 0, offline 10, occupied 100, offline 130, available 3000");
 
     [Fact]
@@ -148,7 +157,8 @@ public sealed class AvailabilityTests
 
         fleet.Timeline().ShouldBe(expected);
         fleet.StatesSeen("CP1").Contains("offline").ShouldBe(count < 3);
-        fleet.Node.Events.OfType<SourceSilent>().Select(silent => (silent.FromMs, silent.UntilMs)).ShouldBe(count < 3 ? [] : [(Ms(10), null), (Ms(10), Ms(45))]);
+        fleet.Node.Events.OfType<SourceSilent>().Select(silent => (silent.FromMs, silent.UntilMs))
+            .ShouldBe(count < 3 ? [] : [(Ms(10), null), (Ms(10), Ms(45))]);
     }
 
     [Fact]
@@ -157,14 +167,16 @@ public sealed class AvailabilityTests
 
     [Fact]
     public void The_last_of_three_chargers_that_fail_one_after_another_is_offline() => new FleetNode().At(0, Status(0, 1, "Available"))
-        .Beat(0, 10, "CP1", "CP2", "CP3").Beat(15, 60, "CP1", "CP2").Beat(65, 120).Until(200).Timeline().ShouldBe("available 0, offline 120");
+        .Beat(0, 10, "CP1", "CP2", "CP3").Beat(15, 60, "CP1", "CP2").Beat(65, 120).Until(200).Timeline()
+        .ShouldBe("available 0, offline 120");
 
     [Fact]
     public void Removed_views_leave_no_silence_behind()
     {
         var fleet = Started();
         var withViews = fleet.Node.Settings.Pipeline;
-        fleet.Node.Restart(Pipeline.PipelineFiles.Valid("""{ "topics": { "P": { "source": "frames", "ocpp": "power" } }, "modules": {} }"""));
+        fleet.Node.Restart(
+            Pipeline.PipelineFiles.Valid("""{ "topics": { "P": { "source": "frames", "ocpp": "power" } }, "modules": {} }"""));
         fleet.Beat(15, 100).At(101, Status(101, 1, "Available")).Node.Restart(withViews);
 
         fleet.Beat(105, 110).At(111, Status(111, 1, "Faulted")).StatesSeen("CP1").ShouldNotContain("offline");
@@ -175,7 +187,8 @@ public sealed class AvailabilityTests
     {
         var fleet = Started().At(12, Status(12, 1, "Faulted")).Beat(15, 20).Until(1_000);
 
-        fleet.Node.Calls.Where(call => call.Module == "availability").Select(call => Math.Round((call.Call.Input.TimeMs - OriginMs) / 60_000.0))
+        fleet.Node.Calls.Where(call => call.Module == "availability")
+            .Select(call => Math.Round((call.Call.Input.TimeMs - OriginMs) / 60_000.0))
             .ShouldBe([0, 12, 31, 91, 960]);
         ((string)fleet.Input("availability")["asOf"]!).ShouldBe("2025-11-05T00:00:00Z");
     }
@@ -206,7 +219,7 @@ public sealed class AvailabilityTests
         for (var step = 0; step < 600; step++) fleet.At(step / 60.0, Status(step / 60.0, 1, step % 2 == 0 ? "Faulted" : "Available"));
 
         var station = fleet.Node.Shard.Stations["CP1"];
-        ((Core.Charging.Reliability.AvailabilityWindow)station.Windows.Find("A")!).Guns.Single().Intervals.Count.ShouldBe(600);
+        ((Core.Charging.Reliability.AvailabilityFragment)station.Windows.Find("A")!.Shape()!).Guns.Single().Intervals.Count.ShouldBe(600);
         station.Device!.All.Values.Single().Save().Length.ShouldBeLessThan(12_000);
     }
 

@@ -23,7 +23,8 @@ public sealed class EvidenceTests
     private static IEnumerable<string> Warnings(FleetNode fleet) => fleet.Node.Events.OfType<ChargerWarned>()
         .Where(warned => warned.Warning.AffectsUptime).Select(warned => warned.Warning.Name);
 
-    private static UptimeBasis Basis(FleetNode fleet) => ((AvailabilityWindow)fleet.Node.Shard.Stations["CP1"].Windows.Find("A")!).Guns[0].Basis;
+    private static UptimeBasis Basis(FleetNode fleet) =>
+        WindowState.Parser.ParseFrom(fleet.Node.Shard.Stations["CP1"].Windows.Find("A")!.Save()).Availability.Guns[0].Basis;
 
     [Theory]
     [InlineData(1, "Faulted", "available 0, faulted 5, occupied 10, unknown 40", "available 0")]
@@ -46,7 +47,8 @@ public sealed class EvidenceTests
         var fleet = Idle().At(5, Status(5, 0, "Faulted")).At(10, Start(10, 1, 1_000), Result(7)).At(40, Stop(40, 7, 7_000));
         for (var minute = 100; minute < 4_000; minute += 60) fleet.At(minute, Heartbeat);
 
-        fleet.At(4_001, Status(4_001, 1, "Preparing")).Timeline().ShouldBe("available 0, faulted 5, occupied 10, available 40, occupied 4001");
+        fleet.At(4_001, Status(4_001, 1, "Preparing")).Timeline()
+            .ShouldBe("available 0, faulted 5, occupied 10, available 40, occupied 4001");
     }
 
     [Theory]
@@ -70,7 +72,8 @@ public sealed class EvidenceTests
         var fleet = Idle();
         for (var minute = 10; minute < 60; minute += 5) fleet.At(minute, Boot(minute, 300, status));
 
-        fleet.At(60, [.. Boot(60, 300), Status(60, 1, "Available")]).Until(70).Timeline().ShouldBe("available 0, unavailable 10, available 60");
+        fleet.At(60, [.. Boot(60, 300), Status(60, 1, "Available")]).Until(70).Timeline()
+            .ShouldBe("available 0, unavailable 10, available 60");
         fleet.Timeline("2").ShouldBe("available 0, unavailable 10, unknown 60");
         Warnings(fleet).ShouldBeEmpty();
     }
@@ -89,7 +92,8 @@ public sealed class EvidenceTests
     [Fact]
     public void Prompt_statuses_keep_their_order_when_the_clock_steps_back_and_a_repeat_does_not_return()
     {
-        var fleet = Idle().At(10, Status(11.5, 1, "Faulted")).At(10.5, Status(10.5, 1, "Unavailable"), Status(10.5, 1, "Available").Replace("'m'", "'n'"));
+        var fleet = Idle().At(10, Status(11.5, 1, "Faulted"))
+            .At(10.5, Status(10.5, 1, "Unavailable"), Status(10.5, 1, "Available").Replace("'m'", "'n'"));
 
         fleet.At(11, Status(11.5, 1, "Faulted")).Timeline().ShouldBe("available 0, faulted 10, available 10.5");
     }
@@ -168,7 +172,8 @@ public sealed class EvidenceTests
 
     [Fact]
     public void A_refused_remote_start_without_a_connector_fails_while_another_gun_is_free() => Idle().At(1, Start(1, 2, 1_000), Result(7))
-        .At(10, Call("RemoteStartTransaction", "'idTag':'B'", "r"), "[3,'r',{'status':'Rejected'}]").Attempts().ShouldBe("0 no-transaction 10-10");
+        .At(10, Call("RemoteStartTransaction", "'idTag':'B'", "r"), "[3,'r',{'status':'Rejected'}]").Attempts()
+        .ShouldBe("0 no-transaction 10-10");
 
     [Theory]
     [InlineData(20.05)]
@@ -196,7 +201,8 @@ public sealed class EvidenceTests
 
     [Fact]
     public void A_stop_after_a_power_failure_does_not_make_the_silence_occupied() => Idle()
-        .At(1, Status(1, 1, "Charging"), Start(1, 1, 0), Result(7)).Beat(5, 60).At(480, [.. Boot(480), Stop(480, 7, 11_000), Status(480, 1, "Available")])
+        .At(1, Status(1, 1, "Charging"), Start(1, 1, 0), Result(7)).Beat(5, 60)
+        .At(480, [.. Boot(480), Stop(480, 7, 11_000), Status(480, 1, "Available")])
         .Until(481).Timeline().ShouldBe("available 0, occupied 1, offline 60, available 480");
 
     [Fact]
@@ -258,7 +264,8 @@ public sealed class EvidenceTests
 
     [Fact]
     public void An_old_first_status_does_not_move_a_refused_boot() => new FleetNode()
-        .At(0, [.. Boot(0), Status(-600, 1, "Available")]).At(10, Boot(10, 300, "Rejected")).Timeline().ShouldBe("available 0, unavailable 10");
+        .At(0, [.. Boot(0), Status(-600, 1, "Available")]).At(10, Boot(10, 300, "Rejected")).Timeline()
+        .ShouldBe("available 0, unavailable 10");
 
     [Fact]
     public void A_reading_from_a_clock_that_is_ahead_leaves_no_outage_in_a_session() => Idle()

@@ -143,7 +143,8 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
             json.WriteString("gunNo"u8, GunName(view, item.Gun, output));
             json.WriteTime("asOf"u8, item.AsOfMs);
             json.WriteNumber("sequence"u8, item.Sequence);
-            json.WriteIntervals(item.Intervals);
+            json.WriteIntervals(item.Intervals.Select(
+                one => new TimelineInterval(one.StartMs, ReliabilityJson.NameOf(one.State), one.ErrorCodes, one.IsOnline)));
             if (item.UntilMs is { } untilMs) json.WriteTime("until"u8, untilMs);
             if (item.Basis is { } basis) json.WriteBasis(basis);
             if (item.IsStable) json.WriteBoolean("stable"u8, true);

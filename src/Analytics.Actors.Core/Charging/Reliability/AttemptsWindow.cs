@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
 using static Analytics.Actors.Core.Times.Milliseconds;
@@ -14,12 +13,6 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
     private const int DaysMax = 400;
 
     private AttemptsState state = new();
-
-    /// <summary>The counts of each gun, sorted by name. The caller must not change them.</summary>
-    public IReadOnlyList<GunAttempts> Guns => state.Guns;
-
-    /// <summary>The newest attempts, sorted by start. The caller must not change them.</summary>
-    public IReadOnlyList<ChargeAttempt> Recent => state.Recent;
 
     public override bool IsEmpty => state.Guns.Count == 0;
 
@@ -42,29 +35,31 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
 
     private protected override void Save(StateWriter writer) => writer.Message(WindowState.AttemptsFieldNumber, state);
 
+    // An attempt never changes after it was added, so the fragment can share it.
     protected override InputFragment ShapeCore()
     {
-        using var buffer = new PooledBuffer();
-        using (var json = new Utf8JsonWriter(buffer))
+        ChargeAttempt[] recent = [.. state.Recent];
+        GunAttempts[] guns = [.. state.Guns.Select(gun => gun.Clone())];
+        return new DeferredFragment(Context.FieldNames, json => Write(json, recent, guns));
+    }
+
+    private static void Write(Utf8JsonWriter json, ChargeAttempt[] recent, GunAttempts[] guns)
+    {
+        json.WriteStartObject();
+        json.WriteStartArray("recent"u8);
+        foreach (var attempt in recent)
         {
             json.WriteStartObject();
-            json.WriteStartArray("recent"u8);
-            foreach (var attempt in state.Recent)
-            {
-                json.WriteStartObject();
-                json.WriteString("gunNo"u8, attempt.Gun);
-                json.WriteAttempt(attempt);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-            json.WriteStartArray("guns"u8);
-            foreach (var gun in state.Guns) Write(json, gun);
-            json.WriteEndArray();
+            json.WriteString("gunNo"u8, attempt.Gun);
+            json.WriteAttempt(attempt);
             json.WriteEndObject();
         }
 
-        return new JsonFragment(Context.FieldNames, [buffer.ToArray()]);
+        json.WriteEndArray();
+        json.WriteStartArray("guns"u8);
+        foreach (var gun in guns) Write(json, gun);
+        json.WriteEndArray();
+        json.WriteEndObject();
     }
 
     private static void Write(Utf8JsonWriter json, GunAttempts gun)

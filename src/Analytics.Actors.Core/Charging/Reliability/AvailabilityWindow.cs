@@ -1,8 +1,5 @@
-using System.Text.Json;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows;
-using Analytics.Actors.Core.Windows.Shaping;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Core.Charging.Reliability;
@@ -16,16 +13,14 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     private const long DetailMs = 8 * DayMs, RetainedMs = 400 * DayMs;
     private const int IntervalsMax = 5_000;
 
-    private AvailabilityState state = new();
+    // Sorted by name.
+    private List<Gun> guns = [];
 
-    /// <summary>The guns, sorted by name. The caller must not change them.</summary>
-    public IReadOnlyList<GunAvailability> Guns => state.Guns;
+    public override bool IsEmpty => guns.Count == 0;
 
-    public override bool IsEmpty => state.Guns.Count == 0;
+    public override long? NewestTimeMs => IsEmpty ? null : guns.Max(gun => gun.AsOfMs);
 
-    public override long? NewestTimeMs => state.Guns.Max(gun => (long?)gun.AsOfMs);
-
-    public override long SizeBytes => state.CalculateSize();
+    public override long SizeBytes => guns.Sum(gun => 100 + gun.Intervals.SizeBytes);
 
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
@@ -39,9 +34,32 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
 
     public override bool Expire(long nowMs) => false;
 
-    public void Restore(WindowState saved) => state = saved.Availability ?? state;
+    public void Restore(WindowState saved) => guns =
+    [
+        .. (saved.Availability?.Guns ?? []).Select(gun => new Gun(gun.Gun, gun.Charger, gun.OrderedFromMs)
+        {
+            AsOfMs = gun.AsOfMs, Sequence = gun.Sequence, Basis = gun.Basis, Intervals = IntervalList.Of(gun.Intervals),
+        }),
+    ];
 
-    private protected override void Save(StateWriter writer) => writer.Message(WindowState.AvailabilityFieldNumber, state);
+    private protected override void Save(StateWriter writer)
+    {
+        for (var index = guns.Count - 1; index >= 0; index--)
+        {
+            var gun = guns[index];
+            var mark = writer.Length;
+            if (gun.Basis is { } basis) writer.Message(GunAvailability.BasisFieldNumber, basis);
+            writer.Number(GunAvailability.OrderedFromMsFieldNumber, gun.OrderedFromMs);
+            writer.Number(GunAvailability.SequenceFieldNumber, gun.Sequence);
+            gun.Intervals.Save(GunAvailability.IntervalsFieldNumber, writer);
+            writer.Number(GunAvailability.AsOfMsFieldNumber, gun.AsOfMs);
+            writer.Text(GunAvailability.ChargerFieldNumber, gun.Charger);
+            writer.Text(GunAvailability.GunFieldNumber, gun.Name);
+            writer.Close(AvailabilityState.GunsFieldNumber, mark);
+        }
+
+        writer.Close(WindowState.AvailabilityFieldNumber, 0);
+    }
 
     protected override WindowChange ReceiveCore(in WindowEvent input, long nowMs)
     {
@@ -49,35 +67,9 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
         return change with { Triggers = change.Triggers && !input.IsWarm };
     }
 
-    protected override InputFragment ShapeCore()
-    {
-        using var buffer = new PooledBuffer();
-        using (var json = new Utf8JsonWriter(buffer))
-        {
-            json.WriteStartObject();
-            json.WriteTime("asOf"u8, NewestTimeMs!.Value);
-            json.WriteString("timeZone"u8, Context.Times.Clock.Text);
-            json.WriteStartArray("guns"u8);
-            foreach (var gun in state.Guns) Write(json, gun);
-            json.WriteEndArray();
-            json.WriteEndObject();
-        }
-
-        return new JsonFragment(Context.FieldNames, [buffer.ToArray()]);
-    }
-
-    private static void Write(Utf8JsonWriter json, GunAvailability gun)
-    {
-        var current = gun.Intervals[^1];
-        json.WriteStartObject();
-        json.WriteString("gunNo"u8, gun.Gun);
-        json.WriteString("charger"u8, gun.Charger);
-        json.WriteString("state"u8, ReliabilityJson.NameOf(current.State));
-        json.WriteTime("since"u8, current.StartMs);
-        json.WriteErrorCodes(current.ErrorCodes);
-        json.WriteIntervals(gun.Intervals);
-        json.WriteEndObject();
-    }
+    protected override InputFragment ShapeCore() => new AvailabilityFragment(
+        Context.FieldNames, NewestTimeMs!.Value, Context.Times.Clock.Text,
+        [.. guns.Select(gun => new AvailabilityTimeline(gun.Name, gun.Charger, gun.Intervals))]);
 
     private long? DayOf(long? timeMs) => timeMs is { } ms ? Context.Times.Clock.StartOfPeriod(ms, DayMs) : null;
 
@@ -85,21 +77,20 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     private bool Apply(AvailabilityItem update)
     {
         var index = 0;
-        while (index < state.Guns.Count && string.CompareOrdinal(state.Guns[index].Gun, update.Gun) < 0) index++;
-        var isKnown = index < state.Guns.Count && state.Guns[index].Gun == update.Gun;
-        if (isKnown && update.IsRemoved && update.Sequence >= state.Guns[index].Sequence) Remove(index);
+        while (index < guns.Count && string.CompareOrdinal(guns[index].Name, update.Gun) < 0) index++;
+        var isKnown = index < guns.Count && guns[index].Name == update.Gun;
+        if (isKnown && update.IsRemoved && update.Sequence >= guns[index].Sequence) Remove(index);
         if (update.IsRemoved || update.Intervals is not [var first, ..]) return isKnown;
-        if (update.UntilMs is not null) return isKnown && Correct(state.Guns[index], update);
-        if (!isKnown)
-            state.Guns.Insert(index, new GunAvailability { Gun = update.Gun, Charger = update.Charger, OrderedFromMs = first.StartMs });
+        if (update.UntilMs is not null) return isKnown && Correct(guns[index], update);
+        if (!isKnown) guns.Insert(index, new Gun(update.Gun, update.Charger, first.StartMs));
 
-        var gun = state.Guns[index];
+        var gun = guns[index];
         if (update.Sequence < gun.Sequence) return FillIn(gun, update.Intervals);
-        var isRepeat = update.Intervals.Count == 1 && gun.Intervals is [.., var last] && last.HasStateOf(first)
-            && last.StartMs <= first.StartMs
-            && !first.ErrorCodes.Except(last.ErrorCodes).Any();
+        var isRepeat = update.Intervals.Count == 1 && gun.Intervals is [.., var last] && last.StartMs <= first.StartMs
+            && (last.State, last.IsOnline) == (ReliabilityJson.NameOf(first.State), first.IsOnline)
+            && first.ErrorCodes.All(last.ErrorCodes.Contains);
         var isNewDay = DayOf(gun.AsOfMs) != DayOf(update.AsOfMs);
-        foreach (var interval in update.Intervals) GunIntervals.Set(gun.Intervals, interval);
+        gun.Replace(update.Intervals, null);
         gun.Sequence = update.Sequence;
         gun.Basis = update.Basis ?? gun.Basis;
         gun.AsOfMs = Math.Max(update.AsOfMs, gun.Intervals[^1].StartMs);
@@ -110,36 +101,55 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     // The gun that has stood for its charger leaves its outages to the guns that replace it.
     private void Remove(int index)
     {
-        var removed = state.Guns[index];
-        state.Guns.RemoveAt(index);
-        foreach (var heir in state.Guns.Where(gun => gun.Charger == removed.Charger)) FillIn(heir, removed.Clone().Intervals);
+        var removed = guns[index];
+        guns.RemoveAt(index);
+        foreach (var heir in guns.Where(gun => gun.Charger == removed.Charger)) FillIn(heir, removed.Intervals.ToMessages());
     }
 
     // The replay of a dead letter brings an item after newer ones.
-    private static bool FillIn(GunAvailability gun, IReadOnlyList<GunInterval> intervals)
+    private static bool FillIn(Gun gun, IReadOnlyList<GunInterval> intervals)
     {
         if (intervals[0].StartMs >= gun.OrderedFromMs) return false;
-        GunIntervals.Replace(gun.Intervals, intervals, gun.OrderedFromMs);
+        gun.Replace(intervals, gun.OrderedFromMs);
         return true;
     }
 
     // A charger that has moved has no history at its new station.
-    private static bool Correct(GunAvailability gun, AvailabilityItem update)
+    private static bool Correct(Gun gun, AvailabilityItem update)
     {
         if (update.Intervals[0].StartMs < gun.Intervals[0].StartMs) return false;
-        GunIntervals.Replace(gun.Intervals, update.Intervals, update.UntilMs);
+        gun.Replace(update.Intervals, update.UntilMs);
         return true;
     }
 
-    private static void Compact(GunAvailability gun)
+    private static void Compact(Gun gun)
     {
-        List<GunInterval> all = [.. gun.Intervals];
-        gun.Intervals.Clear();
+        var all = gun.Intervals.ToMessages();
+        List<GunInterval> kept = [];
         for (var index = all.Count > IntervalsMax ? IntervalsMax / 10 : 0; index < all.Count; index++)
         {
             var ageMs = index + 1 < all.Count ? gun.AsOfMs - all[index + 1].StartMs : 0;
             if (ageMs > DetailMs && all[index].State is Availability.Available or Availability.Occupied) all[index].State = Availability.Up;
-            if (ageMs <= RetainedMs) GunIntervals.Set(gun.Intervals, all[index]);
+            if (ageMs <= RetainedMs) GunIntervals.Set(kept, all[index]);
         }
+
+        gun.Intervals = IntervalList.Of(kept);
+    }
+
+    /// <summary>The content of a <see cref="GunAvailability"/>, which documents the fields.</summary>
+    private sealed class Gun(string name, string charger, long orderedFromMs)
+    {
+        public string Name => name;
+        public string Charger => charger;
+        public long OrderedFromMs => orderedFromMs;
+        public long AsOfMs { get; set; }
+        public long Sequence { get; set; }
+        public UptimeBasis? Basis { get; set; }
+        public IntervalList Intervals { get; set; } = IntervalList.Empty;
+
+        /// <inheritdoc cref="GunIntervals.Replace"/>
+        public void Replace(IReadOnlyList<GunInterval> intervals, long? untilMs) => Intervals = Intervals.Edit(
+            Math.Min(intervals.Min(interval => interval.StartMs), untilMs ?? long.MaxValue),
+            end => GunIntervals.Replace(end, intervals, untilMs));
     }
 }

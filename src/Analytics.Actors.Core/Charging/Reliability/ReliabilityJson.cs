@@ -59,14 +59,14 @@ internal static class ReliabilityJson
     public static void WriteTime(this Utf8JsonWriter json, ReadOnlySpan<byte> name, long timeMs) =>
         json.WriteString(name, DateTime.UnixEpoch.AddTicks(timeMs * TimeSpan.TicksPerMillisecond));
 
-    public static void WriteIntervals(this Utf8JsonWriter json, IEnumerable<GunInterval> intervals)
+    public static void WriteIntervals(this Utf8JsonWriter json, IEnumerable<TimelineInterval> intervals)
     {
         json.WriteStartArray("intervals"u8);
         foreach (var interval in intervals)
         {
             json.WriteStartObject();
             json.WriteTime("start"u8, interval.StartMs);
-            json.WriteString("state"u8, NameOf(interval.State));
+            json.WriteString("state"u8, interval.State);
             if (interval.IsOnline) json.WriteBoolean("online"u8, true);
             if (interval.ErrorCodes.Count > 0) json.WriteErrorCodes(interval.ErrorCodes);
             json.WriteEndObject();

@@ -1,0 +1,29 @@
+using System.Buffers;
+using System.Text.Json;
+using Analytics.Actors.Core.Records.Binary;
+using Analytics.Actors.Core.Windows.Values;
+
+namespace Analytics.Actors.Core.Windows.Shaping;
+
+/// <summary>An input fragment with one field, whose JSON is written only when a module reads it.</summary>
+/// <param name="write">Writes the value from immutable data. Any thread may call it.</param>
+internal sealed class DeferredFragment(string[] names, Action<Utf8JsonWriter> write) : InputFragment
+{
+    public override IReadOnlyList<string> Names => names;
+
+    public override ReadOnlyMemory<byte> GetJson(string name)
+    {
+        using var json = new PooledBuffer();
+        WriteJson(name, json);
+        return json.ToArray();
+    }
+
+    public override void WriteJson(string name, IBufferWriter<byte> destination)
+    {
+        if (name != names[0]) return;
+        using var json = new Utf8JsonWriter(destination, new JsonWriterOptions { SkipValidation = true });
+        write(json);
+    }
+
+    public override bool TryGetSeries(string name, out NumericSeries series) => SeriesParser.TryParse(GetJson(name).Span, out series);
+}
