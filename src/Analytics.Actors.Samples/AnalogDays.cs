@@ -36,17 +36,22 @@ internal sealed class AnalogDays
     private const double Tolerance = 0.1;
 
     private readonly double[] kw, known;
-    private readonly Func<int, bool> isFree;
+
+    // Whether each hour from the one before the history to the end of the forecast is on a non-working day.
+    private readonly bool[] free;
     private readonly int latest;
     private readonly double scale, idleShare;
 
     private AnalogDays(double[] kw, Func<int, bool> isFree)
     {
         this.kw = kw;
-        this.isFree = isFree;
-        known = Array.FindAll(kw, value => !double.IsNaN(value));
+        free = new bool[1 + kw.Length + Horizon];
+        for (var index = 0; index < free.Length; index++) free[index] = isFree(index - 1 - kw.Length);
+        known = kw.AsSpan().Contains(double.NaN) ? Array.FindAll(kw, value => !double.IsNaN(value)) : kw;
         latest = kw.AsSpan().LastIndexOfAnyExcept(double.NaN) - kw.Length;
-        scale = Average(known.Length, index => Math.Abs(known[index])) is > 0 and var level ? level : 1;
+        var level = new Average();
+        foreach (var value in known) level.Add(Math.Abs(value));
+        scale = level.Value > 0 ? level.Value : 1;
         idleShare = (double)known.AsSpan().Count(0.0) / known.Length;
     }
 
@@ -65,7 +70,7 @@ internal sealed class AnalogDays
     private LoadDistribution Forecast()
     {
         var startDistances = Distances(age => Math.Abs(At(latest - age * Day) - At(latest)));
-        var eveDistances = Distances(age => Average(Day, hour => Math.Abs(At(hour - Day - age * Day) - At(hour - Day))));
+        var eveDistances = Distances(EveDistanceOf);
         var neighbour = Math.Exp(Neighbour + NeighbourIdle * idleShare);
         var recent = Math.Exp(Recent + RecentIdle * idleShare);
         var run = kw.Length - 1 - Array.FindLastIndex(kw, value => Math.Abs(value - At(latest)) > Tolerance * scale);
@@ -77,14 +82,14 @@ internal sealed class AnalogDays
         for (var hour = 0; hour < Horizon; hour++)
         {
             var lead = hour - latest;
-            var isFreeDay = isFree(hour);
+            var isFreeDay = IsFree(hour);
             var perStartDistance = StartDistance + NearStartDistance * Math.Exp(-lead / NearHours);
             samples.Clear();
             for (var age = 1; age <= DaysMax && hour - age * Day + 1 >= -kw.Length; age++)
             {
                 var past = hour - age * Day;
                 var weight = Math.Exp((LogAge + LogAgeIdle * idleShare) * Math.Log(age) + (age % 7 == 0 ? SameWeekday : 0)
-                    + (isFree(past) == isFreeDay ? 0 : OtherDayType) + perStartDistance * startDistances[age - 1]
+                    + (IsFree(past) == isFreeDay ? 0 : OtherDayType) + perStartDistance * startDistances[age - 1]
                     + EveDistance * eveDistances[age - 1]);
                 samples.Add(At(past), weight);
                 samples.Add(At(past - 1), weight * neighbour);
@@ -108,10 +113,15 @@ internal sealed class AnalogDays
     // mean.
     private double LogPersistenceError(int hour)
     {
-        var mean = OverDays(hour, At);
-        var persistence = OverDays(hour, past => Math.Abs(At(past) - At(past - hour + latest)));
-        var spread = OverDays(hour, past => Math.Abs(At(past) - mean));
-        return Math.Log((persistence + Tolerance * scale) / (spread + Tolerance * scale)) is var error
+        Average mean = default, persistence = default, spread = default;
+        for (var past = hour - Day; past >= -kw.Length; past -= Day) mean.Add(At(past));
+        for (var past = hour - Day; past >= -kw.Length; past -= Day)
+        {
+            persistence.Add(Math.Abs(At(past) - At(past - hour + latest)));
+            spread.Add(Math.Abs(At(past) - mean.Value));
+        }
+
+        return Math.Log((persistence.Value + Tolerance * scale) / (spread.Value + Tolerance * scale)) is var error
             && double.IsFinite(error) ? error : 0;
     }
 
@@ -123,17 +133,21 @@ internal sealed class AnalogDays
         var anyType = 0.0;
         for (var hour = 0; hour < Horizon; hour++)
         {
-            var isFreeDay = isFree(hour);
-            var any = OverDays(hour, past => Math.Abs(At(past)));
-            var same = OverDays(hour, past => double.IsNaN(At(past)) || isFree(past) != isFreeDay ? double.NaN : Math.Abs(At(past)));
-            if (!double.IsNaN(any))
+            Average any = default, same = default;
+            for (var past = hour - Day; past >= -kw.Length; past -= Day)
             {
-                sameType = sameType + (double.IsNaN(same) ? any : same);
-                anyType += any;
+                any.Add(Math.Abs(At(past)));
+                if (IsFree(past) == IsFree(hour)) same.Add(Math.Abs(At(past)));
             }
+
+            if (double.IsNaN(any.Value)) continue;
+            sameType += double.IsNaN(same.Value) ? any.Value : same.Value;
+            anyType += any.Value;
         }
 
-        var energy = Horizon * Average(Math.Min(Week, known.Length), age => known[^(age + 1)]) * (anyType > 0 ? sameType / anyType : 1);
+        var lastWeek = new Average();
+        for (var age = 1; age <= Math.Min(Week, known.Length); age++) lastWeek.Add(known[^age]);
+        var energy = Horizon * lastWeek.Value * (anyType > 0 ? sameType / anyType : 1);
         var correction = idleShare * (energy - mean.Sum()) / mean.Sum(Math.Abs);
         if (!double.IsFinite(correction)) return;
         var (lowest, highest) = (known.Min(), known.Max());
@@ -144,31 +158,37 @@ internal sealed class AnalogDays
     // average day.
     private double[] Distances(Func<int, double> distance)
     {
-        double[] values = [.. Enumerable.Range(1, DaysMax).Select(age => Math.Log(1 + distance(age) / scale))];
-        var mean = Average(DaysMax, index => values[index]);
-        return Array.ConvertAll(values, value => double.IsFinite(value - mean) ? value - mean : 0);
+        var values = new double[DaysMax];
+        var mean = new Average();
+        for (var age = 1; age <= DaysMax; age++) mean.Add(values[age - 1] = Math.Log(1 + distance(age) / scale));
+        foreach (ref var value in values.AsSpan()) value = double.IsFinite(value - mean.Value) ? value - mean.Value : 0;
+        return values;
+    }
+
+    private double EveDistanceOf(int age)
+    {
+        var distance = new Average();
+        for (var hour = -Day; hour < 0; hour++) distance.Add(Math.Abs(At(hour - age * Day) - At(hour)));
+        return distance.Value;
     }
 
     private double At(int hour) => hour < 0 && hour >= -kw.Length ? kw[kw.Length + hour] : double.NaN;
 
-    // Averages a function of the same hour on all earlier days.
-    private static double OverDays(int hour, Func<int, double> ofPastHour) =>
-        Average(DaysMax, index => ofPastHour(hour - (index + 1) * Day));
+    private bool IsFree(int hour) => free[1 + kw.Length + hour];
 
-    // Skips NaN, and returns NaN if no term remains.
-    private static double Average(int count, Func<int, double> term)
+    /// <summary>Skips NaN. Its value is NaN if no term remains.</summary>
+    private struct Average
     {
-        var sum = 0.0;
-        var terms = 0;
-        for (var index = 0; index < count; index++)
-        {
-            if (term(index) is var value && !double.IsNaN(value))
-            {
-                sum += value;
-                terms++;
-            }
-        }
+        private double sum;
+        private int terms;
 
-        return sum / terms;
+        public readonly double Value => sum / terms;
+
+        public void Add(double term)
+        {
+            if (double.IsNaN(term)) return;
+            sum += term;
+            terms++;
+        }
     }
 }

@@ -92,8 +92,8 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
     {
         var rows = grid.AverageKw;
         var length = 0;
-        var hours = new double[HoursMax];
-        Array.Fill(hours, double.NaN);
+        Span<double> hours = stackalloc double[HoursMax];
+        hours.Fill(double.NaN);
         for (var row = 0; row < rows.Length; row++)
         {
             var age = rows.Length - 1 - row;
@@ -106,7 +106,7 @@ internal sealed record LoadHistory(long Newest, double[] Kw, double DelayedKwh =
             }
         }
 
-        return hours[^length..];
+        return hours[^length..].ToArray();
     }
 
     private static long HourOf(DateTime time) => time.Ticks / TimeSpan.TicksPerHour;

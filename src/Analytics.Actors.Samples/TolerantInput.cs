@@ -6,12 +6,14 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Samples;
 
 /// <summary>
-/// Reads fields of a module input without throwing. A field that is absent, null or of another type reads as null. The sample modules use it because
-/// station data is untrusted and an exception in a module causes retries.
+/// Reads fields of a module input without throwing. A field that is absent, null or of another type reads as null. The sample modules use
+/// it because station data is untrusted and an exception in a module causes retries.
 /// </summary>
 internal static class TolerantInput
 {
-    /// <summary>Returns a field of the input, or an undefined element if the field is absent or nested too deeply for the JSON reader.</summary>
+    /// <summary>
+    /// Returns a field of the input, or an undefined element if the field is absent or nested too deeply for the JSON reader.
+    /// </summary>
     public static JsonElement Element(ModuleInput input, string name)
     {
         try
@@ -57,7 +59,9 @@ internal static class TolerantInput
         return double.IsFinite(value) ? value : null;
     }
 
-    public static double? Number(ModuleInput input, string name) => Number(Element(input, name));
+    public static double? Number(ModuleInput input, string name) =>
+        double.TryParse(input.GetJson(name).Span, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && double.IsFinite(value)
+            ? value : Number(Element(input, name));
 
     /// <summary>Returns a string's value or a number's digits, and null for any other element.</summary>
     public static string? Text(JsonElement element)
@@ -112,8 +116,8 @@ internal static class TolerantInput
             : null;
 
     /// <summary>
-    /// Gets a field as rows of numbers, if it has at least one row. A non-finite value counts as missing (NaN). The series refers to the window's own
-    /// column, so nothing is parsed.
+    /// Gets a field as rows of numbers, if it has at least one row. A non-finite value counts as missing (NaN). The series refers to the
+    /// window's own column, so nothing is parsed.
     /// </summary>
     public static bool TrySeries(ModuleInput input, string name, out NumericSeries series) =>
         input.TryGetSeries(name, out series)
