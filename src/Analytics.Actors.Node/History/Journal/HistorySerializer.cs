@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
@@ -13,11 +14,16 @@ namespace Analytics.Actors.Node.History.Journal;
 public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     private const string Result = "result.v1";
+    private const string CompressedResult = "result.v2";
     private const string Forgotten = "forgotten.v1";
     private const string Store = "store.v1";
     private const string Forget = "forget.v1";
     private const string Done = "done.v1";
     private const string Failed = "failed.v1";
+
+    // Compression gains little for a shorter result.
+    private const int CompressedBytesMin = 256;
+    private const int BrotliQuality = 3, BrotliWindowBits = 16;
 
     private static readonly Type[] Types =
         [typeof(StationResult), typeof(StationForgotten), typeof(StoreResults), typeof(ForgetStation), typeof(HistoryDone), typeof(HistoryFailed)];
@@ -37,6 +43,7 @@ public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWi
     /// <inheritdoc/>
     public override string Manifest(object o) => o switch
     {
+        StationResult { Json.Length: >= CompressedBytesMin } => CompressedResult,
         StationResult => Result,
         StationForgotten => Forgotten,
         StoreResults => Store,
@@ -49,6 +56,7 @@ public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWi
     /// <inheritdoc/>
     public override byte[] ToBinary(object obj) => obj switch
     {
+        StationResult { Json.Length: >= CompressedBytesMin } result => Compress(DataOf(result).ToByteArray()),
         StationResult result => DataOf(result).ToByteArray(),
         StationForgotten forgotten => new ForgetData { Station = forgotten.Station, AtMs = forgotten.AtMs }.ToByteArray(),
         StoreResults store => new StoreData { Station = store.Station, Results = { store.Results.Select(DataOf) } }.ToByteArray(),
@@ -68,21 +76,43 @@ public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWi
             return manifest switch
             {
                 Result => ResultOf(ResultData.Parser.ParseFrom(bytes)),
-                Forgotten when ForgetData.Parser.ParseFrom(bytes) is var data => new StationForgotten { Station = data.Station, AtMs = data.AtMs },
-                Store when StoreData.Parser.ParseFrom(bytes) is var data => new StoreResults(data.Station, [.. data.Results.Select(ResultOf)]),
+                CompressedResult => ResultOf(ResultData.Parser.ParseFrom(Decompress(bytes))),
+                Forgotten when ForgetData.Parser.ParseFrom(bytes) is var data =>
+                    new StationForgotten { Station = data.Station, AtMs = data.AtMs },
+                Store when StoreData.Parser.ParseFrom(bytes) is var data =>
+                    new StoreResults(data.Station, [.. data.Results.Select(ResultOf)]),
                 Forget when ForgetData.Parser.ParseFrom(bytes) is var data => new ForgetStation(data.Station, data.AtMs),
                 Done => new HistoryDone(ReplyData.Parser.ParseFrom(bytes).Stored),
                 Failed => new HistoryFailed(ReplyData.Parser.ParseFrom(bytes).Reason),
-                _ => throw new SerializationException($"Unknown history manifest '{manifest}'. Upgrade to the release that wrote the event."),
+                _ => throw new SerializationException(
+                    $"Unknown history manifest '{manifest}'. Upgrade to the release that wrote the event."),
             };
         }
-        catch (InvalidProtocolBufferException failure)
+        catch (Exception failure) when (failure is InvalidProtocolBufferException or InvalidDataException)
         {
             throw new SerializationException($"A history event with the manifest '{manifest}' is damaged: {failure.Message}", failure);
         }
     }
 
-    private static SerializationException Unsupported(object value) => new($"{value.GetType()} is not an event or a message of the result history.");
+    private static byte[] Compress(byte[] data)
+    {
+        var buffer = new byte[BrotliEncoder.GetMaxCompressedLength(data.Length)];
+        if (!BrotliEncoder.TryCompress(data, buffer, out var length, BrotliQuality, BrotliWindowBits))
+            throw new SerializationException("Cannot compress a history event.");
+        return new CompressedData { Length = data.Length, Brotli = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, length)) }.ToByteArray();
+    }
+
+    private static byte[] Decompress(byte[] bytes)
+    {
+        var compressed = CompressedData.Parser.ParseFrom(bytes);
+        var data = new byte[Math.Clamp(compressed.Length, 0, Array.MaxLength)];
+        return BrotliDecoder.TryDecompress(compressed.Brotli.Span, data, out var length) && length == data.Length
+            ? data
+            : throw new InvalidDataException("Its Brotli stream is invalid or has another length.");
+    }
+
+    private static SerializationException Unsupported(object value) =>
+        new($"{value.GetType()} is not an event or a message of the result history.");
 
     private static ResultData DataOf(StationResult result)
     {
@@ -102,7 +132,8 @@ public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWi
 
     private static StationResult ResultOf(ResultData data) => new()
     {
-        Station = data.Station, Module = data.Module, Id = data.Id, Revision = data.Revision, TimeMs = data.TimeMs, UploadedMs = data.UploadedMs,
+        Station = data.Station, Module = data.Module, Id = data.Id, Revision = data.Revision, TimeMs = data.TimeMs,
+        UploadedMs = data.UploadedMs,
         Json = data.Json.Memory, IsRecomputed = data.Recomputed,
         BatchId = data.HasBatchId ? data.BatchId : null,
         WindowStart = data.HasWindowStart ? data.WindowStart : null,

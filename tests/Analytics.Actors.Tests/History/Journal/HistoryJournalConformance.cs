@@ -11,7 +11,9 @@ using static Analytics.Actors.Tests.History.Journal.JournalExamples;
 
 namespace Analytics.Actors.Tests.History.Journal;
 
-/// <summary>Tests the actors, queries and retention on a real database. Each request goes to a new incarnation unless a test keeps one.</summary>
+/// <summary>
+/// Tests the actors, queries and retention on a real database. Each request goes to a new incarnation unless a test keeps one.
+/// </summary>
 public abstract class HistoryJournalConformance : IAsyncLifetime
 {
     private readonly JournalExamples clock = new();
@@ -31,7 +33,8 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         journal = new HistoryJournal(database, () => retention, clock);
         journal.Install(system);
         // Several nodes start together.
-        await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => JournalDatabase.BesideStore(Store, Waiting.Timeout).PrepareAsync(CancellationToken.None)));
+        await Task.WhenAll(
+            Enumerable.Range(0, 4).Select(_ => JournalDatabase.BesideStore(Store, Waiting.Timeout).PrepareAsync(CancellationToken.None)));
     }
 
     public virtual async Task DisposeAsync()
@@ -61,6 +64,21 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Stations_that_share_a_lookup_get_only_their_own_results()
+    {
+        var stations = Enumerable.Range(0, 250).ToList();
+        await Task.WhenAll(stations.Where(int.IsEvenInteger).Select(number => StoreAsync(ResultsOf(number))));
+
+        (await Task.WhenAll(stations.Select(number => StoreAsync(ResultsOf(number))))).ShouldBe(stations.Select(number => number % 2 * 2));
+
+        StationResult[] ResultsOf(int number) =>
+        [
+            clock.Result(Hour, number, $"S{number}") with { BatchId = "POWER:2025-11-13T02:00:00Z", Json = LongValue(number) },
+            clock.Result(2 * Hour, number, $"S{number}"),
+        ];
+    }
+
+    [Fact]
     public async Task A_higher_revision_takes_the_place_of_a_lower_one()
     {
         var batch = clock.Result(5 * Hour, 1);
@@ -85,7 +103,8 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     public async Task Different_results_stay_apart_if_they_share_a_time_or_a_batch_id()
     {
         var first = clock.Result(2 * Hour, 1);
-        await StoreAsync(first, first with { BatchId = "METERS:1:7", Json = Value(2) }, clock.Result(Hour, 3) with { BatchId = first.BatchId });
+        await StoreAsync(
+            first, first with { BatchId = "METERS:1:7", Json = Value(2) }, clock.Result(Hour, 3) with { BatchId = first.BatchId });
         (await ValuesAsync()).ShouldBe([1, 2, 3]);
     }
 
@@ -140,7 +159,8 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         (await ValuesAsync(sinceMs: long.MinValue, untilMs: long.MaxValue, limit: int.MaxValue)).Count.ShouldBe(2_001);
         (await ValuesAsync(station: "S2")).ShouldBeEmpty();
         foreach (var (limit, hasOlder) in new[] { (1_999, true), (2_000, false) })
-            (await journal.ReadAsync(new HistoryQuery("S1", "load", null, null, limit), CancellationToken.None)).HasOlder.ShouldBe(hasOlder);
+            (await journal.ReadAsync(
+                new HistoryQuery("S1", "load", null, null, limit), CancellationToken.None)).HasOlder.ShouldBe(hasOlder);
     }
 
     [Theory]
@@ -149,7 +169,8 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     public async Task Large_results_end_a_page_early_and_the_pages_contain_each_result_once(int bytesMax)
     {
         var results = Enumerable.Range(1, 60)
-            .Select(value => clock.Result(value / 2 * Hour, value, module: value % 7 == 0 ? "fee" : "load") with { BatchId = $"METERS:0:{value}" }).ToArray();
+            .Select(value => clock.Result(
+                value / 2 * Hour, value, module: value % 7 == 0 ? "fee" : "load") with { BatchId = $"METERS:0:{value}" }).ToArray();
         await StoreAsync(results);
         await StoreAsync([.. results.Take(20).Select(result => result with { Revision = 2 })]);
 
@@ -158,7 +179,8 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         HistoryCursor? before = null;
         do
         {
-            (var entries, before) = await HistoryCursor.ReadPageAsync(limited, new HistoryQuery("S1", null, null, null, 100), before, CancellationToken.None);
+            (var entries, before) = await HistoryCursor.ReadPageAsync(
+                limited, new HistoryQuery("S1", null, null, null, 100), before, CancellationToken.None);
             entries.Count.ShouldBeInRange(1, 20);
             values.InsertRange(0, entries.Select(entry => ValueOf(entry.Result)));
         }
@@ -170,7 +192,8 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     [Fact]
     public async Task Retention_applies_per_module_and_leaves_no_row_of_a_silent_station()
     {
-        await StoreAsync(clock.Result(Day, 1, module: "fee"), clock.Result(Hour, 2), clock.Result(89 * Day, 3), clock.Result(2, 4, module: "fee"));
+        await StoreAsync(
+            clock.Result(Day, 1, module: "fee"), clock.Result(Hour, 2), clock.Result(89 * Day, 3), clock.Result(2, 4, module: "fee"));
         (await StoreAsync(clock.Result(91 * Day, 5))).ShouldBe(0);
         (await journal.SweepAsync(CancellationToken.None)).ShouldBe(0);
 
@@ -193,7 +216,8 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     public async Task The_sweep_reaches_all_stations_and_deletes_the_modules_that_lost_their_history()
     {
         string[] modules = ["a", "load-2", "load_2", "z", "load"];
-        await Task.WhenAll(Enumerable.Range(0, 450).Select(station => StoreAsync([.. modules.Select(module => clock.Result(0, 1, $"S{station}", module))])));
+        await Task.WhenAll(Enumerable.Range(0, 450)
+            .Select(station => StoreAsync([.. modules.Select(module => clock.Result(0, 1, $"S{station}", module))])));
         (await ValuesAsync()).ShouldBe([1]);
         (await journal.SweepAsync(CancellationToken.None)).ShouldBe(0, "another node may already run a pipeline that has these modules");
 
@@ -256,7 +280,8 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     [Trait("Tier", "Full")]
     public async Task Another_actor_system_reads_the_events_with_Akka_Persistence_Query()
     {
-        await StoreAsync(clock.Result(89 * Day, 0), clock.Result(2 * Hour, 1), clock.Result(Hour, 2, module: "fee"));
+        await StoreAsync(clock.Result(89 * Day, 0), clock.Result(2 * Hour, 1) with { Json = LongValue(1) });
+        await StoreAsync(clock.Result(Hour, 2, module: "fee"));
         await StoreAsync(clock.Result(Hour, 3, "S2"));
         clock.NowMs += Day + Hour;
         (await journal.SweepAsync(CancellationToken.None)).ShouldBe(1);

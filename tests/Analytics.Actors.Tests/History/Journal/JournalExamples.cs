@@ -20,5 +20,9 @@ internal sealed class JournalExamples : TimeProvider
         BatchId = $"METERS:0:{NowMs - ageMs}", Origin = $"store1.0.0.{NowMs - ageMs}",
     };
 
+    /// <summary>Returns a result that is long enough to be compressed.</summary>
+    public static byte[] LongValue(int value) =>
+        Encoding.UTF8.GetBytes($$"""{"kw":{{value}},"next":[{{string.Join(',', Enumerable.Repeat("10.8", 120))}}]}""");
+
     public static byte[] Value(int value) => Encoding.UTF8.GetBytes($$"""{"kw":{{value}}}""");
 }
