@@ -5,35 +5,27 @@ using Analytics.Actors.Core.Windows;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>
-/// Fires the timers of one station's windows. An exact timer fires at its due time. An idle timer waits until the shard has read its
-/// sources: see <see cref="WindowTimer.WaitsForSources"/>.
+/// Fires the timers of one station's windows. An exact timer fires at its due time. An idle timer waits until the shard has read its sources: see
+/// <see cref="WindowTimer.WaitsForSources"/>.
 /// </summary>
 internal struct WindowTimers()
 {
     /// <summary>How often a due idle timer checks whether the shard has caught up with its sources, in ms.</summary>
     public const long RecheckMs = 1_000;
 
-    // A timer that is overdue by hours waits for a long backlog. It checks less often, and fires late by this share of its delay at most.
-    private const long OverduePerRecheck = 1_000, RecheckMaxMs = 10_000;
-
     private int exactCount;
 
     /// <summary>When the first exact timer is due, in ms.</summary>
     public long ExactDueMs { get; private set; } = DueTimes.Never;
 
-    /// <summary>
-    /// No idle timer and no held item of a device is due before this time. It may be early, so that a sample in order does not move it.
-    /// </summary>
+    /// <summary>No idle timer and no held item of a device is due before this time. It may be early, so that a sample in order does not move it.</summary>
     public long IdleDueMs { get; private set; } = DueTimes.Never;
 
-    /// <summary>
-    /// See <see cref="ISourceProgress.IdleClockMs"/>. A module's output is not idle while the station has pending calls of that module.
-    /// </summary>
+    /// <summary>See <see cref="ISourceProgress.IdleClockMs"/>. A module's output is not idle while the station has pending calls of that module.</summary>
     public static long IdleClockMs(Station station, string topic, long nowMs)
     {
         var producer = station.Context.Pipeline.Topics[topic].OutputOf;
-        var awaitsOutput = producer is not null && station.Calls.Queues.TryGetValue(producer, out var queue)
-            && queue is { Count: > 0, IsStuck: false };
+        var awaitsOutput = producer is not null && station.Calls.Queues.TryGetValue(producer, out var queue) && queue is { Count: > 0, IsStuck: false };
         return awaitsOutput ? long.MinValue : station.Context.Progress.IdleClockMs(topic, nowMs);
     }
 
@@ -83,7 +75,7 @@ internal struct WindowTimers()
         station.Context.Derived.TimePassed(station, nowMs);
         Fire(station, waitsForSources: true, nowMs);
         Reset(station);
-        if (IdleDueMs <= nowMs) IdleDueMs = nowMs + Math.Clamp((nowMs - IdleDueMs) / OverduePerRecheck, RecheckMs, RecheckMaxMs);
+        if (IdleDueMs <= nowMs) IdleDueMs = nowMs + RecheckMs;
     }
 
     private static void Fire(Station station, bool waitsForSources, long nowMs)

@@ -7,9 +7,7 @@ using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Telemetry;
 
-/// <summary>
-/// Checks when the event-time windows and the grid periods of an idle station close on a node that polls the log end offsets.
-/// </summary>
+/// <summary>Checks when the event-time windows and the grid periods of an idle station close on a node that polls the log end offsets.</summary>
 public sealed class IdleTimerTests
 {
     private const long PollMs = 2_000;
@@ -22,8 +20,7 @@ public sealed class IdleTimerTests
     private const long MinuteEndMs = StartMs + 40_000, PeriodEndMs = StartMs + 100_000;
 
     private const string Source = """ "METERS": { "envelope": "list", "fields": ["value"] } """;
-    private const string Grid =
-        """ "shape": { "kind": "grid", "times": "times", "rowSeries": [{ "from": "value", "kind": "gauge", "maxGap": "1s" }] } """;
+    private const string Grid = """ "shape": { "kind": "grid", "times": "times", "rowSeries": [{ "from": "value", "kind": "gauge", "maxGap": "1s" }] } """;
 
     [Theory]
     [InlineData(false, false)]
@@ -47,18 +44,6 @@ public sealed class IdleTimerTests
         ClosedMs(node).ShouldBeNull();
         node.Produce(Meters, Values(1, "S2"));
         PollUntilClosed(node).ShouldBeLessThanOrEqualTo(StartMs + 90_000 + PollMs + RetryMs);
-    }
-
-    [Fact]
-    public void A_period_closes_within_ten_seconds_after_a_backlog_of_many_hours()
-    {
-        var node = Node(FiveMinutes(isGrid: true));
-        node.Produce(Meters, Values(1, "S1"));
-        Poll(node, untilMs: StartMs + 4 * 3_600_000, unread: 1);
-        ClosedMs(node).ShouldBeNull();
-        var caughtUpMs = node.NowMs;
-
-        PollUntilClosed(node).ShouldBeLessThanOrEqualTo(caughtUpMs + PollMs + 10_000);
     }
 
     [Theory]
