@@ -67,9 +67,10 @@ def health(
     previous = [gun for gun in (state or module_input).get("guns") or [] if "health" in gun and not gun.get("down")]
     worn = {gun["gunNo"] for gun in previous if gun["health"] is not None and gun["health"] < 1}
     now, spans = _spans(hourly(module_input), until)
-    is_daily = "dayCompleted" in module_input
+    # Only the trigger on reliability gets this handling, so that other pipelines keep their results.
+    follows_reliability = "dayCompleted" in module_input
     for index, span in enumerate(spans):
-        if is_daily and index > 0:
+        if follows_reliability and index > 0:
             worn = _worn([gun for gun in span if len(peaks.get(gun, [])) >= KEPT], peaks, settings)
         for gun, peak in span.items():
             kept = peaks.setdefault(gun, [])
@@ -99,7 +100,7 @@ def health(
 def _worn(guns: List[str], peaks: Dict[str, List[float]], settings: Settings) -> Set[str]:
     """Return those of the guns that are worn now.
 
-    A call that the module reliability triggers covers up to a day. It must drop the same peaks as a call after each span would.
+    A call that the module reliability triggers covers up to a day. That call must drop the same peaks as a call after each span would.
     """
     if not guns:
         return set()
@@ -194,7 +195,7 @@ def _hosts(module_input: Dict[str, Any], errors: Dict[str, Any], now: str, setti
     named = module_input.get("errorHost") or (codes[0] if len(codes) == 1 else "")
     shown = [f"{kind} {code}" for kind in ERRORS for code in _list(module_input.get(kind))]
     if not now and module_input.get("errorHost") and (shown or named in errors):
-        # The first closed hour dates these errors, but they may have ended before the next call.
+        # The first call with power data dates these errors. They may have ended by then.
         errors[named] = {"shown": [], "days": {}, "undated": shown}
     if not now or not any(kind in module_input for kind in ERRORS):
         return [{"hostCode": host, "health": None, "reason": "no error data or no power data has been received yet"} for host in codes]

@@ -35,7 +35,7 @@ HOURS_MOST = 168
 #: A count that has faded so far is forgotten.
 FORGOTTEN = 0.02
 #: With a window trigger, the state identifies the counted orders of this many windows. The second limit bounds the size of the state.
-WINDOWS_MAX = 8
+WINDOWS_MAX = 35
 CHECKSUMS_MAX = 10_000
 
 #: Counts of one cell of the table: faded within weeks, faded within months; and faded like the latter the sums of hours and of kWh.
@@ -102,14 +102,18 @@ def _update_each(
 def _take_uncounted(memory: Dict[str, Any], window: Dict[str, Any], orders: List[Dict[str, Any]]) -> List[Dict[str, Any]]:
     """Return the orders that no earlier call for this window had. A revision repeats all orders of its window."""
     windows = memory.setdefault("windows", {})
-    if window["revision"] > 1 and window["start"] not in windows:
-        # The late orders cannot be identified. Counting the whole window again would be the larger error.
-        return []
+    if window["revision"] > 1 and window["start"] not in windows and window["start"] <= memory.get("forgottenWindow", ""):
+        raise ValueError(
+            f"Cannot identify the late sessions of the window {window['start']}, because the module remembers only the last {WINDOWS_MAX} "
+            f"windows and {CHECKSUMS_MAX} sessions. These sessions are not counted."
+        )
     counted = set(windows.get(window["start"], []))
     checksums = [zlib.crc32(json.dumps(order, sort_keys=True).encode()) for order in orders]
     windows[window["start"]] = sorted(counted.union(checksums))
     while len(windows) > WINDOWS_MAX or sum(map(len, windows.values())) > CHECKSUMS_MAX:
-        del windows[min(windows)]
+        oldest = min(windows)
+        memory["forgottenWindow"] = max(oldest, memory.get("forgottenWindow", ""))
+        del windows[oldest]
     return [order for order, checksum in zip(orders, checksums) if checksum not in counted]
 
 

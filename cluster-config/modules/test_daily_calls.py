@@ -66,13 +66,22 @@ class CustomerMiningTest(unittest.TestCase):
         self.assertEqual(NoResult("all finished sessions in car_order have been counted already"), repeated)
         self.assertEqual(table(expected), table(state))
 
-    def test_a_revision_of_a_forgotten_window_counts_nothing_twice(self):
+    def test_a_revision_of_a_forgotten_window_fails_and_counts_nothing_twice(self):
         state = {}
         for day in range(WINDOWS_MAX + 1):
             call_window(state, day, orders_of(day))
         expected = copy.deepcopy(state)
-        call_window(state, 0, orders_of(0), revision=2)
+        with self.assertRaisesRegex(ValueError, "Cannot identify the late sessions of the window 2025-03-01"):
+            call_window(state, 0, orders_of(0), revision=2)
         self.assertEqual(expected, state)
+
+    def test_a_revision_counts_the_whole_window_after_its_first_call_has_failed(self):
+        expected = {}
+        call_each(expected, [*orders_of(0), *orders_of(1)])
+        state = {}
+        call_window(state, 0, orders_of(0))
+        call_window(state, 1, orders_of(1), revision=2)
+        self.assertEqual(table(expected), table(state))
 
 
 class SohModelTest(unittest.TestCase):
