@@ -88,7 +88,7 @@ public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWi
                     $"Unknown history manifest '{manifest}'. Upgrade to the release that wrote the event."),
             };
         }
-        catch (Exception failure) when (failure is InvalidProtocolBufferException or InvalidDataException)
+        catch (Exception failure) when (failure is InvalidProtocolBufferException or InvalidDataException or InvalidOperationException)
         {
             throw new SerializationException($"A history event with the manifest '{manifest}' is damaged: {failure.Message}", failure);
         }
@@ -102,13 +102,16 @@ public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWi
         return new CompressedData { Length = data.Length, Brotli = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, length)) }.ToByteArray();
     }
 
+    // A damaged length must not decide how much memory is allocated.
     private static byte[] Decompress(byte[] bytes)
     {
         var compressed = CompressedData.Parser.ParseFrom(bytes);
-        var data = new byte[Math.Clamp(compressed.Length, 0, Array.MaxLength)];
-        return BrotliDecoder.TryDecompress(compressed.Brotli.Span, data, out var length) && length == data.Length
-            ? data
-            : throw new InvalidDataException("Its Brotli stream is invalid or has another length.");
+        using var stream = new BrotliStream(new MemoryStream(compressed.Brotli.ToByteArray()), CompressionMode.Decompress);
+        using var data = new MemoryStream();
+        stream.CopyTo(data);
+        return data.Length == compressed.Length && data.Length > 0
+            ? data.ToArray()
+            : throw new InvalidDataException($"Expected {compressed.Length} bytes, but the Brotli stream has {data.Length}.");
     }
 
     private static SerializationException Unsupported(object value) =>

@@ -187,6 +187,9 @@ internal sealed class JournalDatabase : IDisposable
         else NpgsqlConnection.ClearPool((NpgsqlConnection)connection);
     }
 
+    public HistoryUnavailableException Unavailable(Exception cause) =>
+        new($"Cannot use the history journal in {description}: {cause.Message}", cause);
+
     public override string ToString() => description;
 
     // The columns are those of the library's default mapping. Ranges of tags require the order of bytes.
@@ -227,7 +230,7 @@ internal sealed class JournalDatabase : IDisposable
         catch (Exception failure)
             when (failure is DbException or IOException or SocketException or TimeoutException or UnauthorizedAccessException or SerializationException)
         {
-            throw new HistoryUnavailableException($"Cannot use the history journal in {description}: {failure.Message}", failure);
+            throw Unavailable(failure);
         }
         finally
         {

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Runtime.Serialization;
 using static Analytics.Actors.Node.History.Journal.JournalDatabase;
 
 namespace Analytics.Actors.Node.History.Journal;
@@ -10,10 +11,10 @@ internal sealed class JournalIndex(JournalDatabase database) : IJournalIndex
     private const string Matches = $"SELECT request, message, manifest FROM wanted CROSS JOIN {Table} WHERE persistence_id = p0";
     private const string LastTag = $"SELECT tags FROM {Table} WHERE persistence_id = p0";
 
-    private readonly GroupedQuery<StationResult> byTime = new(database, $"{Matches} AND tags = p1", ResultOf);
+    private readonly GroupedQuery<StoredEvent> byTime = new(database, $"{Matches} AND tags = p1", EventOf);
 
-    private readonly GroupedQuery<StationResult> bySpan =
-        new(database, $"{Matches} AND {EventTags.HasSpanSql} AND {EventTags.SpanSql} = p1", ResultOf);
+    private readonly GroupedQuery<StoredEvent> bySpan =
+        new(database, $"{Matches} AND {EventTags.HasSpanSql} AND {EventTags.SpanSql} = p1", EventOf);
 
     private readonly GroupedQuery<(long, long)> limits = new(
         database,
@@ -26,11 +27,22 @@ internal sealed class JournalIndex(JournalDatabase database) : IJournalIndex
         string persistenceId, string module, CancellationToken cancellation) =>
         (await limits.RunAsync([persistenceId, EventTags.From(module, 0), EventTags.After(module)], cancellation).ConfigureAwait(false))[0];
 
-    public Task<List<StationResult>> FindAsync(
-        string persistenceId, string module, long timeMs, string? span, CancellationToken cancellation) =>
-        span is null
+    // The events are decoded outside the shared statement, so that a damaged event fails only its own station.
+    public async Task<List<StationResult>> FindAsync(
+        string persistenceId, string module, long timeMs, string? span, CancellationToken cancellation)
+    {
+        var found = span is null
             ? byTime.RunAsync([persistenceId, $";{EventTags.Of(module, timeMs)};"], cancellation)
             : bySpan.RunAsync([persistenceId, EventTags.SpanHash(module, span)], cancellation);
+        try
+        {
+            return (await found.ConfigureAwait(false)).ConvertAll(stored => stored.Decode());
+        }
+        catch (SerializationException failure)
+        {
+            throw database.Unavailable(failure);
+        }
+    }
 
     public Task DeleteBeforeAsync(string persistenceId, long sequenceNumber, CancellationToken cancellation) =>
         database.DeleteAsync("persistence_id = @p0 AND sequence_number < @p1", [persistenceId, sequenceNumber], cancellation);
@@ -45,10 +57,14 @@ internal sealed class JournalIndex(JournalDatabase database) : IJournalIndex
             $"SELECT sequence_number, message, manifest FROM {Table} WHERE persistence_id = @p0 AND tags >= @p1 AND tags < @p2 "
                 + "ORDER BY tags DESC LIMIT @p3",
             [persistenceId, EventTags.From(module, sinceMs), EventTags.From(module, untilMs), count],
-            row => (ResultOf(row), row.GetInt64(0)), row => isLast(row.Result), cancellation);
+            row => (EventOf(row).Decode(), row.GetInt64(0)), row => isLast(row.Result), cancellation);
 
     private static long TimeOf(DbDataReader row, int column) => row.IsDBNull(column) ? -1 : EventTags.TimeOf(row.GetString(column));
 
-    private static StationResult ResultOf(DbDataReader row) =>
-        (StationResult)HistorySerializer.Read(row.GetFieldValue<byte[]>(1), row.GetString(2));
+    private static StoredEvent EventOf(DbDataReader row) => new(row.GetFieldValue<byte[]>(1), row.GetString(2));
+
+    private sealed record StoredEvent(byte[] Message, string Manifest)
+    {
+        public StationResult Decode() => (StationResult)HistorySerializer.Read(Message, Manifest);
+    }
 }

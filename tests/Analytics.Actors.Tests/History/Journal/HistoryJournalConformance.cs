@@ -79,6 +79,21 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_unreadable_event_fails_only_the_requests_of_its_station()
+    {
+        var results = Enumerable.Range(0, 30).Select(number => clock.Result(Hour, number, $"S{number}")).ToList();
+        await Task.WhenAll(results.Select(result => StoreAsync(result)));
+        await database.QueryAsync(
+            "UPDATE history_journal SET manifest = 'result.v9' WHERE persistence_id = 'station-S7'", [], _ => 0, CancellationToken.None);
+
+        var replies = await Task.WhenAll(
+            results.Select(result => Start(result.Station).Ask(new StoreResults(result.Station, [result]), Waiting.Timeout)));
+
+        replies[7].ShouldBeOfType<HistoryFailed>().Reason.ShouldContain("result.v9");
+        replies.OfType<HistoryDone>().Count().ShouldBe(29);
+    }
+
+    [Fact]
     public async Task A_higher_revision_takes_the_place_of_a_lower_one()
     {
         var batch = clock.Result(5 * Hour, 1);
