@@ -63,7 +63,7 @@ internal sealed class KafkaStreamsScenario : IBenchScenario
             var run = new PeerRun(job, broker, log.Partitions[0].Topic, number);
             ours.Add(await run.NodeAsync(options, cancellation).ConfigureAwait(false));
             Report(number, "node", ours[^1]);
-            theirs.Add(await run.KafkaStreamsAsync(java, cancellation).ConfigureAwait(false));
+            theirs.Add(await run.KafkaStreamsAsync(java, progress, cancellation).ConfigureAwait(false));
             Report(number, "Kafka Streams", theirs[^1]);
         }
 

@@ -31,11 +31,10 @@ internal sealed class PeerRun(PeerCase job, BenchBroker broker, string input, in
         return Measure("the node", node.Process, time, output, job.ReadNode, cancellation);
     }
 
-    public async Task<JobUsage> KafkaStreamsAsync(JavaJobs java, CancellationToken cancellation)
+    public async Task<JobUsage> KafkaStreamsAsync(JavaJobs java, IBenchProgress progress, CancellationToken cancellation)
     {
         var output = await broker.AddTopicAsync($"streams-results-{number}", cancellation).ConfigureAwait(false);
         var id = $"{broker.GroupPrefix}-streams-{number}";
-        using var admin = new TopicAdmin(broker.Kafka);
         try
         {
             var time = Stopwatch.StartNew();
@@ -44,9 +43,24 @@ internal sealed class PeerRun(PeerCase job, BenchBroker broker, string input, in
         }
         finally
         {
+            if (await DeleteStateAsync(id).ConfigureAwait(false) is { } reason)
+                progress.Report($"The group {id} or its changelog topic may not have been deleted. Cause: {reason}");
+        }
+    }
+
+    // Returns the reason of a failure instead of throwing, so that it does not hide why a run has failed.
+    private async Task<string?> DeleteStateAsync(string id)
+    {
+        using var admin = new TopicAdmin(broker.Kafka);
+        try
+        {
             // Both jobs name their store "state".
             await admin.DeleteTopicsAsync([$"{id}-state-changelog"], CancellationToken.None).ConfigureAwait(false);
-            await admin.DeleteGroupsAsync([id]).ConfigureAwait(false);
+            return await admin.DeleteGroupsAsync([id]).ConfigureAwait(false);
+        }
+        catch (Exception failed) when (failed is TopicException or BrokerUnavailableException)
+        {
+            return failed.Message;
         }
     }
 
@@ -69,9 +83,12 @@ internal sealed class PeerRun(PeerCase job, BenchBroker broker, string input, in
             }
 
             process.ThrowIfExited();
-            if (silence.Elapsed > SilenceLimit)
-                throw new BenchFailedException(
-                    $"The output of {program} does not match the input: it has {tally.Summary}. Last output: {process.LastLine}");
+            if (silence.Elapsed <= SilenceLimit) continue;
+            var problem = tally.Results == 0
+                ? $"No result of {program} arrived within 2 minutes. With one broker, check that the replication factors of the offsets "
+                    + "topic and the transaction log are 1"
+                : $"The output of {program} does not match the input: it has {tally.Summary}";
+            throw new BenchFailedException($"{problem}. Last output: {process.LastLine}");
         }
 
         return new JobUsage(time.Elapsed.TotalSeconds, process.ProcessorSeconds(), process.PeakResidentBytes(), tally);
