@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text.Json;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Shaping;
@@ -35,9 +34,6 @@ public sealed class AvailabilityFragment : InputFragment
 
     /// <inheritdoc/>
     public override ReadOnlyMemory<byte> GetJson(string name) => deferred.GetJson(name);
-
-    /// <inheritdoc/>
-    public override void WriteJson(string name, IBufferWriter<byte> destination) => deferred.WriteJson(name, destination);
 
     /// <inheritdoc/>
     public override bool TryGetSeries(string name, out NumericSeries series) => deferred.TryGetSeries(name, out series);

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Windows.Values;
@@ -9,20 +8,17 @@ namespace Analytics.Actors.Core.Windows.Shaping;
 /// <param name="write">Writes the value from immutable data. Any thread may call it.</param>
 internal sealed class DeferredFragment(string[] names, Action<Utf8JsonWriter> write) : InputFragment
 {
+    private WeakCache<byte[]> cache;
+
     public override IReadOnlyList<string> Names => names;
 
     public override ReadOnlyMemory<byte> GetJson(string name)
     {
-        using var json = new PooledBuffer();
-        WriteJson(name, json);
-        return json.ToArray();
-    }
-
-    public override void WriteJson(string name, IBufferWriter<byte> destination)
-    {
-        if (name != names[0]) return;
-        using var json = new Utf8JsonWriter(destination, new JsonWriterOptions { SkipValidation = true });
-        write(json);
+        if (name != names[0]) return default;
+        if (cache.TryGet(out var known)) return known;
+        using var buffer = new PooledBuffer();
+        using (var json = new Utf8JsonWriter(buffer, new JsonWriterOptions { SkipValidation = true })) write(json);
+        return cache.Set(buffer.ToArray());
     }
 
     public override bool TryGetSeries(string name, out NumericSeries series) => SeriesParser.TryParse(GetJson(name).Span, out series);
