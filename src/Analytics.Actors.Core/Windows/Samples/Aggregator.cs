@@ -45,7 +45,9 @@ internal sealed class Aggregator(Aggregation definition)
         _ => previousMs,
     };
 
-    /// <summary>The earliest time that a newer sample can add to. Only the growth of a counter reaches back, to its last reading.</summary>
+    /// <summary>
+    /// The earliest time that a later sample can change. Only a counter changes earlier periods, back to its last reading.
+    /// </summary>
     public long OpenFromMs => Kind == SeriesKind.Counter && !double.IsNaN(previous) ? previousMs : long.MaxValue;
 
     public long SizeBytes => 120 + cells.Values.Length * sizeof(double);

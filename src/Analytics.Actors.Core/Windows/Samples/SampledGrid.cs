@@ -8,11 +8,14 @@ namespace Analytics.Actors.Core.Windows.Samples;
 /// <summary>Computes the grid of a sampled window from the aggregators of its tracks.</summary>
 internal readonly ref struct SampledGrid
 {
+    // The shared pool would keep a larger buffer for a long time.
+    private const int PooledMax = 1 << 20;
+
     private readonly SampleLayout layout;
     private readonly Periods periods;
     private readonly int count;
 
-    // One row of periods each: the lengths, one more series, the totals of the row series, and the keyed series of each listed key.
+    // Each series has one value per period. The last span holds the keyed series of each listed key.
     private readonly Span<double> lengths, scratch, totals, keyed;
 
     private SampledGrid(SampleLayout layout, Periods periods, int count, int rowSeries, Span<double> buffer)
@@ -41,12 +44,19 @@ internal readonly ref struct SampledGrid
     {
         var count = periods.Last < long.MaxValue ? (int)(periods.Last - periods.First + 1) : topic.Window;
         var rowSeries = topic.Grid!.RowSeries.Count;
-        var length = count * (2 + rowSeries + (topic.Grid.KeyedSeries.Count * samples.Tracks.Count));
-        var buffer = ArrayPool<double>.Shared.Rent(length);
+        var length = checked(count * (2 + rowSeries + (topic.Grid.KeyedSeries.Count * samples.Tracks.Count)));
+        var buffer = Rent(length);
         var grid = new SampledGrid(SampleLayout.For(topic), periods, count, rowSeries, buffer.AsSpan(0, length));
         var columns = grid.ToColumns(grid.Read(samples, untilMs, anomalies), oldestMs);
-        ArrayPool<double>.Shared.Return(buffer);
+        Return(buffer);
         return columns;
+    }
+
+    private static double[] Rent(int length) => length <= PooledMax ? ArrayPool<double>.Shared.Rent(length) : new double[length];
+
+    private static void Return(double[] buffer)
+    {
+        if (buffer.Length <= PooledMax) ArrayPool<double>.Shared.Return(buffer);
     }
 
     // Returns the keys that have a value.
@@ -133,10 +143,10 @@ internal readonly ref struct SampledGrid
                 total[index] = double.IsNaN(total[index]) ? part[index] : Math.Round(total[index] + part[index], 9) + 0.0;
     }
 
-    /// <param name="first">Begins with the series of the first key. That of each further key follows after all keyed series.</param>
+    /// <param name="first">Starts at the first key's series. The stride between keys is the length of all keyed series.</param>
     private GridColumn Interleave(ReadOnlySpan<double> first, int width, int zeroFromRow)
     {
-        var buffer = ArrayPool<double>.Shared.Rent(count * width);
+        var buffer = Rent(count * width);
         for (var column = 0; column < width; column++)
         {
             var series = first.Slice(column * KeyedCount * count, count);
@@ -145,7 +155,7 @@ internal readonly ref struct SampledGrid
         }
 
         var interleaved = GridColumn.CopyOf(buffer.AsSpan(0, count * width), width);
-        ArrayPool<double>.Shared.Return(buffer);
+        Return(buffer);
         return interleaved;
     }
 
