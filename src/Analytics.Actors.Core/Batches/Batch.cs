@@ -258,12 +258,12 @@ internal sealed class Batch(PendingBatch opening, string module)
     /// <summary>
     /// Adds the rows for a checkpoint: the whole batch or, for a large batch, a delta row with the changes since the last call.
     /// </summary>
-    internal void Save(List<EntityState> rows, int wholeBytesMax)
+    internal void Save(List<EntityState> rows, int wholeBytesMax, BatchStateWriter writer)
     {
         if (isReshaped || headBytes <= wholeBytesMax || tailBytes >= headBytes)
         {
             DeleteTail(rows);
-            var state = Save();
+            var state = Save(writer);
             rows.Add(new EntityState(EntityKind.Batch, Key.ToEntityKey(), state));
             headBytes = state.Length;
             tailBytes = 0;
@@ -271,7 +271,9 @@ internal sealed class Batch(PendingBatch opening, string module)
         }
         else
         {
-            var state = BatchStateMessage.Save(this, changed ?? []);
+            if (changed is not null)
+                foreach (var member in changed) writer.Add(member);
+            var state = writer.Take(this);
             rows.Add(new EntityState(EntityKind.Batch, BatchStateMessage.TailKey(Key, tailRows++), state));
             tailBytes += state.Length + TailRowBytes;
         }
@@ -280,8 +282,15 @@ internal sealed class Batch(PendingBatch opening, string module)
     }
 
     /// <summary>Returns the base row. It lists the expected members first, then those whose manifest has not arrived.</summary>
-    internal byte[] Save() => BatchStateMessage.Save(
-        this, members.Count == expected.Count ? [.. expected] : [.. expected, .. members.All.Where(member => member.Announced == 0)]);
+    internal byte[] Save(BatchStateWriter? writer = null)
+    {
+        writer ??= new BatchStateWriter();
+        foreach (var member in expected) writer.Add(member);
+        if (members.Count == expected.Count) return writer.Take(this);
+        foreach (var member in members.All)
+            if (member.Announced == 0) writer.Add(member);
+        return writer.Take(this);
+    }
 
     /// <summary>Adds the deletions of the batch's rows to a checkpoint.</summary>
     internal void Delete(List<EntityState> rows)

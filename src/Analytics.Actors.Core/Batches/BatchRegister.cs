@@ -10,17 +10,16 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Core.Batches;
 
 /// <summary>
-/// Holds the batches of one shard. A manifest opens a batch, and outcomes, event time or a deadline finish it. A finished batch is retained
-/// for late outcomes, which are uploaded as its next revision. An outcome is too late if its batch was removed, or if the retention has
-/// ended and the call itself ran longer than the retention. Such an outcome is counted, and its result becomes a dead letter.
+/// Holds the batches of one shard. A manifest opens a batch, and outcomes, event time or a deadline finish it. A finished batch is retained for late
+/// outcomes, which are uploaded as its next revision. An outcome is too late if its batch was removed, or if the retention has ended and the call itself
+/// ran longer than the retention. Such an outcome is counted, and its result becomes a dead letter.
 /// </summary>
-/// <remarks>The manifests of one source partition arrive in offset order. An outcome for an unknown batch is therefore early if the
-/// deduplication offset of the manifests is still below its record's offset. Otherwise the batch has already been removed.</remarks>
+/// <remarks>The manifests of one source partition arrive in offset order. An outcome for an unknown batch is therefore early if the deduplication offset of
+/// the manifests is still below its record's offset. Otherwise the batch has already been removed.</remarks>
 /// <param name="progress">The positions of the other shards. A batch waits past its deadline for a shard that is still catching up.</param>
 /// <param name="isAhead">Returns true if this shard has not yet read the given offset of a source partition.</param>
 internal sealed class BatchRegister(
-    ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets dedupOffsets, TopicPartition log,
-    ShardProgress progress,
+    ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets dedupOffsets, TopicPartition log, ShardProgress progress,
     Func<SourcePartition, long, bool> isAhead)
 {
     // A manifest arrives shortly after its record's station events, unless this shard is lagging.
@@ -36,6 +35,7 @@ internal sealed class BatchRegister(
     private readonly Dictionary<BatchKey, Batch> batches = [];
     private readonly Dictionary<BatchKey, Batch> finished = [];
     private readonly BatchTimers timers = new();
+    private readonly BatchStateWriter writer = new();
 
     // The finished batches, oldest first, and the number of stations that they retain.
     private readonly SortedSet<(long EndedMs, BatchKey Key)> retained = new(BatchesByTime.Instance);
@@ -50,17 +50,14 @@ internal sealed class BatchRegister(
     private readonly HashSet<Batch> held = [];
 
     /// <summary>
-    /// True if the limit of batches with early outcomes is reached. The shard accepts no more of them until it has read some of their
-    /// records.
+    /// True if the limit of batches with early outcomes is reached. The shard accepts no more of them until it has read some of their records.
     /// </summary>
     public bool IsBufferFull => IsHolding(HeldCountMax);
 
     /// <summary>True if fewer than half the allowed number of batches have early outcomes.</summary>
     public bool HasCapacity => !IsHolding(HeldCountMax / 2);
 
-    /// <summary>
-    /// Returns true if the outcome belongs to a record that this shard has not read, and no batch buffers outcomes for it yet.
-    /// </summary>
+    /// <summary>Returns true if the outcome belongs to a record that this shard has not read, and no batch buffers outcomes for it yet.</summary>
     public bool IsEarly(BatchOutcome outcome) =>
         Find(new BatchKey(outcome.Module, outcome.BatchId)) is null
         && isAhead(new SourcePartition(outcome.Topic, outcome.Incarnation, outcome.Partition), outcome.Offset);
@@ -158,8 +155,7 @@ internal sealed class BatchRegister(
             }
 
             held.Add(batch = Add(
-                new PendingBatch(
-                    outcome.BatchId, source, outcome.Offset, outcome.HasWindowStartMs ? outcome.WindowStartMs : null), key.Module));
+                new PendingBatch(outcome.BatchId, source, outcome.Offset, outcome.HasWindowStartMs ? outcome.WindowStartMs : null), key.Module));
             Hold(batch, nowMs);
         }
 
@@ -183,9 +179,7 @@ internal sealed class BatchRegister(
         else if (IsComplete(batch, module)) End(batch, module, false, nowMs);
     }
 
-    /// <summary>
-    /// Finishes the batches whose deadline has passed, uploads due revisions, and removes batches whose retention has ended.
-    /// </summary>
+    /// <summary>Finishes the batches whose deadline has passed, uploads due revisions, and removes batches whose retention has ended.</summary>
     public void TimePassed(long nowMs)
     {
         while (timers.FirstDue(nowMs) is { } due)
@@ -222,16 +216,13 @@ internal sealed class BatchRegister(
         }
     }
 
-    /// <summary>
-    /// Limits every deadline, revision delay and retention to its own duration from the current time, in case the clock was set back.
-    /// </summary>
+    /// <summary>Limits every deadline, revision delay and retention to its own duration from the current time, in case the clock was set back.</summary>
     public void LimitTimers(long nowMs)
     {
         foreach (var batch in batches.Values.Concat(finished.Values))
         {
             if (!settings.Pipeline.Modules.TryGetValue(batch.Key.Module, out var module)) continue;
-            var waitMs = batch.HasManifest
-                ? Math.Max(BatchSettings(module, batch.Opening.Source.Topic).DeadlineMs, overdue.Contains(batch.Key) ? OverdueMs : 0)
+            var waitMs = batch.HasManifest ? Math.Max(BatchSettings(module, batch.Opening.Source.Topic).DeadlineMs, overdue.Contains(batch.Key) ? OverdueMs : 0)
                 : HeldMaxMs;
             batch.LimitTimers(waitMs, module.Batch.RetentionMs, nowMs);
             Schedule(batch);
@@ -244,7 +235,7 @@ internal sealed class BatchRegister(
         // Deletions go first, because a removed window may have been reopened.
         entities.AddRange(deletedRows);
         if (!settings.HasStore) dirty.Clear();
-        foreach (var batch in dirty) batch.Save(entities, settings.WholeBatchBytesMax);
+        foreach (var batch in dirty) batch.Save(entities, settings.WholeBatchBytesMax, writer);
         dirty.Clear();
         deletedRows.Clear();
     }
@@ -253,8 +244,7 @@ internal sealed class BatchRegister(
     private BatchConfiguration BatchSettings(ModuleConfiguration module, string topic) =>
         settings.Pipeline.Plans.OfSource(topic).Find(module.Name)?.Batch ?? module.Batch;
 
-    private bool IsHolding(int count) =>
-        held.Count >= count && held.Count(batch => isAhead(batch.Opening.Source, batch.Opening.Offset)) >= count;
+    private bool IsHolding(int count) => held.Count >= count && held.Count(batch => isAhead(batch.Opening.Source, batch.Opening.Offset)) >= count;
 
     private Batch? Find(BatchKey key) => batches.TryGetValue(key, out var batch) || finished.TryGetValue(key, out batch) ? batch : null;
 
@@ -278,8 +268,8 @@ internal sealed class BatchRegister(
         Schedule(batch);
     }
 
-    // Release 0.1 also sent manifests for records of a single station. If it stopped between a record's events and its manifest, the record
-    // is routed again by the current rules. The outcome is then the only evidence of the batch.
+    // Release 0.1 also sent manifests for records of a single station. If it stopped between a record's events and its manifest, the record is
+    // routed again by the current rules. The outcome is then the only evidence of the batch.
     private void OnManifestTimeout(Batch batch, ModuleConfiguration? module, long nowMs)
     {
         if (batch.DeadlineMs == 0 || batch.WindowStartMs is not null || isAhead(batch.Opening.Source, batch.Opening.Offset))
@@ -348,14 +338,13 @@ internal sealed class BatchRegister(
         }
     }
 
-    private void AddToWindow(
-        WindowClock clock, ModuleConfiguration module, in PendingBatch pending, IReadOnlyList<string> stations, long nowMs)
+    private void AddToWindow(WindowClock clock, ModuleConfiguration module, in PendingBatch pending, IReadOnlyList<string> stations, long nowMs)
     {
         var batch = Find(new BatchKey(module.Name, pending.BatchId));
         if (batch is null)
         {
-            // Outcomes for an expired window are late. A window that never had members may still open, and it closes as soon as all
-            // stations have reported.
+            // Outcomes for an expired window are late. A window that never had members may still open, and it closes as soon as all stations have
+            // reported.
             if (pending.WindowStartMs < clock.ForgottenMs) return;
             batch = Add(pending, module.Name);
         }
@@ -474,8 +463,8 @@ internal sealed class BatchRegister(
         batch.Delete(deletedRows);
     }
 
-    // Drops buffered outcomes whose record the partition's manifests have passed, which means that their batch was already removed. If this
-    // record's own manifest did not open a batch, the batch's module was removed.
+    // Drops buffered outcomes whose record the partition's manifests have passed, which means that their batch was already removed. If this record's
+    // own manifest did not open a batch, the batch's module was removed.
     private void DropOrphans(SourcePartition source, long offset)
     {
         if (held.Count == 0) return;
@@ -492,8 +481,7 @@ internal sealed class BatchRegister(
         LateOutcomes++;
         outputs.Raise(new OutcomeLate(outputs.Shard, outcome.Module, outcome.BatchId, outcome.Station));
         if (outcome.Outcome != Outcome.Result) return;
-        var reason = new Rejection(
-            "late-answer", $"The result of module {outcome.Module} arrived too late. Batch {outcome.BatchId} had already closed.");
+        var reason = new Rejection("late-answer", $"The result of module {outcome.Module} arrived too late. Batch {outcome.BatchId} had already closed.");
         outputs.Reject(DeadLetter.Of(source, outcome.Offset, 0, outcome.Station, reason, outcome.Result.Memory, nowMs));
     }
 

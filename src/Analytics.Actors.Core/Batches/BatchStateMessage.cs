@@ -1,13 +1,13 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
-using Google.Protobuf;
+using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Batches;
 
 /// <summary>
-/// Writes and reads the base row and the delta rows of a batch. A delta row holds the changed members and all scalar fields, so a large
-/// batch is not rewritten for each outcome.
+/// Reads the base row and the delta rows of a batch, which <see cref="BatchStateWriter"/> writes. A delta row holds the changed members and all
+/// scalar fields, so a large batch is not rewritten for each outcome.
 /// </summary>
 internal static class BatchStateMessage
 {
@@ -24,38 +24,6 @@ internal static class BatchStateMessage
         return last == key.IndexOf(KeySeparator, StringComparison.Ordinal) ? (key, false) : (key[..last], true);
     }
 
-    /// <summary>Returns a row with the batch's scalar fields and the given members.</summary>
-    public static byte[] Save(Batch batch, IReadOnlyCollection<BatchMember> members)
-    {
-        var state = new BatchState
-        {
-            Module = batch.Key.Module,
-            Batch = ToMessage(batch.Opening with { RecordMs = 0 }),
-            ManifestSeen = batch.HasManifest,
-            OpenedMs = batch.OpenedMs,
-            DeadlineMs = batch.DeadlineMs,
-            EndedMs = batch.EndedMs,
-            RetainedUntilMs = batch.RetainedUntilMs,
-            Revision = batch.Revision,
-            ExpectedCount = batch.IsFinished ? batch.ExpectedCount : 0,
-            RevisionDueMs = batch.RevisionDueMs,
-            Reprocessed = batch.IsReprocessed,
-            RecordMs = batch.RecordMs,
-            // Results almost always share one version, so the row holds it once.
-            Version = members.FirstOrDefault(member => member.HasResult)?.Version ?? "",
-        };
-        if (batch.PipelineVersion is { } number) state.PipelineVersion = number;
-        foreach (var member in members)
-        {
-            if (member.Reported > 0) state.Outcomes.Add(OutcomeOf(member, state.Version));
-            if (member.Announced == 0) continue;
-            state.Expected.Add(member.Station);
-            if (batch.WindowStartMs is not null) state.Announced.Add(member.Announced);
-        }
-
-        return state.ToByteArray();
-    }
-
     /// <summary>Restores batches from their rows. The rows may be in any order.</summary>
     public static IEnumerable<Batch> Load(IEnumerable<EntityState> rows)
     {
@@ -65,12 +33,10 @@ internal static class BatchStateMessage
         {
             var (batch, isDelta) = BatchOf(row.Key);
             if (!isDelta) batches.Add(batch, Load(row.State!));
-            else tails.Add(
-                (batch, int.Parse(row.Key.AsSpan(batch.Length + 1), System.Globalization.CultureInfo.InvariantCulture), row.State!));
+            else tails.Add((batch, int.Parse(row.Key.AsSpan(batch.Length + 1), System.Globalization.CultureInfo.InvariantCulture), row.State!));
         }
 
-        foreach (var (key, _, state) in tails.OrderBy(tail => tail.Row))
-            batches[key].Restore(BatchState.Parser.ParseFrom(state), state.Length, true);
+        foreach (var (key, _, state) in tails.OrderBy(tail => tail.Row)) batches[key].Restore(BatchState.Parser.ParseFrom(state), state.Length, true);
         return batches.Values;
     }
 
@@ -100,6 +66,23 @@ internal static class BatchStateMessage
         return message;
     }
 
+    /// <summary>Writes the message that <see cref="ToMessage(in PendingBatch)"/> returns as a field, without creating it.</summary>
+    public static void Write(int field, in PendingBatch pending, StateWriter state)
+    {
+        var mark = state.Length;
+        state.Number(OpenBatch.RecordMsFieldNumber, Math.Max(0, pending.RecordMs));
+        state.Flag(OpenBatch.ReprocessedFieldNumber, pending.IsReprocessed);
+        state.Text(OpenBatch.TraceParentFieldNumber, pending.TraceParent ?? "");
+        state.Flag(OpenBatch.HomeFieldNumber, pending.IsHome);
+        if (pending.WindowStartMs is { } start) state.OptionalNumber(OpenBatch.WindowStartMsFieldNumber, start);
+        state.Number(OpenBatch.OffsetFieldNumber, pending.Offset);
+        state.Number(OpenBatch.PartitionFieldNumber, pending.Source.Partition);
+        state.Number(OpenBatch.IncarnationFieldNumber, pending.Source.Incarnation);
+        state.Text(OpenBatch.TopicFieldNumber, pending.Source.Topic);
+        state.Text(OpenBatch.BatchIdFieldNumber, pending.BatchId);
+        state.Close(field, mark);
+    }
+
     public static PendingBatch FromMessage(OpenBatch message) => new(
         message.BatchId, new SourcePartition(message.Topic, message.Incarnation, message.Partition), message.Offset,
         message.HasWindowStartMs ? message.WindowStartMs : null, message.Home)
@@ -108,21 +91,4 @@ internal static class BatchStateMessage
         IsReprocessed = message.Reprocessed,
         RecordMs = message.RecordMs,
     };
-
-    private static BatchOutcomeState OutcomeOf(BatchMember member, string usualVersion)
-    {
-        var saved = new BatchOutcomeState
-        {
-            Station = member.Station,
-            Outcome = (int)member.Outcome,
-            Result = member.Result,
-            Reason = member.Reason,
-            OutcomeCount = member.Reported == 1 ? 0 : member.Reported,
-            Uploaded = member.IsUploaded,
-            Kept = member.IsKept,
-        };
-        if (member.HasResult && member.Version != usualVersion) saved.Version = member.Version;
-        if (member is { HasResult: true, ForecastStartMs: { } startMs }) saved.ForecastStartMs = startMs;
-        return saved;
-    }
 }

@@ -10,8 +10,7 @@ namespace Analytics.Actors.Core.Shards;
 /// <summary>Stores and restores the fragment of a pending call whose window has changed since the capture.</summary>
 internal static class SavedFragments
 {
-    /// <param name="forecast">The declaration of the called module, whose result can be scored only with the measured values of its
-    /// input.</param>
+    /// <param name="forecast">The declaration of the called module, whose result can be scored only with the measured values of its input.</param>
     public static void Save(InputFragment fragment, CapturedTopic saved, ForecastConfiguration? forecast)
     {
         saved.Json = fragment.Saved;
@@ -19,14 +18,13 @@ internal static class SavedFragments
         saved.Measured = MeasuredOf(fragment, saved.Topic, forecast);
     }
 
-    // Returns the measured values that score the module's forecast, or null if the topic does not provide them.
-    private static MeasuredSeriesState? MeasuredOf(InputFragment fragment, string topic, ForecastConfiguration? forecast)
+    /// <summary>Returns the measured values that score the module's forecast, or null if the topic does not provide them.</summary>
+    public static MeasuredSeriesState? MeasuredOf(InputFragment fragment, string topic, ForecastConfiguration? forecast)
     {
         if (forecast?.Topic != topic || fragment.FindMeasured(forecast.Of) is not { } series) return null;
         var saved = new MeasuredSeriesState { Name = forecast.Of, PeriodMs = series.PeriodMs, NewestMs = series.NewestMs, NextStartMs = series.NextStartMs };
         saved.Values.Capacity = series.Count;
-        for (var periodMs = series.OldestMs; periodMs <= series.NewestMs; periodMs += series.PeriodMs)
-            saved.Values.Add(series.At(periodMs));
+        for (var periodMs = series.OldestMs; periodMs <= series.NewestMs; periodMs += series.PeriodMs) saved.Values.Add(series.At(periodMs));
         return saved;
     }
 

@@ -54,7 +54,7 @@ internal static class StationRows
         if (station.CoreIsDirty || !station.WakeIsSaved)
         {
             station.Entry.SavedWakeMs = station.NextDueMs;
-            var state = StationStateMessage.Save(station);
+            var state = StationStateWriter.Save(station);
             if (state.Length > 0 || station.Entry.WasSaved)
                 entities.Add(new EntityState(EntityKind.Station, station.Id, state.Length > 0 ? state : null));
             station.Entry.WasSaved = state.Length > 0;
