@@ -113,7 +113,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
             Examples:
               analytics bench
               analytics bench fleet --bootstrap localhost:9092 --postgres URL
-              analytics bench kafka-streams --bootstrap localhost:9092 --kafka-libs kafka_2.13-4.4.0/libs
+              analytics bench kafka-streams --bootstrap localhost:9092 --kafka-libs libs
               analytics bench mix --runs 9
               analytics bench latency --seconds 30 --json latency.json
               analytics bench scale-out --cases unkeyed-1,unkeyed-4
