@@ -65,6 +65,7 @@ internal sealed class Aggregator(Aggregation definition)
         return copy;
     }
 
+    /// <summary>Duplicates a partial copy.</summary>
     public Aggregator Clone()
     {
         var copy = (Aggregator)MemberwiseClone();

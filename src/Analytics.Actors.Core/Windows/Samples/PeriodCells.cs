@@ -38,7 +38,7 @@ internal struct PeriodCells(long first, double[] values)
 
     /// <summary>Copies the cells from a period on.</summary>
     public readonly PeriodCells From(long period) =>
-        period <= first ? new(first, [.. values]) : new(period, values[(int)Math.Min(period - first, values.Length)..]);
+        new(Math.Max(first, period), values[(int)Math.Clamp(period - first, 0, values.Length)..]);
 
     /// <summary>Returns the cell of a period for writing.</summary>
     /// <param name="keptFrom">Cells before this period are dropped when the range has to grow.</param>
