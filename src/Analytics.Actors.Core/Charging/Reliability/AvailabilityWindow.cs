@@ -98,12 +98,12 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
         return !isRepeat;
     }
 
-    // The gun that has stood for its charger leaves its outages to the guns that replace it.
+    // The intervals of a removed placeholder gun are copied to the charger's remaining guns, so that its outages still count.
     private void Remove(int index)
     {
         var removed = guns[index];
         guns.RemoveAt(index);
-        foreach (var heir in guns.Where(gun => gun.Charger == removed.Charger)) FillIn(heir, removed.Intervals.ToMessages());
+        foreach (var gun in guns.Where(other => other.Charger == removed.Charger)) FillIn(gun, removed.Intervals.ToMessages());
     }
 
     // The replay of a dead letter brings an item after newer ones.
