@@ -30,8 +30,14 @@ public sealed class SourceChannelsTests(BrokerFixture fixture) : IClassFixture<B
         var partitions = FetchCounter.Fill(fixture, 6, Batches, RecordsPerBatch, RecordBytes);
         var (counter, finished) = (new FetchCounter(fixture), new EventLog<string>());
         var positions = new ConcurrentDictionary<TopicPartition, long>();
+        // The move to the paced consumer discards what the client has fetched since the last poll. With the default queue, that amount
+        // depends on the scheduling of the poll thread. A queue of one batch limits it to two responses.
+        var options = counter.Options with
+        {
+            Consumer = new Dictionary<string, string>(counter.Options.Consumer) { ["queued.min.messages"] = $"{RecordsPerBatch}" },
+        };
         SourceConsumers consumers = null!;
-        await using var disposed = consumers = Create(counter.Options, partitions[0].Topic, counter.Log, channels, out var observer, run =>
+        await using var disposed = consumers = Create(options, partitions[0].Topic, counter.Log, channels, out var observer, run =>
         {
             var partition = run.Partition;
             run.From.ShouldBe(positions.GetValueOrDefault(partition));
