@@ -4,10 +4,7 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Nodes;
 
-/// <summary>
-/// Schedules a node's group commits. One commit is in progress at a time. A commit for waiting results includes a shard without pending
-/// work only if its checkpoint interval has elapsed. Any other commit includes every shard that has changes.
-/// </summary>
+/// <summary>Schedules a node's group commits. One commit is in progress at a time, and it includes every shard that has changes.</summary>
 /// <param name="drawPauseMs">Returns the delay before a retry.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, ShardSlot> slots, Func<int> drawPauseMs)
 {
@@ -40,9 +37,6 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     private string? loggedFailure;
     private long lastMs;
 
-    // When the first checkpoint is due among the changed shards that the last commit left out.
-    private long? deferredMs;
-
     // The minimum pause after the last commit while results are waiting, in ms.
     private long pauseMs = settings.UrgentIntervalMs;
 
@@ -72,7 +66,7 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             }
 
             long? urgentMs = !hasUrgent ? null : IsDraining() ? lastMs : Math.Max(lastMs + pauseMs, largePauseEndMs);
-            return DueTimes.Earlier(urgentMs, hasOther ? deferredMs ?? lastMs + settings.CheckpointIntervalMs : null);
+            return DueTimes.Earlier(urgentMs, hasOther ? lastMs + settings.CheckpointIntervalMs : null);
         }
     }
 
@@ -80,7 +74,6 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     public void SetBack(long ms)
     {
         lastMs -= ms;
-        deferredMs -= ms;
         RetryMs -= ms;
         if (largePauseEndMs > long.MinValue) largePauseEndMs -= ms;
     }
@@ -90,35 +83,23 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     {
         if (inFlight is not null) return;
         var isDue = DueMs <= nowMs;
-        var hasUrgent = false;
         for (var index = 0; index < slots.Count; index++)
         {
             var slot = slots.GetValueAtIndex(index);
             if (slot.Shard is null) continue;
             isDue |= slot.ReleaseIsDue(nowMs);
-            hasUrgent |= slot.IsDirty && slot.IsUrgent;
         }
 
         if (!isDue) return;
         List<ShardCheckpoint> checkpoints = [];
-        deferredMs = null;
         foreach (var slot in slots.Values)
         {
             if (slot.Shard is not { } shard) continue;
             var release = slot.ReleaseIsDue(nowMs);
             // The final checkpoint reverts the attempts of running calls, so the next owner does not count them.
             if (release) slot.CallsUnfinished = shard.Calls.RunningCount;
-            var intervalEndMs = slot.CheckpointMs + settings.CheckpointIntervalMs;
-            // A shard with pending calls or changed batches will be urgent soon. Its unsaved records would then prevent draining: see
-            // IsDraining.
-            var mayWait = hasUrgent && shard is { IsUrgent: false, Calls.PendingCount: 0, Batches.IsDirty: false };
-            var isIncluded = intervalEndMs <= nowMs ? shard.IsDirty || shard.HasAcknowledged : shard.IsDirty && !mayWait;
-            if (!release && !isIncluded)
-            {
-                if (shard.IsDirty) deferredMs = DueTimes.Earlier(deferredMs, intervalEndMs);
-                continue;
-            }
-
+            var isIntervalOver = slot.CheckpointMs + settings.CheckpointIntervalMs <= nowMs;
+            if (!release && !shard.IsDirty && !(shard.HasAcknowledged && isIntervalOver)) continue;
             slot.CheckpointMs = nowMs;
             checkpoints.Add(shard.TakeCheckpoint(release, nowMs));
             slot.IsEnding |= release;

@@ -141,25 +141,7 @@ public class NodeDecisionTests
     }
 
     [Fact]
-    public void A_changed_shard_without_results_skips_the_commits_of_others_but_keeps_its_interval()
-    {
-        Run(Zero);
-        Run(One);
-        Read(Zero, 1);
-        var call = effects.OfType<BeginCall>().Last().Call.Id;
-        CommitAll(Now + 1_000);
-        Handle(new CallReturned(call, CoreNode.Nothing, true), Now + 1_100);
-        Read(One, 1, Now + 1_500);
-        CompleteCall("{}", Now + 1_500);
-        var urgent = Commit(Now + 1_520);
-        urgent.Checkpoints.Select(checkpoint => checkpoint.Shard).ShouldBe([One]);
-        Handle(new CommitFinished(Store(urgent.Checkpoints)), Now + 1_520);
-        core.NextDueMs.ShouldBe(Now + 2_000);
-        Commit(Now + 2_000).Checkpoints.Select(checkpoint => checkpoint.Shard).ShouldBe([Zero]);
-    }
-
-    [Fact]
-    public void A_changed_shard_with_pending_calls_joins_the_commits_of_others()
+    public void A_changed_shard_joins_the_commits_of_others()
     {
         Run(Zero);
         Run(One);
