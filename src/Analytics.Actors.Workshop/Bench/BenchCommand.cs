@@ -122,13 +122,13 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         return command;
     }
 
-    // An unknown case is refused before any scenario has run. If several scenarios have cases, --cases selects from only one of them.
-    private static void CheckCases(IReadOnlyList<IBenchScenario> chosen, string? cases)
+    // An unknown case is refused before any scenario has run. A scenario without cases ignores the option.
+    private void CheckCases(IReadOnlyList<IBenchScenario> chosen, string? cases)
     {
-        var hasScaleOut = chosen.Any(scenario => scenario is ScaleOutScenario);
-        if (!hasScaleOut && chosen.Any(scenario => scenario is FleetScenario)) FleetCase.Check(cases);
-        else if (!hasScaleOut && chosen.Any(scenario => scenario is KafkaStreamsScenario)) KafkaStreamsScenario.CheckCases(cases);
-        else _ = ScaleOutCase.Select(cases);
+        var withCases = chosen.Any(scenario => scenario.CaseNames.Any()) ? chosen : scenarios;
+        var known = withCases.SelectMany(scenario => scenario.CaseNames).ToList();
+        if (cases?.Split(',', StringSplitOptions.TrimEntries).Except(known).FirstOrDefault() is { } unknown)
+            throw new BadArgumentsException($"--cases: unknown case \"{unknown}\". Available cases: {string.Join(", ", known)}.");
     }
 
     private static string? CheckedUrl(string? url)

@@ -12,6 +12,9 @@ internal interface IBenchScenario
     /// <summary>A one-line description of what the scenario measures.</summary>
     string Description { get; }
 
+    /// <summary>The names with which <c>--cases</c> selects parts of the scenario.</summary>
+    IEnumerable<string> CaseNames => [];
+
     /// <summary>
     /// Runs the scenario. Throws <see cref="BenchFailedException"/> if the system under test misbehaves, for example if it loses a record or applies
     /// one twice.
@@ -54,6 +57,9 @@ internal sealed record BenchOptions
 
     /// <summary>The comma-separated cases of the fleet, kafka-streams or scale-out scenario, or null for all cases.</summary>
     public string? Cases { get; init; }
+
+    /// <summary>Returns true if <c>--cases</c> has the name or is absent.</summary>
+    public bool Selects(string name) => Cases?.Split(',', StringSplitOptions.TrimEntries).Contains(name) != false;
 
     /// <summary>The folders with the jars of Kafka Streams and its dependencies, or null if the user has named none.</summary>
     public IReadOnlyList<string>? KafkaLibraries { get; init; }

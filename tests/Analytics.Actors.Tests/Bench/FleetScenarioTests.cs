@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Workshop.Bench;
 using Analytics.Actors.Workshop.Bench.Fleet;
 
@@ -58,6 +57,5 @@ public class FleetScenarioTests
     {
         FleetCase.Select(new BenchOptions { Cases = "large" }).ShouldHaveSingleItem().Chargers.ShouldBe(10_000);
         FleetCase.Select(new BenchOptions { Stations = 20 }).Select(fleet => fleet.Label).ShouldBe(["20 chargers", "20 chargers, full week"]);
-        Should.Throw<BadArgumentsException>(() => FleetCase.Check("small,huge")).Message.ShouldContain("\"huge\"");
     }
 }

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Workshop.Bench;
 using Analytics.Actors.Workshop.Bench.ScaleOut;
 
 namespace Analytics.Actors.Tests.Bench;
@@ -21,8 +21,8 @@ public class ScaleOutTests
     [Fact]
     public void Cases_are_selected_by_name_or_family()
     {
-        ScaleOutCase.Select("threads, keyed,unkeyed-4").Select(one => one.Name).ShouldBe(["unkeyed-4", "keyed-1", "keyed-2", "keyed-4", "threads"]);
-        Should.Throw<BadArgumentsException>(() => ScaleOutCase.Select("keyed-3")).Message.ShouldContain("unknown case \"keyed-3\"");
+        var selected = ScaleOutCase.Select(new BenchOptions { Cases = "threads, keyed,unkeyed-4" });
+        selected.Select(one => one.Name).ShouldBe(["unkeyed-4", "keyed-1", "keyed-2", "keyed-4", "threads"]);
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using Analytics.Actors.Node.Configuration;
 using static System.FormattableString;
 
 namespace Analytics.Actors.Workshop.Bench.Fleet;
@@ -22,15 +21,9 @@ internal sealed record FleetCase(string Name, int Chargers, int WarmHours = 0)
     /// <summary>The default time until the full hour. It leaves two slow cores enough time for the backlog and for live traffic.</summary>
     public double DefaultSeconds => 240 + (Chargers * (0.03 + (WarmHours * 0.002)));
 
-    public static void Check(string? list)
-    {
-        if (list?.Split(',', StringSplitOptions.TrimEntries).Except(All.Select(one => one.Name)).FirstOrDefault() is { } unknown)
-            throw new BadArgumentsException($"--cases: unknown case \"{unknown}\". Available cases: {Names}.");
-    }
-
     /// <summary>Returns the cases of <c>--cases</c>. With <c>--stations</c>, they have that number of chargers.</summary>
     public static IEnumerable<FleetCase> Select(BenchOptions options) => All
-        .Where(one => options.Cases?.Split(',', StringSplitOptions.TrimEntries).Contains(one.Name) != false)
+        .Where(one => options.Selects(one.Name))
         .Select(one => one with { Chargers = options.Stations ?? one.Chargers })
         .DistinctBy(one => one.Label);
 }

@@ -7,6 +7,8 @@ internal sealed class FleetScenario : IBenchScenario
 
     public string Description => "CPU time, memory, WAL and latency of the shipped OCPP pipeline with its modules.";
 
+    public IEnumerable<string> CaseNames => FleetCase.All.Select(one => one.Name);
+
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
         if (options.BootstrapServers is null || options.PostgreSqlUrl is null || !OperatingSystem.IsLinux())

@@ -14,18 +14,14 @@ internal sealed class KafkaStreamsScenario : IBenchScenario
 
     public string Description => "UC2 and the hourly energy of OCPP chargers, with Kafka Streams as the baseline.";
 
+    public IEnumerable<string> CaseNames => PeerCase.Names;
+
     public static void Check(BenchOptions options)
     {
         if (options.BootstrapServers is null)
             throw new BadArgumentsException(
                 $"\"{ScenarioName}\" does not run on the embedded broker. Start Apache Kafka, and pass --bootstrap HOST:PORT.");
         JavaJobs.CheckLibraries(options.KafkaLibraries ?? []);
-    }
-
-    public static void CheckCases(string? list)
-    {
-        if (list?.Split(',', StringSplitOptions.TrimEntries).Except(PeerCase.Names).FirstOrDefault() is { } unknown)
-            throw new BadArgumentsException($"--cases: unknown case \"{unknown}\". Available cases: {string.Join(", ", PeerCase.Names)}.");
     }
 
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
@@ -39,7 +35,7 @@ internal sealed class KafkaStreamsScenario : IBenchScenario
         using var java = new JavaJobs(options.KafkaLibraries, Environment.GetEnvironmentVariable("JAVA_HOME"));
         await java.CompileAsync(cancellation).ConfigureAwait(false);
         List<BenchFigure> figures = [];
-        foreach (var name in PeerCase.Names.Intersect(options.Cases?.Split(',', StringSplitOptions.TrimEntries) ?? PeerCase.Names))
+        foreach (var name in CaseNames.Where(options.Selects))
         {
             // The figures so far must not be lost if this case fails.
             if (figures.Count > 0) progress.Report($"results so far:\n{BenchCommand.Table(figures)}");

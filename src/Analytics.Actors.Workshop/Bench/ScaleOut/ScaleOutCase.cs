@@ -1,5 +1,3 @@
-using Analytics.Actors.Node.Configuration;
-
 namespace Analytics.Actors.Workshop.Bench.ScaleOut;
 
 /// <summary>One cluster that <c>bench scale-out</c> measures.</summary>
@@ -20,15 +18,7 @@ internal sealed record ScaleOutCase(string Family, int Nodes, bool IsKeyed = fal
 
     public string Name => Processors is null ? $"{Family}-{Nodes}" : Family;
 
-    /// <summary>Selects cases by a comma-separated list of case names and family names. Null selects all cases.</summary>
-    public static IReadOnlyList<ScaleOutCase> Select(string? list)
-    {
-        if (list is null) return All;
-        var names = list.Split(',', StringSplitOptions.TrimEntries);
-        if (names.FirstOrDefault(name => !All.Any(one => one.Matches(name))) is { } unknown)
-            throw new BadArgumentsException($"--cases: unknown case \"{unknown}\". Available cases: {Names}.");
-        return [.. All.Where(one => names.Any(one.Matches))];
-    }
-
-    private bool Matches(string name) => name == Name || name == Family;
+    /// <summary>Returns the cases that <c>--cases</c> selects by their name or their family.</summary>
+    public static IReadOnlyList<ScaleOutCase> Select(BenchOptions options) =>
+        [.. All.Where(one => options.Selects(one.Name) || options.Selects(one.Family))];
 }

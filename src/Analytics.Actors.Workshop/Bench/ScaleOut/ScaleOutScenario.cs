@@ -15,9 +15,12 @@ internal sealed class ScaleOutScenario : IBenchScenario
 
     public string Description => "CPU time and fetched bytes of 1, 2 and 4 nodes and of a node's threads, with the projected speed-up.";
 
+    public IEnumerable<string> CaseNames => ScaleOutCase.All.SelectMany(one => (string[])[one.Family, one.Name]).Distinct();
+
     public async Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
     {
-        var cases = ScaleOutCase.Select(options.Cases);
+        var cases = ScaleOutCase.Select(options);
+        if (cases.Count == 0) return [];
         DescribeMethod(options, progress);
         var runs = cases.ToDictionary(one => one, _ => new List<ScaleOutRun>());
         // CPU times and byte counts vary little, and one run of all cases takes minutes.
