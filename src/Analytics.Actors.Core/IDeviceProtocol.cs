@@ -25,11 +25,17 @@ internal interface IDeviceProtocol
     /// <summary>The further keys of views whose changes apply to new records.</summary>
     public IReadOnlyList<string> SettingKeys { get; }
 
+    /// <summary>The keys that say in which form the records of a source carry frames.</summary>
+    public IReadOnlyList<string> FormatKeys { get; }
+
     /// <summary>The field of an item that holds the device id. Messages also use it as the word for a device.</summary>
     public string DeviceField { get; }
 
     /// <summary>Returns the view that a declaration selects, and adds the view's defaults to the section.</summary>
     public ProtocolView? ReadView(ConfigurationObject section);
+
+    /// <summary>Reads the <see cref="FormatKeys"/>. For a format that is a transform, adds that to the section and returns null.</summary>
+    public EntryFormat? ReadFormat(ConfigurationObject section);
 
     /// <summary>Reports the conflicts between the views of one source.</summary>
     public void ValidateViews(IReadOnlyList<(TopicConfiguration Topic, ConfigurationObject Section)> views, bool isKeyed);

@@ -21,6 +21,8 @@ internal sealed class OcppProtocol : IDeviceProtocol
 
     public IReadOnlyList<string> SettingKeys { get; } = ["idTag", "offlineAfter"];
 
+    public IReadOnlyList<string> FormatKeys { get; } = [OcppFormats.Key, OcppFormats.PatternKey];
+
     public string DeviceField => OcppPresets.ChargerField;
 
     /// <summary>Returns true for a JSON object that does not wrap a frame.</summary>
@@ -31,6 +33,8 @@ internal sealed class OcppProtocol : IDeviceProtocol
     }
 
     public ProtocolView? ReadView(ConfigurationObject section) => OcppPresets.Read(section) is { } kind ? new DeclaredView(kind) : null;
+
+    public EntryFormat? ReadFormat(ConfigurationObject section) => OcppFormats.Read(section);
 
     public void ValidateViews(IReadOnlyList<(TopicConfiguration Topic, ConfigurationObject Section)> views, bool isKeyed)
     {

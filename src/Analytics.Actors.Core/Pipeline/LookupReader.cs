@@ -24,17 +24,18 @@ internal static class LookupReader
     }
 
     /// <summary>Reads <c>{ "lookup": NAME, "by": PATH }</c>.</summary>
+    /// <param name="isView">Null for a source, whose declarations may be views or not.</param>
     public static (LookupConfiguration? Lookup, string? By) ReadReference(
-        ConfigurationObject station, IReadOnlyDictionary<string, TopicConfiguration> lookups, bool isView)
+        ConfigurationObject station, IReadOnlyDictionary<string, TopicConfiguration> lookups, bool? isView)
     {
         var named = station.Find("lookup");
         var by = station.Find("by");
         if (named is null) station.ReportMissing("lookup", "must be the name of an entry of \"lookups\"");
-        if (by is null && !isView) station.ReportMissing("by", "must be the path of the device id in an item");
+        if (by is null && isView == false) station.ReportMissing("by", "must be the path of the device id in an item");
         station.Close();
         var path = by is null ? null : FieldReader.Path(by);
         var deviceField = IDeviceProtocol.Instance.DeviceField;
-        if (isView && path is not null && path != deviceField) by!.Reject($"must be \"{deviceField}\" for an OCPP view");
+        if (isView == true && path is not null && path != deviceField) by!.Reject($"must be \"{deviceField}\" for an OCPP view");
         if (named?.Text("the name of a lookup") is not { } name) return (null, path);
         var known = lookups.Count == 0 ? "Declare it in \"lookups\"" : $"The lookups are \"{string.Join("\", \"", lookups.Keys)}\"";
         if (!lookups.TryGetValue(name, out var window)) named.Reject($"unknown lookup. {known}{NearestName.Suggest(name, lookups.Keys)}");

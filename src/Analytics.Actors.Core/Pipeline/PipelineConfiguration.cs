@@ -336,6 +336,9 @@ internal sealed record TopicConfiguration
     /// <summary>The JMESPath expression that turns a record into items, or null.</summary>
     public string? Transform { get; init; }
 
+    /// <summary>For a view or its device window, the reader of records that are log entries. Null for other records.</summary>
+    public EntryFormat? Entries { get; init; }
+
     /// <summary>
     /// True if the declaration has its own source name, a transform, a lookup or a view, or shares its source. Its items then travel with
     /// the name of the declaration.

@@ -56,7 +56,8 @@ internal static class PipelineReader
         var idCase = root.Find("stationIdCase")?.Choice(("sensitive", IdCase.Sensitive), ("upper", IdCase.Upper), ("lower", IdCase.Lower))
             ?? IdCase.Sensitive;
         var lookups = LookupReader.ReadAll(root.Section("lookups"), timeZone, idCase);
-        var topics = ReadTopics(root.Section("topics"), outputs, lookups, timeZone);
+        var declarations = Declarations(root, SharedSources.Read(root.Section(SharedSources.Name), lookups, timeZone, problems));
+        var topics = ReadTopics(declarations, outputs, lookups, timeZone);
         var stationTimeZone = ReadStationTimeZone(root, topics);
         // A station 0 that one topic admits can appear in the results of every module.
         var hasZeroId = topics.Values.Any(topic => topic.AllowsZeroId);
@@ -70,7 +71,7 @@ internal static class PipelineReader
             if (topic is { AllowsZeroId: true, Lookup.Name: { } lookup }) lookups[lookup] = lookups[lookup] with { AllowsZeroId = true };
         }
 
-        var (sources, deviceWindows) = SourceGrouping.Resolve(topics, lookups, root);
+        var (sources, deviceWindows) = SourceGrouping.Resolve(topics, lookups, declarations, root.Section("lookups"));
         root.Close();
         if (topics.Count == 0 && problems.Errors.Count == 0) root.ReportMissing("topics", "must declare at least one topic");
         var resolved = PipelineRules.Resolve(modules, outputs, topics, problems);
@@ -88,23 +89,38 @@ internal static class PipelineReader
         };
     }
 
-    private static OrderedDictionary<string, TopicConfiguration> ReadTopics(
-        ConfigurationObject section, IReadOnlyDictionary<string, string> outputs, IReadOnlyDictionary<string, TopicConfiguration> lookups,
-        LocalClock timeZone)
+    /// <summary>Returns the sections of the declarations, with the keys of their sources.</summary>
+    private static OrderedDictionary<string, ConfigurationObject> Declarations(
+        ConfigurationObject root, Dictionary<string, JsonElement> shared)
     {
-        var topics = new OrderedDictionary<string, TopicConfiguration>(StringComparer.Ordinal);
+        var declarations = new OrderedDictionary<string, ConfigurationObject>(StringComparer.Ordinal);
+        var read = new HashSet<string>(StringComparer.Ordinal);
+        var section = root.Section("topics");
         foreach (var name in section.Keys)
         {
             var value = section.Find(name)!;
             if (!TopicReader.IsTopicName(name)) value.Reject($"a topic name must consist of {TopicReader.TopicNameForm}");
-            topics.Add(name, TopicReader.Read(name, section.Section(name), outputs.GetValueOrDefault(name), lookups, timeZone));
+            declarations.Add(name, section.Section(name));
+            var source = SharedSources.SourceOf(name, value.Element);
+            read.Add(source);
+            if (value.Kind == JsonValueKind.Object && shared.TryGetValue(source, out var keys))
+                declarations[name].AddDefaults(SharedSources.Merge(value.Element, keys));
         }
 
-        foreach (var (topic, module) in outputs)
-        {
-            if (!section.Has(topic)) topics.Add(topic, TopicReader.Output(topic, module));
-        }
+        foreach (var unread in shared.Keys.Except(read))
+            root.Section(SharedSources.Name)
+                .Forbid(unread, true, $"no entry of \"topics\" reads this topic{NearestName.Suggest(unread, read)}");
+        return declarations;
+    }
 
+    private static OrderedDictionary<string, TopicConfiguration> ReadTopics(
+        OrderedDictionary<string, ConfigurationObject> declarations, IReadOnlyDictionary<string, string> outputs,
+        IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock timeZone)
+    {
+        var topics = new OrderedDictionary<string, TopicConfiguration>(StringComparer.Ordinal);
+        foreach (var (name, section) in declarations)
+            topics.Add(name, TopicReader.Read(name, section, outputs.GetValueOrDefault(name), lookups, timeZone));
+        foreach (var (topic, module) in outputs) topics.TryAdd(topic, TopicReader.Output(topic, module));
         return topics;
     }
 

@@ -8,7 +8,7 @@ internal static class SourceGrouping
     /// <summary>Marks the derived declarations in <paramref name="topics"/>, and returns their sources and the device windows.</summary>
     public static (Dictionary<string, SourceConfiguration> Sources, Dictionary<string, TopicConfiguration> DeviceWindows) Resolve(
         OrderedDictionary<string, TopicConfiguration> topics, IReadOnlyDictionary<string, TopicConfiguration> lookups,
-        ConfigurationObject root)
+        OrderedDictionary<string, ConfigurationObject> declarations, ConfigurationObject lookupSections)
     {
         var sources = new Dictionary<string, SourceConfiguration>(StringComparer.Ordinal);
         var windows = lookups.Values.ToDictionary(window => window.Name, StringComparer.Ordinal);
@@ -18,12 +18,13 @@ internal static class SourceGrouping
             if (group.ToList() is [{ Transform: null, Lookup: null, View: null } only] && only.Name == group.Key) continue;
             var members = group.Select(
                 topic => topic.IsDeviceWindow ? topic : topics[topic.Name] = topic with { IsDerived = true }).ToList();
-            var sections = members.ConvertAll(topic =>
-                topic.IsDeviceWindow ? root.Section("lookups").Section(topic.Lookup!.Name) : root.Section("topics").Section(topic.Name));
+            // The output topic of a module need not be declared.
+            var sections = members.ConvertAll(topic => topic.IsDeviceWindow ? lookupSections.Section(topic.Lookup!.Name)
+                : declarations.GetValueOrDefault(topic.Name) ?? ConfigurationObject.Of(default, "", new ConfigurationProblems("")));
             Validate(group.Key, members, sections, topics.GetValueOrDefault(group.Key));
 
             var protocols = members.Where(topic => topic.View is not null)
-                .GroupBy(topic => (topic.Transform, Wrappings.Write(topic.Unwrap)))
+                .GroupBy(topic => (topic.Transform, topic.Entries?.Rule, Wrappings.Write(topic.Unwrap)))
                 .Select((views, index) =>
                     Protocol($"{group.Key}#{IDeviceProtocol.Instance.Key}{(index == 0 ? "" : index + 1)}", [.. views])).ToList();
             foreach (var protocol in protocols) windows.Add(protocol.Name, protocol);
@@ -89,6 +90,7 @@ internal static class SourceGrouping
     private static TopicConfiguration Protocol(string name, List<TopicConfiguration> views) => new()
     {
         Name = name, Source = views[0].SourceName, Transform = views[0].Transform, Unwrap = views[0].Unwrap, IdCase = views[0].IdCase,
+        Entries = views[0].Entries,
         Envelope = [new(EnvelopeKind.Object), new(EnvelopeKind.List)], StationPaths = [IDeviceProtocol.Instance.DeviceField],
         TimeZone = views.Select(view => view.TimeZone).FirstOrDefault(zone => zone is not null),
         LatenessMs = views.Max(view => view.LatenessMs),

@@ -38,6 +38,8 @@ internal static class TopicReader
         LocalClock pipelineTimeZone)
     {
         var view = IDeviceProtocol.Instance.ReadView(section);
+        var entries = IDeviceProtocol.Instance.ReadFormat(section);
+        section.Forbid("format", !section.Has(IDeviceProtocol.Instance.Key), "applies only to an OCPP view");
         var defaults = outputOf is null
             ? new TopicConfiguration { Name = name, Envelope = [new(EnvelopeKind.Object)], StationPaths = ["stationId", "station_id"] }
             : Output(name, outputOf);
@@ -99,6 +101,7 @@ internal static class TopicReader
         {
             Envelope = section.Find("envelope") is { } envelope ? ReadEnvelope(envelope) : defaults.Envelope,
             View = view,
+            Entries = entries,
             Lookup = lookup,
             StationPaths = stationPaths,
             Scope = scope,
@@ -145,17 +148,39 @@ internal static class TopicReader
         return topic;
     }
 
+    /// <summary>Validates an entry of the section <c>sources</c>.</summary>
+    public static void ValidateShared(
+        ConfigurationObject section, IReadOnlyDictionary<string, TopicConfiguration> lookups, LocalClock pipelineTimeZone)
+    {
+        IDeviceProtocol.Instance.ReadFormat(section);
+        ReadKeyed(section, TopicScope.Station, null);
+        section.Find("maxAhead")?.Duration();
+        if (section.Find("station") is { } station)
+        {
+            if (station.Kind == JsonValueKind.Object) LookupReader.ReadReference(station.Section()!, lookups, isView: null);
+            else ReadPaths(station);
+        }
+
+        var defaults = new TopicConfiguration { Name = "", Envelope = [], StationPaths = [] };
+        ReadDecoding(section, defaults, PipelineReader.ReadTimeZone(section) ?? pipelineTimeZone);
+        section.Close();
+    }
+
     /// <summary>Reads the keys that select and decode the records of a declaration or a lookup.</summary>
     public static TopicConfiguration ReadSource(ConfigurationObject section, TopicConfiguration defaults, LocalClock timeZone)
     {
         var source = section.Find("source")?.Text("the name of a Kafka topic");
         section.Forbid("source", source is not null && !IsTopicName(source), $"must be {TopicNameForm}");
+        return ReadDecoding(section, defaults with { Source = source }, timeZone);
+    }
+
+    private static TopicConfiguration ReadDecoding(ConfigurationObject section, TopicConfiguration defaults, LocalClock timeZone)
+    {
         var start = ReadStart(section, defaults.Start.Kind, timeZone);
         if (start.Kind == StartKind.Earliest && section.Find("warm") is { } warm)
             warm.Warn("has no effect, because no record precedes the start \"earliest\". Set \"start\" to \"latest\" or to a timestamp");
         return defaults with
         {
-            Source = source,
             Transform = ReadTransform(section.Find("transform")),
             Unwrap = Wrappings.Read(section),
             Registry = section.Find("schemaRegistry")?.Choice(

@@ -49,8 +49,10 @@ internal static class Wrappings
         {
             if (entry.Choice(Names) is not { } layer) continue;
             if (layers.Contains(layer)) entry.Reject("is listed twice. Remove the duplicate");
-            else if (layers.Contains(Wrapping.Text)) entry.Reject("follows \"text\", which must be the last layer. List the layers outermost first");
-            else if (layer == Wrapping.Text && !section.Has("transform")) entry.Reject("needs a \"transform\" that turns the text into an item");
+            else if (layers.Contains(Wrapping.Text))
+                entry.Reject("follows \"text\", which must be the last layer. List the layers outermost first");
+            else if (layer == Wrapping.Text && !section.Has("transform") && !section.Has("format"))
+                entry.Reject("needs a \"transform\" that turns the text into an item");
             else layers.Add(layer);
         }
 

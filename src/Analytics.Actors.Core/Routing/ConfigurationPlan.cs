@@ -45,7 +45,8 @@ internal sealed record ConfigurationPlan(
                     + "dead letters (unknown-topic). If you declare the topic again, consumption resumes where it stopped"));
             else
             {
-                CompareTopics(before, after, Written("topics", name), changes, refused);
+                var written = new SectionDiff(SharedSources.Declaration(old, name), SharedSources.Declaration(given, name));
+                CompareTopics(before, after, written, changes, refused);
                 if (after.OutputOf is not null && DescribeSource(before, from) != DescribeSource(after, to))
                     changes.Add(new($"topic {name}", "delivery of results to modules", DescribeSource(after, to)));
             }
@@ -125,10 +126,11 @@ internal sealed record ConfigurationPlan(
         if (DescribeFormat(before) != DescribeFormat(after) || before.Registry != after.Registry)
             changes.Add(new(what, written.Of("envelope", "station", "unwrap", "schemaRegistry"),
                 "the new record format takes effect at a specific offset in each partition"));
-        if ((before.SourceName, before.Transform, before.View?.Name, before.Lookup?.Name)
-            != (after.SourceName, after.Transform, after.View?.Name, after.Lookup?.Name))
+        if ((before.SourceName, before.Transform, before.Entries?.Rule, before.View?.Name, before.Lookup?.Name)
+            != (after.SourceName, after.Transform, after.Entries?.Rule, after.View?.Name, after.Lookup?.Name))
         {
-            changes.Add(new(what, written.Of("source", "transform", IDeviceProtocol.Instance.Key, "station"),
+            var protocol = IDeviceProtocol.Instance;
+            changes.Add(new(what, written.Of(["source", "transform", .. protocol.FormatKeys, protocol.Key, "station"]),
                 "takes effect at a specific offset in each partition"));
         }
 

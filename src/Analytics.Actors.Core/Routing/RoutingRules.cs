@@ -27,7 +27,8 @@ internal static class RoutingRules
             var derived = !pipeline.Sources.TryGetValue(topic.SourceName, out var source) ? ""
                 : $"; source {topic.SourceName} of {string.Join(", ", source.Readers.Select(reader => reader.Name))}; transform {topic.Transform}; "
                     + $"{IDeviceProtocol.Instance.Key} {topic.View?.Name}; lookup {topic.Lookup?.Name}; "
-                    + $"keyed {source.Topic.Keyed}; registry {source.Topic.Registry}";
+                    + $"keyed {source.Topic.Keyed}; registry {source.Topic.Registry}"
+                    + (topic.Entries is null ? "" : $"; format {topic.Entries.Rule}");
             rules.Add(new($"topic {topic.Name}",
                 $"envelope {envelope}; station {string.Join(" or ", topic.StationPaths)}; scope {topic.Scope}; keyed {topic.Keyed}{unwrap}{idCase}{registry}"
                 + zeroId + derived));

@@ -107,11 +107,27 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
             ? Unwrapping.Unwrap(reader.Unwrap, record.Value, recordBytesMax) : transforms.Unwrap(reader, record.Value);
         if (content.Reason is { } wrapped) RejectRecord(reader, record, wrapped);
         else if (content is { Removes: true, Value.IsEmpty: true }) Remove(reader, record);
+        else if (reader.Entries is { } format) ReadEntry(reader, format, record, content.Value);
         else if (reader.Transform is not null) ReadTransformed(index, record, content);
         else if (reader.Views.Count > 0 && ItemKind(content.Value) is JsonTokenType.StartArray or JsonTokenType.String)
             ReadFrame(reader, record, content.Value);
         else SplitValue(ofResults[index], record, content);
     }
+
+    private void ReadEntry(TopicConfiguration protocol, EntryFormat format, in LogRecord record, ReadOnlyMemory<byte> value)
+    {
+        List<(ReadOnlyMemory<byte> Device, ReadOnlyMemory<byte> Frame)> frames = [];
+        Rejection? reason = format.Read(value, record.Key ?? default, frames) is var (code, detail) ? new Rejection(code, detail) : null;
+        // A replay repeats the whole record, so either all of its frames count or none.
+        if (frames.FindIndex(found => RecordKey.Station(protocol, found.Device) is null) is >= 0 and var invalid)
+            reason ??= NoDevice(frames[invalid].Device, $"{JsonText.Display(frames[invalid].Device.Span)} is not a valid id.");
+        if (reason is not null) RejectRecord(protocol, record, reason.Value);
+        else if (frames.Count == 0) Reject(protocol, new RejectedItem(0, new Rejection("", ""), default, RejectedForm.Filtered));
+        else foreach (var (device, frame) in frames) Add(protocol, RecordKey.Station(protocol, device)!.Value, frame);
+    }
+
+    private static Rejection NoDevice(ReadOnlyMemory<byte> id, string detail) =>
+        new("no-id", id.Span.SequenceEqual("0"u8) ? $"The id 0 represents a missing id. {StationIds.ZeroAdvice}" : detail);
 
     private void ReadTransformed(int index, in LogRecord record, Unwrapping.Content content)
     {
@@ -207,7 +223,7 @@ internal sealed class SourceSplitter(SourceConfiguration source, int recordBytes
         }
 
         var device = IDeviceProtocol.Instance.DeviceField;
-        RejectRecord(protocol, record, new Rejection("no-id", $"The record key does not name the {device}. "
+        RejectRecord(protocol, record, NoDevice(record.Key ?? default, $"The record key does not name the {device}. "
             + $"Key the topic by {device}, or add a \"transform\" that returns {{{device}: ..., frame: ...}}."));
     }
 

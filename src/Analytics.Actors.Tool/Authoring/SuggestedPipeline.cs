@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Suggest;
@@ -42,18 +43,27 @@ internal sealed class SuggestedPipeline
     /// <param name="found">The zone that the sample shows.</param>
     public string Write(string topic, SuggestedTopic suggested, LocalClock? given, PipelineZone? found)
     {
+        var parsed = SectionDiff.Parse(text);
+        var declared = TopicNames.ToDictionary(
+            name => name, name => JsonSerializer.SerializeToNode(SharedSources.Declaration(parsed, name)));
         var same = Parse($"{{\n{suggested.Text}\n}}")!.ToDictionary(added => added.Key, string? (added) =>
-            topics.Where(old => JsonNode.DeepEquals(Identity(old), Identity(added))).OrderBy(old => !ShippedNames.Contains(old.Key))
+            declared.Where(old => JsonNode.DeepEquals(Identity(old, suggested), Identity(added, suggested)))
+                .OrderBy(old => !ShippedNames.Contains(old.Key))
                 .FirstOrDefault().Key);
-        var missing = suggested.Names.Zip(suggested.Entries, (name, entry) => (Name: name, Entry: entry))
+        var missing = suggested.Names.Index().Select(added => (Name: added.Item, added.Index))
             .Where(added => same[added.Name] is null).ToList();
         if (missing.Count == 0)
             throw new BadArgumentsException(
                 $"{file} already declares {topic} in this way, as {string.Join(", ", same.Values)}. The file was not changed.");
 
         var sibling = suggested.OcppViews.Select(view => same[view]).OfType<string>().Select(name => topics[name]).FirstOrDefault();
+        // An entry of "sources" would also apply to the declarations that already read the topic.
+        var addsSource = suggested.Source is not null && (root[SharedSources.Name] as JsonObject)?[topic] is null
+            && TopicNames.All(name => SharedSources.SourceOf(name, SharedSources.Declaration(parsed, name)) != topic);
+        var entries = addsSource || sibling is not null ? suggested.ShortEntries : suggested.Entries;
         var changed = ModuleScaffold.AddEntry(
-            text, "topics", string.Join(",\n", missing.Select(added => Like(sibling, added.Entry))), topics.Count > 0);
+            text, "topics", string.Join(",\n", missing.Select(added => Like(sibling, entries[added.Index]))), topics.Count > 0);
+        if (addsSource) changed = AddSource(changed, suggested.Source!);
         List<string> report = [$"Added {string.Join(", ", missing.Select(added => added.Name))} to {file}."];
         var modules = suggested.Modules(name => same[name] ?? name);
         // Modules that the user has chosen get no others beside them.
@@ -95,10 +105,14 @@ internal sealed class SuggestedPipeline
     private static IEnumerable<long> Offsets(LocalClock zone) =>
         ((int[])[0, 120, 240]).Select(days => zone.OffsetAt(DateTimeOffset.UtcNow.AddDays(-days).ToUnixTimeMilliseconds()));
 
-    // New views of a source must have the stations of its other views.
+    private string AddSource(string pipeline, string entry) => root[SharedSources.Name] is JsonObject sources
+        ? ModuleScaffold.AddEntry(pipeline, SharedSources.Name, entry, sources.Count > 0)
+        : ZoneKey.AddFirst(pipeline, $"\"{SharedSources.Name}\": {{\n{entry}\n  }}");
+
+    // New views of a source must read the messages and have the stations of its other views.
     private static string Like(JsonNode? sibling, string entry)
     {
-        var shared = ((string[])["station", ZoneKey.Name]).Where(key => sibling?[key] is not null)
+        var shared = ((string[])["station", ZoneKey.Name, .. Declaration.ReadingKeys]).Where(key => sibling?[key] is not null)
             .Select(key => $"\"{key}\": {sibling![key]!.ToJsonString(ReadableJson.Compact)}, ");
         return entry.Replace("\"ocpp\": ", $"{string.Concat(shared)}\"ocpp\": ", StringComparison.Ordinal);
     }
@@ -132,12 +146,13 @@ internal sealed class SuggestedPipeline
             json, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }) as JsonObject;
 
     // An OCPP view stays the same view if the user changes its options.
-    private static JsonNode? Identity(KeyValuePair<string, JsonNode?> declaration)
+    private static JsonNode? Identity(KeyValuePair<string, JsonNode?> declaration, SuggestedTopic suggested)
     {
         var copy = declaration.Value?.DeepClone();
         if (copy is not JsonObject keys) return copy;
         keys["source"] ??= declaration.Key;
-        string[] defining = ["source", "ocpp", "transform", "unwrap"];
+        string[] defining = ["source", "ocpp", "transform", "unwrap", "format"];
+        if (suggested.IsOfLog && keys["format"]?.ToString() == "log") keys.Remove("format");
         return keys.ContainsKey("ocpp") ? new JsonArray([.. defining.Select(key => keys[key]?.DeepClone())]) : keys;
     }
 }

@@ -20,19 +20,27 @@ internal static class ZoneKey
         var reader = new Utf8JsonReader(
             bytes, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
         reader.Read();
-        var contentStart = reader.BytesConsumed;
         while (reader.Read())
         {
             if (reader.CurrentDepth != 1 || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(Name)
                 || !reader.Read()) continue;
             var valueStart = reader.TokenStartIndex;
             reader.Skip();
-            return Replace(valueStart, reader.BytesConsumed, $"\"{zone.Text}\"");
+            return Replace(bytes, valueStart, reader.BytesConsumed, $"\"{zone.Text}\"");
         }
 
-        return Replace(contentStart, contentStart, $"\n  \"{Name}\": \"{zone.Text}\",");
-
-        string Replace(long start, long end, string added) =>
-            Encoding.UTF8.GetString(bytes.AsSpan(0, (int)start)) + added + Encoding.UTF8.GetString(bytes.AsSpan((int)end));
+        return AddFirst(pipeline, $"\"{Name}\": \"{zone.Text}\"");
     }
+
+    /// <summary>Returns the text with a key and its value in front of all other keys.</summary>
+    public static string AddFirst(string pipeline, string entry)
+    {
+        var bytes = Encoding.UTF8.GetBytes(pipeline);
+        var reader = new Utf8JsonReader(bytes, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip });
+        reader.Read();
+        return Replace(bytes, reader.BytesConsumed, reader.BytesConsumed, $"\n  {entry},");
+    }
+
+    private static string Replace(byte[] bytes, long start, long end, string added) =>
+        Encoding.UTF8.GetString(bytes.AsSpan(0, (int)start)) + added + Encoding.UTF8.GetString(bytes.AsSpan((int)end));
 }

@@ -1,4 +1,7 @@
 using System.CommandLine;
+using System.Text;
+using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.RecordFiles;
@@ -9,11 +12,11 @@ namespace Analytics.Actors.Tool.Cli;
 internal static class TableOptions
 {
     private const string Wide = "--wide", DateOrder = "--date-order", DecimalSeparator = "--decimal", TimeZone = "--time-zone";
-    private const string Separator = "--separator", Sheet = "--sheet";
+    private const string Separator = "--separator", Sheet = "--sheet", Charger = "--charger", Pattern = "--charger-pattern";
 
     /// <summary>The part of the description of <c>--records</c> that all commands share.</summary>
-    public const string RecordsHelp = "A CSV, Excel or Parquet table, a folder of Parquet files, an OCPP log, the output of \"analytics records\" or "
-        + "kcat -J, or plain record values. "
+    public const string RecordsHelp = "A CSV, Excel or Parquet table, an OCPP log, a folder of Parquet files or of logs, the output of "
+        + "\"analytics records\" or kcat -J, or plain record values. "
         + "Use - for standard input. Repeat the option to merge files by time, and write TOPIC=FILE to name a file's topic.";
 
     /// <param name="zoneHelp">Replaces the description of <c>--time-zone</c>.</param>
@@ -39,12 +42,24 @@ internal static class TableOptions
             Description = "Separator of a CSV file: comma, semicolon, tab, or one character. [default: detected from the first rows]",
             HelpName = "SIGN",
         });
-        command.Add(new Option<string?>(Sheet) { Description = "Sheet of an Excel workbook. [default: the largest sheet]", HelpName = "NAME" });
+        command.Add(new Option<string?>(
+            Sheet) { Description = "Sheet of an Excel workbook. [default: the largest sheet]", HelpName = "NAME" });
         command.Add(new Option<string?>(TimeZone)
         {
-            Description = zoneHelp ?? "Time zone of an OCPP log's times, such as Europe/Berlin or +01:00, unless the backend's results show it. "
+            Description = zoneHelp
+                ?? "Time zone of an OCPP log's times, such as Europe/Berlin or +01:00, unless the backend's results show it. "
                 + "[default: detected from the frames]",
             HelpName = "ZONE",
+        });
+        command.Add(new Option<string?>(Charger)
+        {
+            Description = "Charger id of all frames of an OCPP log. [default: the ids in the log, else the name of the file]",
+            HelpName = "ID",
+        });
+        command.Add(new Option<string?>(Pattern)
+        {
+            Description = "Regular expression whose group is the charger id in an entry of an OCPP log. [default: detected]",
+            HelpName = "REGEX",
         });
     }
 
@@ -59,6 +74,8 @@ internal static class TableOptions
         Separator = ReadSeparator(parse.GetValue<string?>(Separator)),
         Sheet = parse.GetValue<string?>(Sheet),
         TimeZone = ReadZone(parse),
+        Charger = ReadCharger(parse),
+        ChargerPattern = ReadPattern(parse.GetValue<string?>(Pattern)),
         Error = parse.InvocationConfiguration.Error,
         Cancellation = cancellation,
     };
@@ -70,7 +87,19 @@ internal static class TableOptions
 
     /// <summary>Returns the given options that every command needs to read the same table.</summary>
     public static IEnumerable<string> Given(ParseResult parse) =>
-        ((string[])["--encoding", Separator, Sheet, DateOrder, DecimalSeparator]).Where(name => parse.GetValue<string?>(name) is not null);
+        ((string[])["--encoding", Separator, Sheet, DateOrder, DecimalSeparator, Charger, Pattern])
+            .Where(name => parse.GetValue<string?>(name) is not null);
+
+    private static string? ReadCharger(ParseResult parse) => parse.GetValue<string?>(Charger) is not { } id ? null
+        : parse.GetValue<string?>(Pattern) is not null
+            ? throw new BadArgumentsException($"{Charger} cannot be combined with {Pattern}. Remove one of them.")
+        : StationIds.ReadText(Encoding.UTF8.GetBytes(id), out _, allowsZero: true) is { } problem
+            ? throw new BadArgumentsException($"{Charger}: The value is not a valid id, because {problem}.")
+        : id.Trim();
+
+    private static ChargerPattern? ReadPattern(string? text) => text is null ? null
+        : ChargerPattern.TryParse(text, out var pattern, out var problem) ? pattern
+        : throw new BadArgumentsException($"{Pattern} {text}: The value {problem}.");
 
     private static char? ReadSeparator(string? text) => text switch
     {
@@ -79,6 +108,7 @@ internal static class TableOptions
         "semicolon" => ';',
         "tab" or "\\t" => '\t',
         [not ('"' or ' ' or '\r' or '\n') and var sign] => sign,
-        _ => throw new BadArgumentsException($"{Separator} {text}: The value must be comma, semicolon, tab, or one character other than a quote or a space."),
+        _ => throw new BadArgumentsException(
+            $"{Separator} {text}: The value must be comma, semicolon, tab, or one character other than a quote or a space."),
     };
 }

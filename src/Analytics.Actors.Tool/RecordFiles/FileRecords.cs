@@ -21,39 +21,69 @@ internal interface IFileRecords : IDisposable
 /// <summary>Selects the reader for a file that is not JSON: a table, a log of OCPP frames, or lines of text.</summary>
 internal static class FileRecords
 {
+    private const int SearchedLinesMax = 2_000;
+
     /// <summary>Reads and validates the whole file. Returns null if the file must be read as JSON.</summary>
+    /// <param name="logs">Collects the frames of several files by topic. The caller must complete and dispose them.</param>
     /// <exception cref="BadArgumentsException">The file cannot be read, or its topic is unknown.</exception>
-    public static IFileRecords? Read(PipelineConfiguration pipeline, InputFile file, FileFormat format, FileSettings settings)
+    public static IFileRecords? Read(
+        PipelineConfiguration pipeline, InputFile file, FileFormat format, FileSettings settings, Dictionary<string, FrameRecords> logs)
     {
-        var named = settings.Topic is { } given ? pipeline.Topics.GetValueOrDefault(given)?.SourceName ?? given : null;
-        var ocppTopics = TopicsWith(reader => reader.Views.Count > 0);
-        var textTopics = TopicsWith(reader => reader.ReadsText);
+        var ocppTopics = TopicsWith(pipeline, settings, reader => reader.Views.Count > 0);
+        var textTopics = TopicsWith(pipeline, settings, reader => reader.ReadsText);
         // A log that is not for OCPP views is ordinary text. A topic that is not in the pipeline gets the frames.
         var isForText = textTopics.Count > 0 && (format == FileFormat.OcppLog ? ocppTopics.Count == 0 : file.IsPlainText());
         if (isForText && textTopics is [var textTopic]
-            && (named is not null || format != FileFormat.Csv || pipeline.KafkaTopics.Count(IsInput) == 1))
+            && (settings.Topic is not null || format != FileFormat.Csv || pipeline.KafkaTopics.Count(IsInput) == 1))
             return new TextRecords(file, textTopic);
+        var readsLogs = settings.NamesChargers || TopicsWith(pipeline, settings, reader => reader.Entries is not null).Count > 0;
+        if (format == FileFormat.OcppLog || (format == FileFormat.Json && readsLogs && IsLogInJson(file)))
+            return Frames(new TextLog(file.Lines));
         if (format == FileFormat.Json) return null;
-        if (format == FileFormat.OcppLog) return Frames(new TextLog(file.Name, file.Lines));
 
         // A transform that names the column of frames reads the rows itself.
         return ocppTopics.Count > 0 && FindFrames(file, format, settings) is { } table
-            && !ocppTopics.Exists(topic => new TopicFields(pipeline, topic).Find(table.FrameColumn) is not null)
+            && !ocppTopics.Exists(topic => table.FrameColumns.Any(column => new TopicFields(pipeline, topic).Find(column) is not null))
             ? Frames(table)
             : TableRecords.Read(pipeline, file, format, settings);
 
-        List<string> TopicsWith(Func<TopicConfiguration, bool> isWanted) =>
-            [.. pipeline.Sources.Where(source => (named ?? source.Key) == source.Key && source.Value.Readers.Any(isWanted)).Select(source => source.Key)];
+        FrameRecords Frames(IFrameSource source)
+        {
+            var topic = TopicOfLogs(pipeline, file.Name, settings);
+            if (!logs.TryGetValue(topic, out var records)) logs.Add(topic, records = new FrameRecords(pipeline, topic, settings));
+            records.Add(file.Name, source);
+            return records;
+        }
+    }
 
-        FrameRecords Frames(IFrameSource source) =>
-            FrameRecords.Read(pipeline, source, file.Name, named ?? OnlyTopic(file, ocppTopics), settings);
+    /// <summary>Returns the Kafka topic that the user has named, or else the only one with OCPP views.</summary>
+    public static string TopicOfLogs(PipelineConfiguration pipeline, string file, FileSettings settings) =>
+        NamedTopic(pipeline, settings) ?? OnlyTopic(file, TopicsWith(pipeline, settings, reader => reader.Views.Count > 0));
+
+    /// <summary>
+    /// Returns true for a file that begins as JSON does and has frames, unless it holds saved records. Those have their own keys and times.
+    /// </summary>
+    public static bool IsLogInJson(InputFile file)
+    {
+        try
+        {
+            using var text = RecordedLines.Edited(file.Name, file.Text());
+            var first = new RecordedLines(file.Name).Read(text).FirstOrDefault();
+            if (first is not { IsRecord: true, Topic: null, Key: null, TimestampMs: null }) return false;
+        }
+        catch (BadArgumentsException)
+        {
+            // A log may begin with a line that only looks like JSON.
+        }
+
+        return new TextLog(() => file.Lines().Take(SearchedLinesMax)).Frames().Any();
     }
 
     /// <summary>Returns the frames of a log or a table, or null if the file has none.</summary>
     public static IFrameSource? FramesOf(InputFile file, FileFormat format, FileSettings settings) => format switch
     {
-        FileFormat.Json => null,
-        FileFormat.OcppLog => new TextLog(file.Name, file.Lines),
+        FileFormat.Json => settings.NamesChargers && IsLogInJson(file) ? new TextLog(file.Lines) : null,
+        FileFormat.OcppLog => new TextLog(file.Lines),
         _ => FindFrames(file, format, settings),
     };
 
@@ -74,13 +104,23 @@ internal static class FileRecords
         }
     }
 
+    private static string? NamedTopic(PipelineConfiguration pipeline, FileSettings settings) =>
+        settings.Topic is { } given ? pipeline.Topics.GetValueOrDefault(given)?.SourceName ?? given : null;
+
+    private static List<string> TopicsWith(PipelineConfiguration pipeline, FileSettings settings, Func<TopicConfiguration, bool> isWanted) =>
+    [
+        .. pipeline.Sources.Where(
+            source => (NamedTopic(pipeline, settings) ?? source.Key) == source.Key && source.Value.Readers.Any(isWanted))
+            .Select(source => source.Key),
+    ];
+
     private static bool IsInput(TopicConfiguration topic) => topic.OutputOf is null;
 
-    private static string OnlyTopic(InputFile file, List<string> topics) =>
+    private static string OnlyTopic(string file, List<string> topics) =>
         topics is [var only] ? only : throw new BadArgumentsException(topics.Count == 0
-        ? $"{file.Name} is a log of OCPP frames, but the pipeline has no OCPP view. Declare the views with \"analytics config suggest FILE --write "
+        ? $"{file} is a log of OCPP frames, but the pipeline has no OCPP view. Declare the views with \"analytics config suggest FILE --write "
             + "pipeline.json\", or pass the topic of the frames."
-        : $"{file.Name} is a log of OCPP frames, and several topics have OCPP views: {string.Join(", ", topics)}. Pass the topic of the frames.");
+        : $"{file} is a log of OCPP frames, and several topics have OCPP views: {string.Join(", ", topics)}. Pass the topic of the frames.");
 
     /// <summary>Buffers text until it has a target.</summary>
     private sealed class DeferredWriter : TextWriter

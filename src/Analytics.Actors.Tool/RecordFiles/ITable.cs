@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging.Logs;
 using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.RecordFiles;
@@ -54,7 +55,9 @@ internal sealed record FileSettings
     /// <summary>The name of a workbook's sheet. If null, the largest sheet is read.</summary>
     public string? Sheet { get; init; }
 
-    /// <summary>True to sort JSON records by their timestamps, as logs and tables always are. Otherwise they keep the order of the file.</summary>
+    /// <summary>
+    /// True to sort JSON records by their timestamps, as logs and tables always are. Otherwise they keep the order of the file.
+    /// </summary>
     public bool SortsByTime { get; init; }
 
     /// <summary>For a table with one column per station, the field that its cells hold.</summary>
@@ -63,10 +66,21 @@ internal sealed record FileSettings
     /// <summary>The time zone of log times without an offset, unless the backend's results show another zone.</summary>
     public LocalClock? TimeZone { get; init; }
 
+    /// <summary>The id of the only charger of a log. If null, the log or its file name shows the id.</summary>
+    public string? Charger { get; init; }
+
+    /// <summary>Finds the charger id in the entries of a log. If null, the place of the id is detected.</summary>
+    public ChargerPattern? ChargerPattern { get; init; }
+
+    /// <summary>True if the user says how the chargers are named, which makes a file with frames a log.</summary>
+    public bool NamesChargers => Charger is not null || ChargerPattern is not null;
+
     /// <summary>Receives warnings and shows the progress of reading.</summary>
     public TextWriter Error { get; init; } = TextWriter.Null;
 
-    /// <summary>If it is not null, this list receives the warnings of <see cref="Warn"/> in place of <see cref="Error"/>. Each begins with its kind.</summary>
+    /// <summary>
+    /// If it is not null, this list receives the warnings of <see cref="Warn"/> in place of <see cref="Error"/>. Each begins with its kind.
+    /// </summary>
     public List<string>? Warnings { get; init; }
 
     public CancellationToken Cancellation { get; init; }

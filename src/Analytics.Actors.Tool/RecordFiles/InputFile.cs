@@ -1,7 +1,6 @@
 using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
@@ -16,7 +15,7 @@ internal enum FileFormat { Json, Csv, Parquet, Workbook, OcppLog }
 /// <summary>
 /// A file of records, or a folder of Parquet files, that can be read several times. Input from a pipe is copied to a temporary file.
 /// </summary>
-internal sealed partial class InputFile : IDisposable
+internal sealed class InputFile : IDisposable
 {
     private const int BeginningBytes = 16 * 1024;
 
@@ -73,9 +72,18 @@ internal sealed partial class InputFile : IDisposable
         var format = IsFolder(path) ? FileFormat.Parquet : FormatOf(path, Beginning(), separator);
         if (format is FileFormat.Parquet or FileFormat.Workbook) return format;
         // The first frame of a log may follow any number of other lines.
-        return format != FileFormat.OcppLog && IsPlainText() && Lines().Any(line => IsLogLine(Encoding.UTF8.GetString(line.Bytes)))
+        return format != FileFormat.OcppLog && IsPlainText() && !LogRecognition.HasHeader(WholeLines(LinesOf(Beginning())))
+            && new TextLog(Lines).Frames().Any()
             ? FileFormat.OcppLog
             : format;
+    }
+
+    /// <summary>Returns true if the file is uncompressed text that is not in UTF-16, and is not named as a table.</summary>
+    public bool CanGrowByLines()
+    {
+        var beginning = Beginning();
+        return Bytes() == Content && !JsonValues.IsWide(beginning) && !IsParquet(beginning) && !IsWorkbook(beginning)
+            && ExtensionOf(path) is not (".CSV" or ".TSV");
     }
 
     /// <param name="format">The format of a table.</param>
@@ -93,7 +101,7 @@ internal sealed partial class InputFile : IDisposable
 
     public static bool IsPlainText(string path, ReadOnlySpan<byte> beginning) =>
         !IsParquet(beginning) && !IsWorkbook(beginning) && ExtensionOf(path) is not (".JSON" or ".JSONL" or ".NDJSON" or ".CSV" or ".TSV")
-        && LinesOf(beginning) is [var first, ..] && !IsConsoleLine(first) && !JsonStart().IsMatch(first) && !IsJsonSequence(first);
+        && LinesOf(beginning) is [var first, ..] && !IsConsoleLine(first) && !LogRecognition.BeginsAsJson(first) && !IsJsonSequence(first);
 
     public static bool IsGzip(ReadOnlySpan<byte> beginning) => beginning is [0x1F, 0x8B, ..];
 
@@ -105,11 +113,8 @@ internal sealed partial class InputFile : IDisposable
         if (extension is ".JSON" or ".JSONL" or ".NDJSON") return FileFormat.Json;
         var lines = LinesOf(beginning);
         if (lines.Length == 0 || IsConsoleLine(lines[0])) return FileFormat.Json;
-        // The end of the beginning may cut a line in JSON so that it looks like a line of a log.
-        var whole = lines.SkipLast(lines.Length > 1 ? 1 : 0);
-        // Below the header of a table, a cell may quote a line of a log.
         var isTable = extension is ".CSV" or ".TSV";
-        if ((isTable ? whole.Take(1) : whole).Any(IsLogLine)) return FileFormat.OcppLog;
+        if (LogRecognition.IsLog(WholeLines(lines), isTable)) return FileFormat.OcppLog;
         if (lines[0][0] is '{' or '[') return FileFormat.Json;
         if (isTable || (separator is { } sign && lines[0][0] != '/' && lines.Any(line => line.Contains(sign, StringComparison.Ordinal))))
             return FileFormat.Csv;
@@ -208,11 +213,8 @@ internal sealed partial class InputFile : IDisposable
 
     private static bool IsConsoleLine(string line) => ConsoleLine.Is(line) || ConsoleLine.IsWarning(line);
 
-    private static bool IsLogLine(string line) => TextLogLine.Parse(line) is { HasPlainFrame: true };
-
-    // A line of a log may begin with a bracket too, as in "[INFO ]" and "[2025-11-04 08:00:00]".
-    [GeneratedRegex("""^(?:[{"/｛［]|\[\s*(?:$|[\[\]{"/]|(?:-?[0-9.]+|true|false|null)\s*(?:[,\]]|$)))""")]
-    private static partial Regex JsonStart();
+    // The end of the beginning may cut a line in JSON so that it looks like a line of a log.
+    private static string[] WholeLines(string[] lines) => lines.Length > 1 ? lines[..^1] : lines;
 
     private static bool IsJsonSequence(string line)
     {

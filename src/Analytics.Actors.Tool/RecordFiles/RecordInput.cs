@@ -19,6 +19,7 @@ internal sealed class RecordInput : IDisposable
 
     private readonly List<IDisposable> owned = [];
     private readonly List<IEnumerable<RecordedLine>> sources = [];
+    private readonly Dictionary<string, FrameRecords> logs = new(StringComparer.Ordinal);
     private bool isSorted;
     private long position;
 
@@ -35,8 +36,8 @@ internal sealed class RecordInput : IDisposable
     /// <summary>True if a file that is not a table begins with a record without a timestamp.</summary>
     public bool HasUntimedRecords { get; private set; }
 
-    /// <summary>The files that are logs of OCPP frames.</summary>
-    public IEnumerable<FrameRecords> Logs => owned.OfType<FrameRecords>();
+    /// <summary>The frames of the logs, for each topic.</summary>
+    public IEnumerable<FrameRecords> Logs => logs.Values;
 
     /// <summary>The lines in processing order. They can be enumerated several times.</summary>
     public IEnumerable<RecordedLine> Lines
@@ -53,7 +54,7 @@ internal sealed class RecordInput : IDisposable
     }
 
     /// <param name="files">Each entry is <c>FILE</c> or <c>TOPIC=FILE</c>.</param>
-    /// <param name="first">The first file, if it is already open. A pipe cannot be opened twice.</param>
+    /// <param name="first">The first file, if it is already open. A pipe cannot be opened twice. The entries must then be expanded.</param>
     /// <exception cref="BadArgumentsException">A file cannot be read. The message names the place and the cause.</exception>
     public static RecordInput Open(
         PipelineConfiguration pipeline, IReadOnlyList<string> files, FileSettings settings, InputFile? first = null)
@@ -61,11 +62,21 @@ internal sealed class RecordInput : IDisposable
         var input = new RecordInput();
         try
         {
-            foreach (var entry in files)
+            var paths = first is null ? Expand(files, settings) : files.Select(Split).ToList();
+            foreach (var (topic, path) in paths)
             {
-                var (topic, path) = Split(entry);
-                input.Add(pipeline, path, settings with { Topic = topic ?? settings.Topic }, first);
+                using var file = first ?? InputFile.Open(path, settings.Encoding);
                 first = null;
+                input.Name = paths.Count == 1 ? file.Name : null;
+                input.Add(pipeline, path, settings with { Topic = topic ?? settings.Topic }, file);
+            }
+
+            foreach (var log in input.logs.Values)
+            {
+                log.Complete();
+                input.HasUntimedRecords |= !log.HasTimes;
+                if (log.HasTimes) input.AddSorted(log.Records(), log.Count);
+                else input.AddWithDefaults(pipeline, input.Name ?? log.Topic, settings, log.Records());
             }
 
             return input;
@@ -75,6 +86,15 @@ internal sealed class RecordInput : IDisposable
             input.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Replaces each folder of logs with its files, and removes the rotations of a log that have no frames.</summary>
+    public static List<(string? Topic, string Path)> Expand(IEnumerable<string> entries, FileSettings settings)
+    {
+        var files = entries.Select(Split)
+            .SelectMany(entry => LogPaths.Expand(entry.Path, settings).Select(path => (entry.Topic, Path: path))).ToList();
+        var kept = LogPaths.WithoutIdleRotations(files.ConvertAll(file => file.Path), settings).ToHashSet(StringComparer.Ordinal);
+        return files.FindAll(file => kept.Contains(file.Path));
     }
 
     /// <summary>Splits <c>TOPIC=FILE</c>. An existing path, such as <c>day=1/rows.csv</c>, is never split.</summary>
@@ -87,18 +107,16 @@ internal sealed class RecordInput : IDisposable
     /// <summary>Returns the fraction of the lines that the latest enumeration has read.</summary>
     public double? Progress() => Count == 0 ? null : (double)position / Count;
 
-    public void Dispose() => owned.ForEach(part => part.Dispose());
+    public void Dispose() => owned.Concat(logs.Values).ToList().ForEach(part => part.Dispose());
 
-    private void Add(PipelineConfiguration pipeline, string path, FileSettings settings, InputFile? opened)
+    private void Add(PipelineConfiguration pipeline, string path, FileSettings settings, InputFile file)
     {
-        using var file = opened ?? InputFile.Open(path, settings.Encoding);
-        Name = sources.Count == 0 ? file.Name : null;
         var format = file.Format(settings.Separator);
         if (format != FileFormat.Json && settings.Topic is { } topic && !pipeline.Topics.ContainsKey(topic)
             && !pipeline.Sources.ContainsKey(topic))
             throw new BadArgumentsException(
                 $"{file.Name}: the pipeline has no topic {topic}. Its topics are {string.Join(", ", pipeline.Topics.Keys)}.");
-        if (FileRecords.Read(pipeline, file, format, settings) is not { } records)
+        if (FileRecords.Read(pipeline, file, format, settings, logs) is not { } records)
         {
             using var text = RecordedLines.Edited(path, file.Text());
             using var parsed = new RecordSorter();
@@ -106,7 +124,7 @@ internal sealed class RecordInput : IDisposable
             if (ListDocument.SplitSessions(pipeline, parsed.Read()) is not { } sessions)
             {
                 ListDocument.WarnOfUndivided(pipeline, parsed.Read(), file.Name, settings.Error);
-                AddWithDefaults(parsed.Read());
+                AddWithDefaults(pipeline, path, settings, parsed.Read());
                 return;
             }
 
@@ -118,28 +136,30 @@ internal sealed class RecordInput : IDisposable
             return;
         }
 
+        if (records is FrameRecords) return;
         owned.Add(records);
-        if (records is TableRecords or FrameRecords { HasTimes: true }) AddSorted(records.Records(), records.Count);
-        else AddWithDefaults(records.Records());
+        if (records is TableRecords) AddSorted(records.Records(), records.Count);
+        else AddWithDefaults(pipeline, path, settings, records.Records());
+    }
 
-        void AddSorted(IEnumerable<RecordedLine> lines, long count)
-        {
-            sources.Add(HoldClock(lines));
-            Count += count;
-            isSorted = true;
-        }
+    private void AddSorted(IEnumerable<RecordedLine> lines, long count)
+    {
+        sources.Add(HoldClock(lines));
+        Count += count;
+        isSorted = true;
+    }
 
-        void AddWithDefaults(IEnumerable<RecordedLine> lines)
-        {
-            var complete = new RecordSorter();
-            owned.Add(complete);
-            HasUntimedRecords |= lines.FirstOrDefault(line => line.IsRecord) is { TimestampMs: null };
-            var sorts = settings.SortsByTime && !HasUntimedRecords;
-            Copy(RecordDefaults.Apply(pipeline, path, lines), complete, $"{file.Name}: checking", settings, sorts);
-            sources.Add(sorts ? HoldClock(complete.Read()) : RecordClock.Apply(complete.Read()));
-            isSorted |= sorts;
-            Count += complete.Count;
-        }
+    private void AddWithDefaults(PipelineConfiguration pipeline, string path, FileSettings settings, IEnumerable<RecordedLine> lines)
+    {
+        var complete = new RecordSorter();
+        owned.Add(complete);
+        HasUntimedRecords |= lines.FirstOrDefault(line => line.IsRecord) is { TimestampMs: null };
+        var sorts = settings.SortsByTime && !HasUntimedRecords;
+        Copy(RecordDefaults.Apply(pipeline, path, lines), complete, $"{(path == "-" ? "standard input" : path)}: checking",
+            settings, sorts);
+        sources.Add(sorts ? HoldClock(complete.Read()) : RecordClock.Apply(complete.Read()));
+        isSorted |= sorts;
+        Count += complete.Count;
     }
 
     private static void Copy(IEnumerable<RecordedLine> lines, RecordSorter target, string action, FileSettings settings, bool sorts = false)

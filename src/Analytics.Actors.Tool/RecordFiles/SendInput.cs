@@ -5,24 +5,29 @@ using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.RecordFiles;
 
-/// <summary>The input of <c>send</c>. UTF-8 values from a pipe pass through as they arrive. All other input is available as a file.</summary>
+/// <summary>
+/// The input of <c>send</c>. UTF-8 values from a pipe pass through as they arrive. All other input is available as a file.
+/// </summary>
 internal sealed class SendInput : IDisposable
 {
     private readonly Stream? pipe;
     private readonly bool isDecoded;
 
     /// <param name="detectsTables">False if the user has specified the format.</param>
-    public SendInput(string path, string? encoding, bool detectsTables, char? separator)
+    public SendInput(string path, string? encoding, bool detectsTables, FileSettings settings)
     {
+        var separator = settings.Separator;
         InputFiles.CheckEncoding(encoding);
         if (!detectsTables && path != "-" && Directory.Exists(path))
-            throw new BadArgumentsException($"{path} is a directory, which can only be read as a Parquet table. Remove the option that sets the format.");
+            throw new BadArgumentsException(
+                $"{path} is a directory, which can only be read as a Parquet table or as logs. Remove the option that sets the format.");
         if (path == "-")
         {
             var input = Console.OpenStandardInput();
             var first = ReadSome(input);
             var isFile = encoding is not null || (detectsTables
-                && (InputFile.IsGzip(first) || InputFile.FormatOf(path, first, separator) != FileFormat.Json || InputFile.IsPlainText(path, first)));
+                && (settings.NamesChargers || InputFile.IsGzip(first)
+                    || InputFile.FormatOf(path, first, separator) != FileFormat.Json || InputFile.IsPlainText(path, first)));
             var whole = new ChunkStream(Chunks(first, input));
             if (isFile) File = InputFile.Open(path, encoding, whole);
             else pipe = whole;
@@ -36,7 +41,7 @@ internal sealed class SendInput : IDisposable
         isDecoded = encoding is not null || JsonValues.IsWide(beginning) || InputFile.IsGzip(beginning);
         if (!detectsTables) return;
         Format = File.Format(separator);
-        IsJson = Format == FileFormat.Json && !File.IsPlainText();
+        IsJson = Format == FileFormat.Json && !File.IsPlainText() && !settings.NamesChargers;
     }
 
     /// <summary>The input as a file, or null if it can be read only once.</summary>

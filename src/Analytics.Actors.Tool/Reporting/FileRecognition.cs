@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
@@ -12,7 +14,7 @@ internal static class FileRecognition
     public const int SampleSize = 2_000;
 
     private const string Expected =
-        "Pass a log of SteVe or of the Python library ocpp, a table with a column of frames, or OCPP messages as JSON records. "
+        "Pass a log with OCPP-J frames such as [2,\"m1\",\"Heartbeat\",{}], a table with a column of frames, or OCPP messages as JSON records. "
         + "For another format, pass --pipeline FILE with an OCPP view. For a table of sessions, pass --start, --end and --energy.";
 
     /// <summary>Returns null if the file has no OCPP messages.</summary>
@@ -22,9 +24,9 @@ internal static class FileRecognition
         var quiet = settings with { Error = TextWriter.Null };
         var format = file.Format(settings.Separator);
         var topic = settings.Topic ?? ReportViews.DefaultTopic;
-        var frames = new ReportViews(topic, [], []);
+        var frames = new ReportViews(topic, [new JsonObject { [OcppFormats.Key] = OcppFormats.Log, ["allowZeroId"] = true }], []);
         if (FileRecords.FramesOf(file, format, quiet) is not null) return frames;
-        if (format == FileFormat.Json) return OfJson(file, settings.Topic);
+        if (format == FileFormat.Json) return OfJson(file, settings.Topic, frames);
 
         var undeclared = frames.Pipeline(LocalClock.Utc, null) with
         {
@@ -41,7 +43,8 @@ internal static class FileRecognition
         $"{file.Name} has no OCPP messages{(topic is null ? "" : $" of the topic {topic}")} in its first 2,000 records, and is not a table of sessions. "
         + $"The report does not support tables of meter readings. {Expected}");
 
-    private static ReportViews? OfJson(InputFile file, string? topic)
+    /// <param name="ofLog">The views of a file that is read as a log.</param>
+    private static ReportViews? OfJson(InputFile file, string? topic, ReportViews ofLog)
     {
         if (!file.Lines().Any()) throw new BadArgumentsException($"{file.Name} is empty. {Expected}");
         List<RecordedLine> records;
@@ -51,6 +54,10 @@ internal static class FileRecognition
             var all = new RecordedLines(file.Name, topic).Read(text);
             records = [.. all.Where(record => record.IsRecord && (topic is null || record.Topic == topic)).Take(SampleSize)];
         }
+        catch (BadArgumentsException) when (FileRecords.IsLogInJson(file))
+        {
+            return ofLog;
+        }
         catch (TraceInputException invalid) when (file.IsPlainText())
         {
             throw new BadArgumentsException(
@@ -59,6 +66,9 @@ internal static class FileRecognition
 
         var found = records.GroupBy(record => record.Topic ?? ReportViews.DefaultTopic, ReportViews.Recognize)
             .OfType<ReportViews>().ToList();
+        // Frames without keys have no charger, and log entries have their own times.
+        var isLog = records is [{ Value: [(byte)'[', ..] }, ..] || found.Exists(views => views.Declared[0].ContainsKey(OcppFormats.Key));
+        if (isLog && found.Count > 0 && FileRecords.IsLogInJson(file)) return ofLog;
         return found switch
         {
             [var only] => only,

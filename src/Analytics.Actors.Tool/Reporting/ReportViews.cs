@@ -1,8 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
@@ -20,7 +22,8 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
 {
     public const string DefaultTopic = "ocpp-frames";
 
-    private static readonly string[] SharedKeys = ["transform", "unwrap", "timeZone", "schemaRegistry", "allowZeroId", "maxAhead"];
+    private static readonly string[] SharedKeys =
+        ["transform", OcppFormats.Key, OcppFormats.PatternKey, "unwrap", "timeZone", "schemaRegistry", "allowZeroId", "maxAhead"];
 
     private static readonly (string View, string[] Keys)[] Views =
         [("power", ["maxPower", "lateness"]), ("sessions", []), ("errors", []), ("availability", ["offlineAfter"]), ("attempts", [])];
@@ -48,9 +51,12 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
                 + $"{string.Join(", ", protocols.Select(protocol => protocol.Views[0].Name))}.");
         }
 
-        var declared = Parse(pipeline.Text)["topics"]!;
+        var file = SectionDiff.Parse(pipeline.Text);
+        List<JsonObject> declared = [.. chosen.Views.Select(view => JsonObject.Create(SharedSources.Declaration(file, view.Name))!)];
+        // One view may name a format whose transform another view spells out.
+        if (declared.Exists(keys => keys.ContainsKey("transform"))) declared.ForEach(keys => keys.Remove(OcppFormats.Key));
         var evidence = $"The messages of {chosen.SourceName} are read as the pipeline's view {chosen.Views[0].Name} declares.";
-        return new ReportViews(chosen.SourceName, [.. chosen.Views.Select(view => declared[view.Name]!.AsObject())], [evidence])
+        return new ReportViews(chosen.SourceName, declared, [evidence])
         {
             Zone = new PipelineZone(chosen.TimeZone ?? pipeline.TimeZone, "the zone of the pipeline"), IdCase = pipeline.IdCase,
         };
@@ -64,6 +70,7 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
         var declared = Parse($"{{\n{first.Write(0)}\n}}").Single().Value!.AsObject();
         List<string> evidence = [first.Remarks[0]];
         if (declared["transform"] is { } transform) evidence.Add($"The messages are read with the transform {transform}");
+        if (declared[OcppFormats.PatternKey] is { } pattern) evidence.Add($"The charger id is the group of the pattern {pattern}");
         return new ReportViews(topic, [declared], evidence) { Zone = PipelineZone.OfOffsets(sample) };
     }
 

@@ -5,10 +5,15 @@ namespace Analytics.Actors.Tool.Suggest;
 /// <summary>Builds a topic's entry for the pipeline file, with a comment that justifies each key.</summary>
 internal sealed class Declaration(string topic)
 {
+    /// <summary>The keys that say how the records carry OCPP messages. All views of a topic have the same values.</summary>
+    public static readonly string[] ReadingKeys = ["unwrap", "transform", "format", "chargerPattern", "allowZeroId"];
+
     private readonly List<string> remarks = [];
     private readonly List<(string Key, DeclaredValue Value, string Why)> keys = [];
 
-    /// <summary>The name that modules use; null until it is chosen. If it differs from the topic's name, the declaration gets a <c>source</c>.</summary>
+    /// <summary>
+    /// The name that modules use; null until it is chosen. If it differs from the topic's name, the declaration gets a <c>source</c>.
+    /// </summary>
     public string? Name { get; set; }
 
     /// <summary>A word for the content, from which a name is built if the preferred name is taken.</summary>
@@ -46,14 +51,24 @@ internal sealed class Declaration(string topic)
 
     public bool Has(string key) => keys.Exists(entry => entry.Key == key);
 
+    /// <summary>
+    /// Returns an entry of <c>sources</c> with the <see cref="ReadingKeys"/>, or null if the declaration has none of them.
+    /// </summary>
+    public Declaration? ToSource()
+    {
+        var source = new Declaration(topic);
+        source.keys.AddRange(keys.Where(entry => ReadingKeys.Contains(entry.Key)));
+        return source.keys.Count > 0 ? source : null;
+    }
+
     /// <summary>Starts the value of the key <c>shape</c>.</summary>
     public static DeclaredValue.ObjectBuilder Shape(string kind) => new DeclaredValue.ObjectBuilder().With("kind", kind);
 
     /// <param name="indent">The number of spaces before each line.</param>
-    /// <param name="omitted">A key that is left out.</param>
-    public string Write(int indent, string? omitted = null)
+    /// <param name="omitted">The keys that are left out.</param>
+    public string Write(int indent, params string[] omitted)
     {
-        var written = keys.FindAll(entry => entry.Key != omitted);
+        var written = keys.FindAll(entry => !omitted.Contains(entry.Key));
         var text = new StringBuilder();
         foreach (var remark in remarks) Line(0, $"// {Plain(remark)}");
         Line(0, $"{DeclaredValue.Of(Name ?? topic)}: {{");

@@ -93,10 +93,11 @@ internal sealed class RecordSample
         return items;
     }
 
-    public void DeclareUnwrap(Declaration declaration)
+    /// <param name="readsEntries">True if the declaration has the format <c>log</c>, which reads text itself.</param>
+    public void DeclareUnwrap(Declaration declaration, bool readsEntries = false)
     {
-        if (Unwrap.Count == 0) return;
-        var layers = Unwrap.Select(Wrappings.NameOf).ToList();
+        var layers = Unwrap.Where(layer => !readsEntries || layer != Wrapping.Text).Select(Wrappings.NameOf).ToList();
+        if (layers.Count == 0) return;
         declaration.Set("unwrap", layers is [var only] ? DeclaredValue.Of(only) : DeclaredValue.List(layers),
             "The layers that wrap the record values.");
     }

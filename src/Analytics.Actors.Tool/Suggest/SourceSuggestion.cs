@@ -45,7 +45,7 @@ internal sealed class SourceSuggestion(string topic, RecordSample sample, LocalC
         if (ShippedNames.Contains(topic) && sample.HasObjects && !settings.Choices.AreSessions)
             return [TopicSuggestion.Of(topic, sample, clock, new Selection())];
         var types = MessageTypes.Of(sample);
-        var views = OcppSuggestion.Of(topic, sample, types);
+        var views = OcppSuggestion.Of(topic, sample, types, settings.Log);
         // The status view has only the current status, so a topic of status changes also gets their history.
         if (views.Count > 0)
             return views.Exists(view => view.Name == ShippedNames.Power) ? views : [.. types.SelectMany(Telemetry), .. views];

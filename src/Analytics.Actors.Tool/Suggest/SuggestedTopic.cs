@@ -31,6 +31,21 @@ internal sealed record SuggestedTopic(
     /// <summary>The parts of <see cref="Text"/>, one for each of the <see cref="Names"/>.</summary>
     public IReadOnlyList<string> Entries { get; private init; } = [];
 
+    /// <summary>
+    /// The entry of <c>sources</c> with what all OCPP views share. Null if they share nothing, or not all entries are views.
+    /// </summary>
+    public string? Source { get; private init; }
+
+    /// <summary>The <see cref="Entries"/> without the keys that say how OCPP messages are read.</summary>
+    public IReadOnlyList<string> ShortEntries { get; private init; } = [];
+
+    /// <summary>True if the sample has frames without their log entries, which views read with and without a format.</summary>
+    public bool IsOfLog { get; private init; }
+
+    /// <summary>The text for the user: the entries of <c>topics</c>, or both sections if there is a <see cref="Source"/>.</summary>
+    public string Sections => Source is null ? Text
+        : $"  \"sources\": {{\n{Source}\n  }},\n  \"topics\": {{\n{string.Join(",\n", ShortEntries)}\n  }}";
+
     /// <summary>The doubts that the command prints after the declarations, by the name of their declaration.</summary>
     public IReadOnlyDictionary<string, string> Advice { get; private init; } = new Dictionary<string, string>();
 
@@ -104,6 +119,9 @@ internal sealed record SuggestedTopic(
             [.. readers.SelectMany(reader => reader.ByStation.Values.Take(StationsMax).Select(input => (reader.Declaration, input)))])
         {
             Entries = declarations.ConvertAll(declaration => declaration.Write(Indent)),
+            Source = topics.TrueForAll(declared => declared.Ocpp is not null) ? declarations[0].ToSource()?.Write(Indent) : null,
+            ShortEntries = [.. declarations.Zip(topics, (entry, declared) => entry.Write(Indent, declared.Ocpp is null ? [] : Declaration.ReadingKeys))],
+            IsOfLog = settings.Log is not null,
             Advice = advice,
             Summary = [.. declarations.SelectMany(declaration => declaration.Summary)],
             SessionPower = sessions is null ? null : (sessions.Name!, sessions.PowerSeries!),
@@ -112,7 +130,7 @@ internal sealed record SuggestedTopic(
         };
     }
 
-    private static string Write(List<Declaration> declarations, string? omitted = null) =>
+    private static string Write(List<Declaration> declarations, params string[] omitted) =>
         string.Join(",\n", declarations.Select(declaration => declaration.Write(Indent, omitted)));
 
     /// <summary>Builds a pipeline of the declarations, with a module for each of them.</summary>

@@ -1,3 +1,4 @@
+using Analytics.Actors.Tool.Suggest.Ocpp;
 using Analytics.Actors.Tool.Suggest.Sessions;
 
 namespace Analytics.Actors.Tool.Suggest;
@@ -13,6 +14,11 @@ internal sealed record SuggestionSettings
     /// <summary>The sessions of the file from which the records come, or null if the records must show what they are.</summary>
     public FoundSessions? Sessions { get; init; }
 
-    /// <summary>The zone that the declarations set themselves, because the pipeline has another zone. Null if they use the pipeline's zone.</summary>
+    /// <summary>The logs from which the records come, or null.</summary>
+    public LogReading? Log { get; init; }
+
+    /// <summary>
+    /// The zone that the declarations set themselves, because the pipeline has another zone. Null if they use the pipeline's zone.
+    /// </summary>
     public PipelineZone? OwnZone { get; init; }
 }

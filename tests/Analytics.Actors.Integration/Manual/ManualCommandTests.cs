@@ -24,6 +24,7 @@ public class ManualCommandTests
     [Theory, Trait("Tier", "Full")]
     [InlineData("docs/quickstart.md")]
     [InlineData("docs/tutorial.md")]
+    [InlineData("docs/log-tutorial.md")]
     [InlineData("docs/raw-telemetry.md")]
     [InlineData("docs/recipes.md")]
     [InlineData("docs/model-tutorial.md")]

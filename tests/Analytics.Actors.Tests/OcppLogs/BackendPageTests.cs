@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Tool.Suggest;
 
 namespace Analytics.Actors.Tests.OcppLogs;
 
@@ -10,27 +9,32 @@ public sealed class BackendPageTests : IDisposable
 
     private readonly LogFiles files = new();
 
-    public static TheoryData<string, int, string> OcppDeclarations => new()
+    public static TheoryData<string, string> OcppDeclarations => new()
     {
-        { "CitrineOS", 0, "19-citrineos-envelope" }, { "SteVe", 0, "16-log-files" }, { "SteVe", 1, "23-log-lines-from-a-shipper" },
-        { "MaEVe", 0, "20-maeve-envelope" }, { "EMQX OCPP gateway", 0, "15-emqx-rule-envelope" }, { "EMQX OCPP gateway", 1, "21-emqx-gateway-message" },
-        { "AWS OCPP gateway", 0, "22-aws-gateway" },
+        { "CitrineOS", "19-citrineos-envelope" }, { "Logs", "16-log-files" }, { "Logs", "23-log-lines-from-a-shipper" },
+        { "MaEVe", "20-maeve-envelope" }, { "EMQX OCPP gateway", "15-emqx-rule-envelope" }, { "AWS OCPP gateway", "22-aws-gateway" },
     };
 
     public void Dispose() => files.Dispose();
 
     [Theory, MemberData(nameof(OcppDeclarations))]
-    public void A_declaration_gives_the_energy_and_the_sessions(string heading, int index, string sample) =>
-        new ChargingDay(Views(heading, index), ChargingDay.Input(sample)).ShouldBeTheSampleMorning();
+    public void A_declaration_gives_the_energy_and_the_sessions(string heading, string sample) =>
+        new ChargingDay(ChargingDay.Views, ChargingDay.Input(sample), Declaration(heading)).ShouldBeTheSampleMorning();
 
     [Fact]
-    public void Every_declaration_of_the_page_has_a_sample() => Page.Split("```jsonc").Skip(1).Count().ShouldBe(OcppDeclarations.Count + 1);
+    public void The_payloads_of_EMQX_have_their_own_format() => new ChargingDay(
+        ChargingDay.Views, ChargingDay.Input("21-emqx-gateway-message"),
+        Declaration("EMQX OCPP gateway").Replace("emqx", "emqx-payload", StringComparison.Ordinal)).ShouldBeTheSampleMorning();
+
+    // The logs have two samples, and the CDRs have their own test.
+    [Fact]
+    public void Every_declaration_of_the_page_has_a_sample() => Page.Split("```jsonc").Skip(1).Count().ShouldBe(OcppDeclarations.Count);
 
     [Fact]
     public void The_fields_of_CitrineOS_need_no_underscore()
     {
         var records = File.ReadLines(ChargingDay.Input("19-citrineos-envelope")).Select(line => line.Replace("\"_", "\"", StringComparison.Ordinal));
-        new ChargingDay(Views("CitrineOS", 0), files.Write("plain.jsonl", records)).ShouldBeTheSampleMorning();
+        new ChargingDay(ChargingDay.Views, files.Write("plain.jsonl", records), Declaration("CitrineOS")).ShouldBeTheSampleMorning();
     }
 
     [Fact]
@@ -45,20 +49,11 @@ public sealed class BackendPageTests : IDisposable
         records[4]["value"]!["cdr_location"]!["id"] = "LOC2";
         records[4]["value"]!["charging_periods"]![0]!["dimensions"]!.AsArray().RemoveAt(0);
         foreach (var record in records) record["topic"] = "ocpi-cdrs";
-        var day = new ChargingDay(Declaration("OCPI CDRs", 0), files.Write("cdrs.jsonl", records.Select(record => record.ToJsonString())));
+        var day = new ChargingDay(Declaration("OCPI CDRs"), files.Write("cdrs.jsonl", records.Select(record => record.ToJsonString())));
         day.Hours.ShouldBe(["LOC1 08:00 4", "LOC1 09:00 4.5", "LOC1 10:00 2", "LOC1 11:00 4", "LOC2 11:00 4"]);
         day.Problems.ShouldBeEmpty();
     }
 
-    // The page declares the view "power", and tells the reader to copy that declaration for the other views.
-    private static string Views(string heading, int index)
-    {
-        var power = Declaration(heading, index);
-        var sessions = power.Replace(ShippedNames.Power, ShippedNames.Orders, StringComparison.Ordinal)
-            .Replace("\"ocpp\": \"power\"", "\"ocpp\": \"sessions\"", StringComparison.Ordinal);
-        return $"{power},{sessions}";
-    }
-
-    private static string Declaration(string heading, int index) =>
-        Page.Split("\n## ").Single(section => section.StartsWith($"{heading}\n", StringComparison.Ordinal)).Split("```jsonc")[index + 1].Split("```")[0];
+    private static string Declaration(string heading) =>
+        Page.Split("\n## ").Single(section => section.StartsWith($"{heading}\n", StringComparison.Ordinal)).Split("```jsonc")[1].Split("```")[0];
 }

@@ -17,11 +17,13 @@ internal sealed class ChargingDay
     private readonly List<JsonNode> effects;
 
     /// <param name="topics">The entries of <c>topics</c>, under the names that the shipped modules read.</param>
-    public ChargingDay(string topics, string file)
+    /// <param name="sources">The section <c>sources</c> with its name, or null.</param>
+    public ChargingDay(string topics, string file, string? sources = null)
     {
         var names = ((string[])[ShippedNames.Power, ShippedNames.Orders]).Where(name => topics.Contains(name, StringComparison.Ordinal));
         var modules = names.Select(name => $$""" "{{(name == ShippedNames.Power ? "power" : "sessions")}}": { "topics": ["{{name}}"] } """);
-        var pipeline = PipelineFiles.Valid($$"""{ "timeZone": "Z", "topics": { {{topics}} }, "modules": { {{string.Join(',', modules)}} } }""");
+        var pipeline = PipelineFiles.Valid(
+            $$"""{ "timeZone": "Z", {{sources ?? "\"sources\": {}"}}, "topics": { {{topics}} }, "modules": { {{string.Join(',', modules)}} } }""");
         using var output = new StringWriter();
         using var error = new StringWriter();
         using var input = RecordInput.Open(pipeline, [file], new FileSettings { Error = error });

@@ -8,6 +8,7 @@ using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tests.Pipeline;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Suggest;
+using static Analytics.Actors.Tests.OcppLogs.LogFiles;
 
 namespace Analytics.Actors.Tests.OcppLogs;
 
@@ -36,6 +37,22 @@ public sealed class LogInputTests : IDisposable
     [InlineData("[@(dd/MMM/yyyy HH:mm:ss)] INFO [ocpp.route_message:238] \u001b[1mCP1\u001b[0m: @python @frame (charge_point.py:238)", 9.5)]
     [InlineData("@(yyyy-MM-ddTHH:mm:ss)-0400 host python[7]: INFO|CP1: @python @frame", -4)]
     [InlineData("@(yyyy-MM-ddTHH:mm:ss.fff)000000Z 2001-01-01 00:00:00 INFO CP1: @python @frame", 0)]
+    [InlineData("[ocpp  ] TRACE @(yyyy/MM/dd HH:mm:ss) @python CP1: @frame", 2)]
+    [InlineData("time=\"@(yyyy-MM-ddTHH:mm:ss)+01:00\" level=debug msg=\"@steve JSON message from CP1: @escaped\" logger=ocppj", 1)]
+    [InlineData("@(MMM d HH:mm:ss) raspberrypi csms[712]: CP1 -> @frame", -6)]
+    [InlineData("I@(MMdd HH:mm:ss.ffffff)   712 server.go:88] charger=CP1 @frame", 1)]
+    [InlineData("@(MM-dd HH:mm:ss.fff) D/OCPP: [CP1] @steve @frame", 8)]
+    [InlineData("@(HH:mm:ss.fff) | CP1 | @steve | @frame", 13)]
+    [InlineData("@(dd/MM/yy HH:mm:ss)\tCP1\t@frame", 1)]
+    [InlineData("@(yy-MM-dd HH:mm:ss),CP1,@frame", 1)]
+    [InlineData("@(MM/dd/yyyy h:mm:ss tt) CP1 @repr", -5)]
+    [InlineData("[@(yyyy-MM-ddTHH:mm:ss:fff)] [msg-in] [CP1] @frame", 0)]
+    [InlineData("10.0.0.7 [@(dd/MMM/yyyy:HH:mm:ss) +0530] @frame station=CP1", 5.5)]
+    [InlineData("@(ddd MMM dd HH:mm:ss) CET @(yyyy) CP1 @frame", 1)]
+    [InlineData("[@unix] cs/in/CP1 @frame", 0)]
+    [InlineData("@(yyyyMMddTHHmmss)Z CP1 @frame", 0)]
+    [InlineData("@(MMM dd, yyyy h:mm:ss tt) eu.example.Server onMessage\nINFO: CP1 @steve @frame", 1)]
+    [InlineData("@(yyyy-MM-ddTHH:mm:ss.fff)Z: CP1>CentralSystem\n@pretty\n", 0)]
     public void A_line_gives_the_frame_with_its_charger_and_its_time_in_utc(string layout, double hours) =>
         ShouldBeTheFrames(Read(files.Write("backend.log", LogFiles.Lines(layout, hours))));
 
@@ -48,6 +65,8 @@ public sealed class LogInputTests : IDisposable
     [InlineData("ts,evse_id,ocpp_id,frame", "@unix,1,CP1,\"@cell\"", 0)]
     [InlineData("ts,from_charger,station_id,frame", "@unix,true,CP1,\"@cell\"", 0)]
     [InlineData("Time,Line", "@(yyyy-MM-dd HH:mm:ss),\"INFO:ocpp:CP1: @python @cell\"", -5)]
+    [InlineData("Date,Clock,Charger,Frame", "@(dd.MM.yyyy),@(HH:mm:ss),CP1,\"@cell\"", 1)]
+    [InlineData("ts,charger,frame,copy", "@unix,CP1,\"@cell\",\"@cell\"", 0)]
     public void A_row_gives_the_frame_with_its_charger_and_its_time_in_utc(string header, string layout, double hours) =>
         ShouldBeTheFrames(Read(files.Write("export", LogFiles.Lines(layout, hours).Prepend(header))));
 
@@ -55,7 +74,7 @@ public sealed class LogInputTests : IDisposable
     public void Rows_are_sorted_by_time_and_rows_without_a_frame_are_counted()
     {
         var rows = LogFiles.Lines("@unix,CP1,\"@cell\"").Reverse().Append("1762243200000,CP1,connected").Prepend("time,charger,frame");
-        Read(files.Write("newest-first.csv", rows)).Select(record => record.TimestampMs).ShouldBe(LogFiles.Frames.Select(entry => (long?)Ms(entry.Time)));
+        Read(files.Write("newest-first.csv", rows)).Select(record => Text(record.Value)).ShouldBe(LogFiles.Frames.Select(entry => entry.Frame));
         messages.ToString().ShouldContain("with the charger id in \"charger\" and the time in \"time\". Rows without a frame were skipped: 1.");
     }
 
@@ -64,8 +83,7 @@ public sealed class LogInputTests : IDisposable
     [InlineData("name", "@steve")]
     [InlineData("evse_id", "1")]
     public void Another_column_is_not_taken_for_the_charger(string name, string cell) =>
-        Should.Throw<BadArgumentsException>(() => Read(files.Write("t.csv", LogFiles.Lines($"{cell},\"@cell\"").Prepend($"{name},frame"))))
-            .Message.ShouldContain("no column has the charger id");
+        Read(files.Write("t.csv", LogFiles.Lines($"{cell},\"@cell\"").Prepend($"{name},frame"))).ShouldAllBe(record => Text(record.Key) == "t");
 
     [Theory]
     [InlineData("code", "[2,\"9\",\"Heartbeat\",{}]", 1)]
@@ -106,7 +124,7 @@ public sealed class LogInputTests : IDisposable
             gzip.Write([0, 0, 0, 0xFF, (byte)'x', (byte)'\n', .. Encoding.UTF8.GetBytes(string.Join('\n', lines))]);
         ShouldBeTheFrames(Read(files.Write("steve-2025-11-04.log.gz", packed.ToArray())));
         var skipped = 1 + others.Length * (300 + LogFiles.Frames.Count);
-        messages.ToString().ShouldContain(FormattableString.Invariant($"from a log of SteVe. Lines without a frame were skipped: {skipped:N0}."));
+        messages.ToString().ShouldContain(FormattableString.Invariant($"OCPP frames. Lines without a frame were skipped: {skipped:N0}."));
     }
 
     [Theory]
@@ -188,16 +206,33 @@ public sealed class LogInputTests : IDisposable
     }
 
     [Fact]
-    public void An_ambiguous_date_needs_its_order()
+    public void An_ambiguous_date_needs_its_order_if_no_frame_has_a_time()
     {
-        var file = files.Write("l", LogFiles.Lines("@(MM/dd/yyyy hh:mm:ss tt) CP1: @python @frame", 3));
+        var file = files.Write("l", ["11/04/2025 08:00:00 CP1: send [3,\"1\",{}]"]);
         Should.Throw<BadArgumentsException>(() => Read(file)).Message.ShouldContain("--date-order");
-        ShouldBeTheFrames(Read(file, isDayFirst: false));
+        Read(file, LocalClock.Utc, isDayFirst: false)[0].TimestampMs.ShouldBe(Ms(new DateTime(2025, 11, 4, 8, 0, 0, DateTimeKind.Utc)));
     }
 
     [Theory]
+    [InlineData("MMM dd HH:mm:ss", "2027-12-31T20:00:00")]
+    [InlineData("MMM dd HH:mm:ss", "2024-02-28T20:00:00")]
+    [InlineData("HH:mm:ss", "2025-12-31T20:00:00")]
+    public void A_time_without_a_year_or_a_date_continues_after_midnight(string notation, string start)
+    {
+        var times = Enumerable.Range(0, 40).Select(index => DateTime.Parse(start, CultureInfo.InvariantCulture).AddMinutes(50 * index)).ToList();
+        var lines = times.Select((time, index) => $"{time.AddHours(1).ToString(notation, CultureInfo.InvariantCulture)} CP1: send "
+            + (index == 8 ? $$"""[3,"1",{"currentTime":"{{time:s}}Z"}]""" : """[3,"1",{}]"""));
+        Read(files.Write("l", lines)).Select(record => record.TimestampMs).ShouldBe(times.Select(time => (long?)Ms(time)));
+    }
+
+    [Fact]
+    public void A_frame_may_span_lines_that_repeat_their_prefix() => ShouldBeTheFrames(Read(files.Write("l",
+        LogFiles.Lines("@(MMM dd HH:mm:ss) host app[7]: ").Zip(LogFiles.Lines("CP1: @python @pretty"))
+            .SelectMany(entry => entry.Second.Split('\n').Select(line => entry.First + line)))));
+
+    [Theory]
     [InlineData("INFO:ocpp:CP1: @python @frame")]
-    [InlineData("@(MMM dd HH:mm:ss) host python[7]: CP1: @python @frame")]
+    [InlineData("[00:07:13.200] CP1: @python @frame")]
     public void A_log_without_full_times_gives_the_energy_of_its_frames(string layout)
     {
         var day = new ChargingDay(ChargingDay.Views, files.Write("l", LogFiles.Lines(layout, 3)));
@@ -226,11 +261,23 @@ public sealed class LogInputTests : IDisposable
     }
 
     [Fact]
-    public void The_documented_transform_reads_the_lines_of_another_format()
+    public void The_documented_transform_reads_payloads()
     {
-        var transform = File.ReadLines(Path.Combine(Repository.Root, "docs", "ocpp-logs.md")).Single(line => line.StartsWith("  \"transform\"", StringComparison.Ordinal));
-        var file = files.Write("other.log", LogFiles.Lines("recv CP1 @frame").Prepend("started, waiting"));
-        new ChargingDay(ViewsWith($"\"unwrap\": \"text\", {transform},"), file).ShouldBeTheSampleMorning();
+        var sources = File.ReadAllText(Path.Combine(Repository.Root, "docs", "ocpp-logs.md")).Split("```jsonc")[1].Split("```")[0];
+        var calls = LogFiles.Frames.Select(entry => System.Text.Json.Nodes.JsonNode.Parse(entry.Frame)!.AsArray()).Where(frame => frame.Count == 4);
+        var file = files.Write("other.log", calls.Select(call => $"CP1 {call[2]} {call[3]!.ToJsonString()}").Prepend("started"));
+        new ChargingDay(ChargingDay.Views, file, sources).Hours.ShouldBe(["CP1 08:00 4", "CP1 09:00 9", "CP1 10:00 2", "CP1 11:00 4"]);
+    }
+
+    [Theory]
+    [InlineData("recv CP1 @frame", "let $parts = split(value, ' ', `2`) in {charger: $parts[1], frame: from_json($parts[2])}")]
+    [InlineData("@frame from=CP1", "let $parts = split(value, ' from=') in {charger: $parts[1], frame: from_json($parts[0])}")]
+    public void A_transform_for_lines_of_text_still_gets_them(string layout, string transform)
+    {
+        var file = files.Write("other.log", LogFiles.Lines(layout).Prepend("started, waiting"));
+        var day = new ChargingDay(ViewsWith($"\"unwrap\": \"text\", \"transform\": \"{transform}\","), file);
+        day.ShouldBeTheSampleMorning();
+        day.Messages.ShouldNotContain("bypass");
     }
 
     [Fact]
@@ -274,18 +321,6 @@ public sealed class LogInputTests : IDisposable
 
     private static string ViewsWith(string keys) => ChargingDay.Views.Replace("\"ocpp\":", $"{keys} \"ocpp\":", StringComparison.Ordinal);
 
-    private static long Ms(DateTime utc) => (long)(utc - DateTime.UnixEpoch).TotalMilliseconds;
-
-    private static string Text(byte[]? bytes) => Encoding.UTF8.GetString(bytes ?? []);
-
-    private static void ShouldBeTheFrames(List<RecordedLine> records) => records.Select(record => (record.Topic, Text(record.Key), record.TimestampMs, Text(record.Value)))
-        .ShouldBe(LogFiles.Frames.Select(entry => ((string?)"ocpp-frames", "CP1", (long?)Ms(entry.Time), entry.Frame)));
-
-    // The pipeline has the default time zone, +08:00.
-    private List<RecordedLine> Read(string file, LocalClock? zone = null, bool? isDayFirst = null)
-    {
-        var pipeline = PipelineFiles.Valid($$"""{ "topics": { {{ChargingDay.Views}} }, "modules": { "m": { "topics": ["{{ShippedNames.Power}}"] } } }""");
-        using var input = RecordInput.Open(pipeline, [file], new FileSettings { Error = messages, TimeZone = zone, IsDayFirst = isDayFirst });
-        return [.. input.Lines];
-    }
+    private List<RecordedLine> Read(string file, LocalClock? zone = null, bool? isDayFirst = null) =>
+        LogFiles.Read(new FileSettings { Error = messages, TimeZone = zone, IsDayFirst = isDayFirst }, file);
 }

@@ -18,12 +18,14 @@ public sealed class LogLoadingTests
         var frames = Enumerable.Range(0, 600)
             .Select(index => $$"""[3,"{{index}}",{"currentTime":"2025-11-14T08:00:00Z","x":"{{new string('桩', index == 300 ? 800_000 : 3_000)}}"}]""").ToList();
         var passes = 0;
-        var log = new TextLog("l", () =>
+        var log = new TextLog(() =>
         {
             passes++;
             return frames.Select((frame, index) => new FileValue(Encoding.UTF8.GetBytes($"{date} 09:00:00,{index:000} CP1: send {frame}"), index + 1));
         });
-        using var records = FrameRecords.Read(PipelineFiles.Valid("""{ "topics": { "A": {} }, "modules": {} }"""), log, "l", "frames", new FileSettings());
+        using var records = new FrameRecords(PipelineFiles.Valid("""{ "topics": { "A": {} }, "modules": {} }"""), "frames", new FileSettings());
+        records.Add("l", log);
+        records.Complete();
         records.Records().Select(record => (record.Line, record.TimestampMs!.Value, Encoding.UTF8.GetString(record.Value!)))
             .ShouldBe(frames.Select((frame, index) => (index + 1L, 1_763_107_200_000 + index, frame)));
         passes.ShouldBe(1);
@@ -44,7 +46,7 @@ public sealed class LogLoadingTests
     {
         string[] endings = ["Logger:27 - ", "PM ", "UTC ", "-0400 ", "- ocpp ", "x 2025-11-04T07:00:00Z "];
         foreach (var prefix in Variants([.. endings.Select(ending => $"[INFO ] 2025-11-04 08:00:00,123 {ending}")]))
-            TextLogLine.Parse($"{prefix}[chargeBoxId=A, sessionId=7] Sending: [3")!.Value.Time.ShouldBe(TextLogLine.TimeIn(prefix), prefix);
+            LogTimes.Find($"{prefix}[id=A] Sending: ").ShouldBe(LogTimes.FindAny($"{prefix}[id=A] Sending: "), prefix);
     }
 
     // Each text with one character replaced or inserted.

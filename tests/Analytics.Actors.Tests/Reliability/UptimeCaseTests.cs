@@ -20,7 +20,8 @@ public sealed class UptimeCaseTests
     {
         var expected = JsonNode.Parse(await File.ReadAllTextAsync(Repository.Input("uptime", name, "expected.json")))!;
         var options = (expected["options"]?.AsArray() ?? []).Select(option => (string)option!);
-        var run = await CommandRun.RunAsync(["report", "--json", "--records", Repository.Input("uptime", name, "input.log"), .. options]);
+        var records = Repository.Input("uptime", name, (string?)expected["records"] ?? "input.log");
+        var run = await CommandRun.RunAsync(["report", "--json", "--records", records, .. options]);
         run.Code.ShouldBe(0, run.Error);
         var report = JsonNode.Parse(run.Output)!;
 

@@ -25,7 +25,7 @@ internal sealed class SuggestCommand
     private const string DefaultOcppTopic = "ocpp-frames";
 
     private readonly Argument<string> source = new(
-        "TOPIC or FILE") { Description = "Kafka topic, or a file of records in a format that \"trace\" reads." };
+        "TOPIC or FILE") { Description = "Kafka topic, or a file or folder of records in a format that \"trace\" reads." };
     private readonly Option<string?> topic = new("--topic")
     {
         Description = "Topic name, if the file specifies none or several. "
@@ -59,7 +59,7 @@ internal sealed class SuggestCommand
             var given = parse.GetValue(source)!;
             var zone = TableOptions.ReadZone(parse);
             var target = parse.GetValue(write) is { } file ? new SuggestedPipeline(file) : null;
-            var isFile = given == "-" || File.Exists(given) || IsParquetFolder(given);
+            var isFile = given == "-" || File.Exists(given) || IsFolderOfRecords(given);
             var sampled = isFile
                 ? OfFile(parse, kafka.PipelineFile(parse), given, target)
                 : await OfKafkaAsync(parse, kafka, given, cancellation).ConfigureAwait(false);
@@ -68,7 +68,7 @@ internal sealed class SuggestCommand
             var inEffect = zone ?? (target is null ? pipeline.TimeZone : target.Zone);
             var (suggested, found, ownZone) = Suggest(parse, sampled, inEffect, target is null && zone is null, target?.TopicNames ?? []);
             var output = parse.InvocationConfiguration.Output;
-            await output.WriteLineAsync($"{(target is null ? suggested.Text : Findings(suggested))}\n").ConfigureAwait(false);
+            await output.WriteLineAsync($"{(target is null ? suggested.Sections : Findings(suggested))}\n").ConfigureAwait(false);
             foreach (var (declaration, input) in target is null ? suggested.Inputs : suggested.Inputs.Take(1))
             {
                 var fields = JsonNode.Parse(input.ToJson(), documentOptions: new() { MaxDepth = 128 })!.AsObject();
@@ -129,7 +129,8 @@ internal sealed class SuggestCommand
     private int SampleSize(ParseResult parse) => limit.Read(parse) ?? DefaultLimit;
 
     // A folder of another kind may have the name of a topic.
-    private static bool IsParquetFolder(string path) => Directory.Exists(path) && ParquetFolder.FirstFile(path) is not null;
+    private static bool IsFolderOfRecords(string path) =>
+        Directory.Exists(path) && (ParquetFolder.FirstFile(path) is not null || !TopicReader.IsTopicName(path) || LogPaths.HasLogs(path));
 
     /// <param name="inEffect">The zone of the pipeline, or null if the sample determines it.</param>
     /// <param name="mayDiffer">True if the declarations may set a zone of their own, because nobody has chosen the pipeline's zone for
@@ -138,7 +139,8 @@ internal sealed class SuggestCommand
         ParseResult parse, Sampled sampled, LocalClock? inEffect, bool mayDiffer, IEnumerable<string> taken)
     {
         if (sampled.Records.Count == 0) throw new BadArgumentsException($"{parse.GetValue(source)} contains no records to sample.");
-        var settings = new SuggestionSettings { Taken = taken, Choices = columns.Read(parse), Sessions = sampled.Sessions };
+        var settings =
+            new SuggestionSettings { Taken = taken, Choices = columns.Read(parse), Sessions = sampled.Sessions, Log = sampled.Log };
         var suggested = In(inEffect ?? sampled.Zone?.Zone ?? LocalClock.Utc);
         var found = sampled.Zone ?? suggested.Zone;
         // The preview must show the times that the written pipeline gives.
@@ -163,14 +165,16 @@ internal sealed class SuggestCommand
             : $"The declaration assumes \"timeZone\": \"{zone.Text}\", {(isGiven ? "as --time-zone specifies" : "as in the current pipeline")}.")
             + SuggestedPipeline.DescribeConflict(zone, found));
         lines.AddRange(suggested.Advice.Values);
-        lines.Add("Review the declaration. Then add it to \"topics\" in your pipeline file, or repeat this command with --write FILE.");
+        lines.Add($"Review the declaration. Then add it to {(suggested.Source is null ? "\"topics\" in " : "")}your pipeline file, "
+            + "or repeat this command with --write FILE.");
         return string.Join('\n', lines);
     }
 
     private Sampled OfFile(ParseResult parse, PipelineConfiguration pipeline, string file, SuggestedPipeline? target)
     {
-        using var opened = InputFile.Open(file, parse.GetValue(encoding));
-        var settings = TableOptions.Read(parse, null, parse.GetValue(topic), CancellationToken.None);
+        var settings = TableOptions.Read(parse, parse.GetValue(encoding), parse.GetValue(topic), CancellationToken.None);
+        var paths = LogPaths.Expand(file, settings);
+        using var opened = InputFile.Open(paths[0], settings.Encoding);
         var format = opened.Format(settings.Separator);
         // An existing declaration must not shape the sample from which a new declaration is generated.
         var undeclared = pipeline with
@@ -178,12 +182,17 @@ internal sealed class SuggestCommand
             Topics = new Dictionary<string, TopicConfiguration>(), Sources = new Dictionary<string, SourceConfiguration>(),
             TimeZone = target is null ? pipeline.TimeZone : target.Zone ?? LocalClock.Utc,
         };
-        if (FileRecords.FramesOf(opened, format, settings) is { } source)
+        if (FileRecords.FramesOf(opened, format, settings with { Error = TextWriter.Null }) is not null)
         {
-            using var log = FrameRecords.Read(undeclared, source, opened.Name, settings.Topic ?? DefaultOcppTopic, settings);
+            using var log = FrameRecords.Read(undeclared, paths, settings.Topic ?? DefaultOcppTopic, settings, opened);
             var local = log.Zone is { IsFromLog: true, Zone: var zone } && zone != LocalClock.Utc
                 ? new PipelineZone(zone, "the zone of the log") : null;
-            return new Sampled(pipeline, log.Topic, [.. log.Records().TakeLast(SampleSize(parse))], local);
+            return new Sampled(pipeline, log.Topic, [.. log.Records().TakeLast(SampleSize(parse))], local)
+            {
+                Log = new LogReading(
+                    log.HasText, settings.NamesChargers ? settings.ChargerPattern?.Text : PatternSuggestion.Of(log.Examples),
+                    log.HasZeroId),
+            };
         }
 
         using var rows = new SessionFile(opened, format, settings);
@@ -230,5 +239,7 @@ internal sealed class SuggestCommand
         PipelineConfiguration Pipeline, string Topic, IReadOnlyList<RecordedLine> Records, PipelineZone? Zone = null)
     {
         public FoundSessions? Sessions { get; init; }
+
+        public LogReading? Log { get; init; }
     }
 }

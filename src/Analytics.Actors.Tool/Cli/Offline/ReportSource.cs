@@ -25,8 +25,9 @@ internal sealed class ReportSource
     private readonly Option<string[]> records = new("--records")
     {
         Description = "Read this file instead of Kafka: an OCPP log, a table of frames or of sessions, or JSON records. Use - for standard input. "
-            + "Repeat the option to merge files by time.",
+            + "Several files, or a folder of logs, are merged by time.",
         HelpName = "FILE",
+        AllowMultipleArgumentsPerToken = true,
     };
     private readonly Option<bool> sample = new("--sample") { Description = "Read the synthetic OCPP log that ships with the program." };
     private readonly Option<string?> topic = new("--topic")
@@ -96,14 +97,14 @@ internal sealed class ReportSource
     {
         // A log is empty just after its rotation.
         if (Array.FindAll(files, entry => !IsEmptyFile(RecordInput.Split(entry).Path)) is [_, ..] filled) files = filled;
-        var (named, path) = RecordInput.Split(files[0]);
         var settings = TableOptions.Read(
-            parse, parse.GetValue(encoding), named ?? parse.GetValue(topic), cancellation) with { SortsByTime = true };
-        using var first = InputFile.Open(path, settings.Encoding);
+            parse, parse.GetValue(encoding), RecordInput.Split(files[0]).Topic ?? parse.GetValue(topic),
+            cancellation) with { SortsByTime = true };
+        string[] paths = [.. RecordInput.Expand(files, settings).Select(file => file.Path)];
+        using var first = InputFile.Open(paths[0], settings.Encoding);
         var views = columns.Read(parse).AreSessions ? null
             : parse.GetValue(pipeline) is null && parse.GetValue<string?>("--config") is null ? FileRecognition.Recognize(first, settings)
             : ReportViews.Of(kafka.LocalFiles(parse).Pipeline, settings.Topic) ?? throw NoViews(settings.Topic);
-        string[] paths = [.. files.Select(entry => RecordInput.Split(entry).Path)];
         if (views is null)
             return TableWarnings.Collect(settings, collecting => ReadSessions(parse, first, collecting, takeSession, paths[1..]));
         var reading = views.Pipeline(settings.TimeZone ?? views.Zone?.Zone ?? LocalClock.Utc, null);
@@ -114,6 +115,7 @@ internal sealed class ReportSource
         foreach (var log in input.Logs.Where(log => log.Skipped > 0))
             warnings.Add(
                 "skipped-lines", () => Invariant($"Lines without an OCPP frame were skipped: {input.Logs.Sum(each => each.Skipped):N0}."));
+        foreach (var (kind, text) in input.Logs.SelectMany(log => log.Notes.Warnings)) warnings.Add(kind, () => text);
         if (input.HasUntimedRecords)
             warnings.Add("no-timestamps",
                 () => "The records have no timestamps, so the times in the frames are used. The offline times are not reliable.");
@@ -123,7 +125,7 @@ internal sealed class ReportSource
         var range = times.Read(parse, zone.Zone, NowMs);
         var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
         var past = new PastRecords(configured, new CodeOptions(), input.Lines) { File = input.Name, Progress = input.Progress };
-        List<string> assumptions = [.. input.Logs.SelectMany(log => log.Notes), .. Announce(parse, views, zone, configured)];
+        List<string> assumptions = [.. input.Logs.SelectMany(log => log.Notes.Lines), .. Announce(parse, views, zone, configured)];
         var report = new ReportInput(
             input.Name ?? "The input", past, zone.Zone, range.SinceMs, assumptions, warnings) { UntilMs = range.UntilMs };
         return ReportCollector.Run(report, takeSession, settings.Error, cancellation);

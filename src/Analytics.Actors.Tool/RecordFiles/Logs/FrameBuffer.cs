@@ -1,90 +1,84 @@
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
-using System.Text;
-using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Charging.Logs;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
-/// <summary>A <see cref="LoggedFrame"/> in UTF-8.</summary>
-/// <param name="Time">The log time, if it could be parsed without the evidence of other lines.</param>
-/// <param name="TimeText">The log time if <paramref name="Time"/> is null.</param>
-internal readonly record struct BufferedFrame(long Line, ParsedTime? Time, string TimeText, byte[] Charger, byte[] Prefix, byte[] Json)
+/// <summary>Keeps the frames of logs until their time zone and their chargers are known. Most blocks go to a temporary file.</summary>
+internal sealed class FrameBuffer : IDisposable
 {
-    public static BufferedFrame Of(LoggedFrame frame) => new(
-        frame.Line, null, frame.Time, Encoding.UTF8.GetBytes(frame.Charger), Encoding.UTF8.GetBytes(frame.Prefix.ToString()),
-        Encoding.UTF8.GetBytes(frame.Json));
-}
+    private const int BlockBytes = 1024 * 1024;
 
-/// <summary>Keeps parsed frames in the order of the log until their time zone is known. Full blocks go to a temporary file.</summary>
-internal sealed class FrameBuffer(bool keepsPrefixes) : IDisposable
-{
-    private const int BlockBytes = 2 * 1024 * 1024;
+    private readonly List<(long Start, int Length)> blocks = [];
+    private readonly MemoryStream block = new();
+    private readonly BinaryWriter writer;
+    private Stream stored = new MemoryStream();
 
-    private readonly List<int> blockLengths = [];
-    private byte[] block = new byte[BlockBytes];
-    private int length;
-    private FileStream? file;
+    public FrameBuffer() => writer = new BinaryWriter(block, new System.Text.UTF8Encoding());
 
-    public void Add(in LoggedFrame frame, ParsedTime? time)
+    /// <summary>Adds the frames of one log, and returns their place.</summary>
+    public Range Add(IEnumerable<LoggedFrame> frames)
     {
-        var timeText = time is null ? frame.Time : "";
-        var prefix = keepsPrefixes ? frame.Prefix.Span : [];
-        var bytesMax = Unsafe.SizeOf<Header>() + Encoding.UTF8.GetMaxByteCount(timeText.Length + frame.Charger.Length + prefix.Length + frame.Json.Length);
-        if (length + bytesMax > block.Length) Spill();
-        if (bytesMax > block.Length) block = new byte[bytesMax];
-        var header = block.AsSpan(length);
-        length += Unsafe.SizeOf<Header>();
-        MemoryMarshal.Write(header, new Header(frame.Line, time, Append(timeText), Append(frame.Charger), Append(prefix), Append(frame.Json)));
-    }
-
-    /// <summary>Only one enumeration can be in progress. Do not add frames afterwards.</summary>
-    public IEnumerable<BufferedFrame> Read()
-    {
-        if (file is not null)
+        var first = blocks.Count;
+        foreach (var (line, time, entry, charger) in frames)
         {
-            var stored = new byte[block.Length];
-            file.Position = 0;
-            foreach (var storedLength in blockLengths)
-            {
-                file.ReadExactly(stored, 0, storedLength);
-                for (var position = 0; position < storedLength;) yield return ReadFrame(stored, ref position);
-            }
+            writer.Write(line);
+            foreach (var text in (ReadOnlySpan<string>)[time, entry.Prefix, entry.Frame, entry.Suffix, charger]) writer.Write(text);
+            if (block.Length >= BlockBytes) Store();
         }
 
-        for (var position = 0; position < length;) yield return ReadFrame(block, ref position);
+        Store();
+        return first..blocks.Count;
     }
 
-    public void Dispose() => file?.Dispose();
+    /// <param name="isReversed">True to return the last line first. The frames of one line keep their order.</param>
+    public IEnumerable<LoggedFrame> Read(Range place, bool isReversed = false) => isReversed
+        ? WithLinesReversed(Enumerable.Reverse(blocks[place]).SelectMany(found => Read(found).Reverse()))
+        : blocks[place].SelectMany(Read);
 
-    private static BufferedFrame ReadFrame(ReadOnlySpan<byte> bytes, ref int position)
+    public void Dispose()
     {
-        var (line, time, timeEnd, chargerEnd, prefixEnd, jsonEnd) = MemoryMarshal.Read<Header>(bytes[position..]);
-        var timeText = Encoding.UTF8.GetString(bytes[(position + Unsafe.SizeOf<Header>())..timeEnd]);
-        position = jsonEnd;
-        return new BufferedFrame(
-            line, time, timeText, bytes[timeEnd..chargerEnd].ToArray(), bytes[chargerEnd..prefixEnd].ToArray(), bytes[prefixEnd..jsonEnd].ToArray());
+        writer.Dispose();
+        block.Dispose();
+        stored.Dispose();
     }
 
-    private int Append(ReadOnlySpan<char> text) => length += Encoding.UTF8.GetBytes(text, block.AsSpan(length));
-
-    private void Spill()
+    private static IEnumerable<LoggedFrame> WithLinesReversed(IEnumerable<LoggedFrame> frames)
     {
-        file ??= TemporaryFile.Create();
+        var line = new Stack<LoggedFrame>();
+        foreach (var frame in frames)
+        {
+            while (line.TryPeek(out var last) && last.Line != frame.Line) yield return line.Pop();
+            line.Push(frame);
+        }
+
+        foreach (var frame in line) yield return frame;
+    }
+
+    private IEnumerable<LoggedFrame> Read((long Start, int Length) found)
+    {
+        var bytes = new byte[found.Length];
+        stored.Position = found.Start;
+        stored.ReadExactly(bytes);
+        using var reader = new BinaryReader(new MemoryStream(bytes));
+        while (reader.BaseStream.Position < bytes.Length)
+        {
+            yield return new LoggedFrame(reader.ReadInt64(), reader.ReadString(),
+                new LogEntry(reader.ReadString(), reader.ReadString(), reader.ReadString()), reader.ReadString());
+        }
+    }
+
+    private void Store()
+    {
         try
         {
-            file.Write(block, 0, length);
-            file.Flush();
+            if (stored is MemoryStream small && small.Length + block.Length > BlockBytes) small.WriteTo(stored = TemporaryFile.Create());
+            blocks.Add((stored.Seek(0, SeekOrigin.End), (int)block.Length));
+            block.WriteTo(stored);
+            stored.Flush();
+            block.SetLength(0);
         }
         catch (IOException cause)
         {
             throw TemporaryFile.NotWritable(cause);
         }
-
-        blockLengths.Add(length);
-        length = 0;
     }
-
-    // The texts follow the header. Their ends are positions in the block.
-    [StructLayout(LayoutKind.Auto)]
-    private readonly record struct Header(long Line, ParsedTime? Time, int TimeEnd, int ChargerEnd, int PrefixEnd, int JsonEnd);
 }

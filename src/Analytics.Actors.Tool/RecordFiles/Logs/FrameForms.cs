@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Pipeline;
@@ -20,6 +19,9 @@ internal enum FrameForm
     /// <summary>The log entry as a JSON string.</summary>
     QuotedEntry,
 
+    /// <summary>The log entry as text, including what follows the frame.</summary>
+    WholeEntry,
+
     /// <summary>A <see cref="MarkedFrame"/>, which bypasses the transform.</summary>
     Marked,
 }
@@ -27,12 +29,13 @@ internal enum FrameForm
 /// <summary>
 /// Chooses the form of the records by trying the views' transform. A transform that reads the log is kept, because it may filter or rename.
 /// </summary>
-internal sealed partial class FrameForms(PipelineConfiguration pipeline, string topic)
+internal sealed class FrameForms(PipelineConfiguration pipeline, string topic)
 {
     private const int ProbesMax = 1_000, ProbeCharsMax = 8 * 1024;
 
     // One call for each charger and action.
-    private readonly Dictionary<(string Charger, string Action), BufferedFrame> probes = [];
+    private readonly Dictionary<(string Charger, string Action), LoggedFrame> probes = [];
+    private (int ProbeCount, FrameForm Form)? chosen;
 
     private readonly List<TopicConfiguration> protocols =
         pipeline.Sources.GetValueOrDefault(topic)?.Readers.Where(reader => reader.Views.Count > 0).ToList() ?? [];
@@ -40,45 +43,45 @@ internal sealed partial class FrameForms(PipelineConfiguration pipeline, string 
     /// <summary>If false, the form is always <see cref="FrameForm.Frame"/>, and frames need not be observed.</summary>
     public bool HasTransform => protocols.Exists(protocol => protocol.Transform is not null);
 
-    public RecordedLine ToRecord(BufferedFrame frame, FrameForm form, long? timestampMs = null)
+    public RecordedLine ToRecord(in LoggedFrame frame, FrameForm form, long? timestampMs = null)
     {
+        // A transform was written for single lines, so it gets no heading.
+        var prefix = frame.Entry.Prefix.AsSpan(frame.Entry.Prefix.LastIndexOf('\n') + 1);
         var value = form switch
         {
-            FrameForm.Frame => frame.Json,
-            FrameForm.Entry => [.. frame.Prefix, .. frame.Json],
-            FrameForm.QuotedEntry =>
-                JsonSerializer.SerializeToUtf8Bytes(Encoding.UTF8.GetString([.. frame.Prefix, .. frame.Json]), ReadableJson.Compact),
-            _ => MarkedFrame.Wrap(frame.Json),
+            FrameForm.Frame => Encoding.UTF8.GetBytes(frame.Json),
+            FrameForm.Entry => Encoding.UTF8.GetBytes(string.Concat(prefix, frame.Json)),
+            FrameForm.QuotedEntry => JsonSerializer.SerializeToUtf8Bytes(string.Concat(prefix, frame.Json), ReadableJson.Compact),
+            FrameForm.WholeEntry => Encoding.UTF8.GetBytes(string.Concat(prefix, frame.Json, frame.Entry.Suffix)),
+            _ => MarkedFrame.Wrap(Encoding.UTF8.GetBytes(frame.Json)),
         };
-        return new RecordedLine(
-            frame.Line, topic, value) { Key = frame.Charger.Length > 0 ? frame.Charger : null, TimestampMs = timestampMs };
+        var key = frame.Charger.Length > 0 ? Encoding.UTF8.GetBytes(frame.Charger) : null;
+        return new RecordedLine(frame.Line, topic, value) { Key = key, TimestampMs = timestampMs };
     }
 
-    public void Observe(LoggedFrame frame)
+    public void Observe(in LoggedFrame frame)
     {
-        if (probes.Count >= ProbesMax || frame.Prefix.Length + frame.Json.Length > ProbeCharsMax) return;
-        foreach (var call in CallAction().EnumerateMatches(frame.Json))
-        {
-            var key = (frame.Charger, frame.Json[(frame.Json.LastIndexOf('"', call.Length - 1) + 1)..call.Length]);
-            if (!probes.ContainsKey(key)) probes.Add(key, BufferedFrame.Of(frame));
-        }
+        if (probes.Count < ProbesMax && frame.IsCall && frame.Json.Length <= ProbeCharsMax)
+            probes.TryAdd((frame.Charger, frame.Action.ToString()), frame);
     }
 
     public FrameForm Choose()
     {
-        if (!HasTransform) return FrameForm.Frame;
+        if (chosen?.ProbeCount != probes.Count) chosen = (probes.Count, Probe());
+        return chosen!.Value.Form;
+    }
+
+    private FrameForm Probe()
+    {
         var items = new SourceItems(pipeline);
         var reader = new OcppReader();
-        return ((FrameForm[])[FrameForm.Frame, FrameForm.Entry, FrameForm.QuotedEntry])
+        return ((FrameForm[])[FrameForm.Frame, FrameForm.Entry, FrameForm.QuotedEntry, FrameForm.WholeEntry])
             .FirstOrDefault(
                 form => protocols.TrueForAll(protocol => probes.Values.Any(probe => Reads(protocol, probe, form))), FrameForm.Marked);
 
         // A transform for another format may return a frame of nulls.
-        bool Reads(TopicConfiguration protocol, BufferedFrame probe, FrameForm form) => items.Of(topic, ToRecord(probe, form))
+        bool Reads(TopicConfiguration protocol, LoggedFrame probe, FrameForm form) => items.Of(topic, ToRecord(probe, form))
             .Exists(item =>
                 item.Reader.Name == protocol.Name && reader.Read(item.Json.Span) is null && reader.Message.Action > OcppAction.Result);
     }
-
-    [GeneratedRegex("""^\[\s*2\s*,[^,]*,\s*"\w+""")]
-    private static partial Regex CallAction();
 }

@@ -1,6 +1,4 @@
-using System.Text;
 using Analytics.Actors.Core.Pipeline;
-using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Terminal;
@@ -8,51 +6,60 @@ using Analytics.Actors.Tool.Terminal;
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
 /// <summary>
-/// The frames of a log as records of one topic. A record's key is the charger id, and its timestamp is the time of its line. The records
-/// are sorted by that time. The records of a log without times have no timestamp, and keep their order.
+/// The frames of one or more logs as records of one topic. A record's key is the charger id, and its timestamp is the time of its entry.
+/// The records are sorted by that time. The records of a log without times have no timestamp, and keep their order.
 /// </summary>
-internal sealed class FrameRecords : IFileRecords
+internal sealed class FrameRecords(PipelineConfiguration pipeline, string topic, FileSettings settings) : IFileRecords
 {
+    private const int ExamplesMax = 2_000;
+
+    private readonly FrameConverter converter = new(pipeline, topic, settings);
+    private readonly FrameBuffer buffer = new();
     private readonly RecordSorter sorter = new();
-    private readonly IFrameSource source;
-    private readonly string name;
-    private readonly FileSettings settings;
-    private readonly TimeColumn times;
-    private readonly List<string> notes = [];
-    private LogZone? evidence;
+    private readonly List<(SurveyedLog Log, Range Place, string? Columns)> logs = [];
+    private readonly List<LoggedFrame> examples = [];
 
-    private FrameRecords(IFrameSource source, string name, string topic, FileSettings settings)
-    {
-        this.source = source;
-        this.name = name;
-        this.settings = settings;
-        Topic = topic;
-        times = new TimeColumn(settings.IsDayFirst);
-    }
+    public string Topic => topic;
 
-    public string Topic { get; }
+    public long Count { get; private set; }
 
-    public long Count => sorter.Count;
-
-    public bool HasTimes { get; private set; }
+    public bool HasTimes => logs.TrueForAll(part => part.Log.Clock.HasTimes);
 
     /// <summary>The time zone of the log times without an offset. Null if there are none.</summary>
-    public ChosenZone? Zone { get; private set; }
+    public ChosenZone? Zone => logs.Select(part => part.Log.Zone).FirstOrDefault(zone => zone is not null);
 
-    /// <summary>The lines that were printed about what has been skipped and assumed.</summary>
-    public IReadOnlyList<string> Notes => notes;
+    public LogNotes Notes => converter.Notes;
 
     /// <summary>The number of lines or rows without a frame.</summary>
-    public long Skipped => source.Skipped;
+    public long Skipped { get; private set; }
 
-    /// <summary>Reads the whole log, and reports what it has skipped and assumed. The file is not needed afterwards.</summary>
-    /// <param name="name">The file name for messages.</param>
-    public static FrameRecords Read(PipelineConfiguration pipeline, IFrameSource source, string name, string topic, FileSettings settings)
+    /// <inheritdoc cref="FrameConverter.HasZeroId"/>
+    public bool HasZeroId => converter.HasZeroId;
+
+    /// <summary>Entries of the first text log, each with the charger id that it contains.</summary>
+    public IReadOnlyList<LoggedFrame> Examples => examples;
+
+    /// <summary>True if one of the logs is text, and not a table.</summary>
+    public bool HasText => logs.Exists(part => part.Columns is null);
+
+    /// <summary>Reads and sorts the logs at the paths.</summary>
+    /// <param name="first">The first file, if it is already open.</param>
+    public static FrameRecords Read(
+        PipelineConfiguration pipeline, IEnumerable<string> paths, string topic, FileSettings settings, InputFile? first = null)
     {
-        var records = new FrameRecords(source, name, topic, settings);
+        var records = new FrameRecords(pipeline, topic, settings);
         try
         {
-            records.Load(pipeline);
+            foreach (var path in paths)
+            {
+                using var opened = first is null ? InputFile.Open(path, settings.Encoding) : null;
+                var file = first ?? opened!;
+                first = null;
+                records.Add(file.Name, FileRecords.FramesOf(file, file.Format(settings.Separator), settings)
+                    ?? throw new BadArgumentsException($"{file.Name} has no OCPP frames. Only logs of frames can be combined."));
+            }
+
+            records.Complete();
             return records;
         }
         catch
@@ -62,86 +69,110 @@ internal sealed class FrameRecords : IFileRecords
         }
     }
 
-    public IEnumerable<RecordedLine> Records() => sorter.Read();
-
-    public void Dispose() => sorter.Dispose();
-
-    private void Load(PipelineConfiguration pipeline)
+    /// <summary>Reads a whole log. The file is not needed afterwards.</summary>
+    /// <param name="name">The path, or another name for messages.</param>
+    public void Add(string name, IFrameSource source)
     {
-        var forms = new FrameForms(pipeline, Topic);
-        var hasTransform = forms.HasTransform;
-        using var buffer = new FrameBuffer(keepsPrefixes: hasTransform);
-        var count = 0L;
-        var timedCount = 0L;
-        var needsDateOrder = false;
-        foreach (var frame in WithProgress(source.Frames(), "read"))
+        var log = new SurveyedLog(name, settings);
+        var place = buffer.Add(WithProgress(source.Frames(), name, "read").Select(frame =>
         {
-            count++;
-            if (hasTransform) forms.Observe(frame);
-            var isParsed = TimeColumn.Parse(frame.Time, null, out var time);
-            buffer.Add(frame, isParsed ? time : null);
-            if (isParsed) ObserveZone(time, frame.Json);
-            if (isParsed || times.Observe(frame.Time, frame.Line))
+            log.Observe(frame);
+            return frame;
+        }));
+        log.Clock.Settle(WithProgress(buffer.Read(place), name, "compared"));
+        log.ChooseChargers(converter.DeclaredPattern, source.Columns is not null);
+        if (examples.Count == 0 && source.Columns is null && log.Chargers.Rule is { } rule && (rule.IsCertain || rule.Ids.Count > 1))
+            examples.AddRange(log.Sample.Select(frame => frame with { Charger = rule.Read(frame) ?? "" }).TakeLast(ExamplesMax));
+        log.ForgetSample();
+        log.ChooseZone(converter.UsualZone);
+        logs.Add((log, place, source.Columns));
+        Skipped += source.Skipped;
+    }
+
+    /// <summary>Sorts the frames of all logs, and reports what was skipped and assumed.</summary>
+    public void Complete()
+    {
+        ShareEvidence();
+        foreach (var (log, place, _) in logs) converter.ChooseForm(log, buffer.Read(place, log.Clock.IsNewestFirst));
+        var name = logs is [var only] ? only.Log.Name : FormattableString.Invariant($"{logs.Count:N0} files");
+        var count = logs.Sum(part => part.Log.Clock.Count);
+        var columns = logs.DistinctBy(part => part.Columns).ToList() is [{ Columns: { } same }] ? $" {same}" : "";
+        var unit = HasText ? "Lines" : "Rows";
+        Notes.Add(name,
+            $"read {count:N0} OCPP {(count == 1 ? "frame" : "frames")}{columns}. {unit} without a frame were skipped: {Skipped:N0}.");
+        foreach (var (log, _, _) in logs) converter.Describe(log);
+        if (logs.Where(part => part.Log.Clock.HasTimes)
+            .Sum(part => part.Log.Clock.Count - part.Log.Clock.TimedCount) is > 0 and var untimed)
+            Notes.Add(name, $"frames without a log time get the time of the frame before them: {untimed:N0}.");
+
+        // Among frames with one time, those of the older file come first.
+        foreach (var (index, part) in logs.Select(part => (part.Log, part.Place, StartMs: StartOf(part.Log, part.Place)))
+            .OrderBy(part => part.StartMs).Index())
+        {
+            Sort(part.Log, part.Place, part.StartMs, index);
+        }
+
+        buffer.Dispose();
+        Count = logs.Count == 1 ? sorter.Count : Records().LongCount();
+        if (Count < sorter.Count) Notes.Add(name, $"frames that several files contain count once: {sorter.Count - Count:N0}.");
+    }
+
+    public IEnumerable<RecordedLine> Records() =>
+        (logs.Count == 1 ? sorter.Read() : FileOverlap.Remove(sorter.Read())).Select(record => record with { Offset = null });
+
+    public void Dispose()
+    {
+        buffer.Dispose();
+        sorter.Dispose();
+    }
+
+    // A short file after a rotation may show neither the zone nor that a word is a charger id.
+    private void ShareEvidence()
+    {
+        var ids = logs.SelectMany(part => part.Log.Chargers.Rule is { Ids.Count: > 1 } rule ? rule.Ids : [])
+            .ToHashSet(StringComparer.Ordinal);
+        var zone = logs.Select(part => part.Log.Zone).FirstOrDefault(known => known is { IsFromBackend: true });
+        foreach (var (log, charger) in logs.Select(part => part.Log).Zip(LogPaths.ChargerNames(logs.Select(part => part.Log.Name))))
+        {
+            log.DefaultCharger = charger;
+            if (log.Zone is { IsFromBackend: true }) zone = log.Zone;
+            else if (log.Zone is not null) log.Zone = zone ?? log.Zone;
+            if (log.Chargers.Rule is not ({ IsCertain: true } or { Ids.Count: > 1 })
+                && log.Chargers.Constants.FirstOrDefault(rule => ids.Contains(rule.Ids[0]) || rule.Ids[0] == charger) is { } known)
             {
-                timedCount++;
-                needsDateOrder = needsDateOrder || !isParsed;
-            }
-            else if (TimeColumn.LooksLikeTime(frame.Time))
-            {
-                throw Invalid(frame.Line, $"\"{frame.Time}\" is not a valid time. {TimeColumn.Advice(frame.Time)}");
+                log.Chargers = log.Chargers with { Rule = known };
             }
         }
 
-        if (times.Problem is var (line, problem)) throw Invalid(line, problem);
-        Report($"read {count:N0} OCPP {(count == 1 ? "frame" : "frames")} {source.Describe()}");
-
-        HasTimes = timedCount * 2 > count;
-        if (!HasTimes) Report($"the frames have no log time with a full date, so the chargers' clocks cannot be checked.");
-        else if (timedCount < count) Report($"frames without a log time get the time of the frame before them: {count - timedCount:N0}.");
-        if (HasTimes && needsDateOrder) ObserveRemainingTimes(buffer);
-        Zone = HasTimes ? FindZone(pipeline) : null;
-        if (Zone is not null) Report($"log times without an offset are read in {Zone.Zone.Text}, {Zone.Reason}");
-
-        var form = forms.Choose();
-        if (form == FrameForm.Marked) Report($"the transform of the OCPP views of {Topic} reads another format, so the frames bypass it.");
-        Sort(buffer, forms, form);
-    }
-
-    private void ObserveZone(ParsedTime time, string json)
-    {
-        if (!time.IsUtc) (evidence ??= new LogZone()).Observe(time.Ms, json);
-    }
-
-    // A date such as 04/11/2025 can be read only after the whole log has shown the order of day and month.
-    private void ObserveRemainingTimes(FrameBuffer buffer)
-    {
-        foreach (var frame in WithProgress(buffer.Read(), "compared"))
-            if (frame.Time is null && LogTimeOf(frame) is { } time) ObserveZone(time, Encoding.UTF8.GetString(frame.Json));
-    }
-
-    private ChosenZone? FindZone(PipelineConfiguration pipeline)
-    {
-        var ofViews = pipeline.Sources.GetValueOrDefault(Topic)?.Readers.FirstOrDefault(reader => reader.Views.Count > 0)?.TimeZone;
-        return evidence?.Choose(settings.TimeZone, ofViews ?? pipeline.TimeZone);
-    }
-
-    private void Sort(FrameBuffer buffer, FrameForms forms, FrameForm form)
-    {
-        var timeMs = HasTimes ? buffer.Read().Select(frame => TimeOf(frame, null)).First(ms => ms is not null) : null;
-        foreach (var frame in WithProgress(buffer.Read(), "sorted"))
+        var guessed = logs.Select(part => part.Log)
+            .Where(log => log.Chargers.Rule is { IsCertain: false, Ids: [var id] } && !ids.Contains(id));
+        if (settings.Charger is null && guessed.GroupBy(log => log.Chargers.Rule!.Ids[0])
+            .FirstOrDefault(same => same.DistinctBy(log => log.DefaultCharger).Count() > 1) is { } shared)
         {
-            if (HasTimes) timeMs = TimeOf(frame, timeMs) ?? timeMs;
-            sorter.Add(forms.ToRecord(frame, form, timeMs), timeMs ?? 0);
+            Notes.Warn(shared.First().Name, "uncertain-chargers",
+                $"\"{shared.Key}\" is read as one charger in files with different names. If the files belong to several chargers, pass them separately.");
         }
     }
 
-    private ParsedTime? LogTimeOf(BufferedFrame frame) => frame.Time ?? (times.TryRead(frame.TimeText, out var time) ? time : null);
+    private long StartOf(SurveyedLog log, Range place) => log.InUtc(buffer.Read(place, log.Clock.IsNewestFirst), null)
+        .Select(timed => log.Clock.HasTimes ? timed.TimeMs : PlausibleTimeIn(timed.Frame)).FirstOrDefault(ms => ms is not null) ?? 0;
 
-    private long? TimeOf(BufferedFrame frame, long? previousMs) => LogTimeOf(frame) is not { } time ? null
-        : time.IsUtc ? time.Ms
-        : LogZone.ToUtcMs(Zone?.Zone ?? LocalClock.Utc, time.Ms, frame.Json, previousMs);
+    private static long? PlausibleTimeIn(in LoggedFrame frame) =>
+        LogZone.TimeIn(frame.Json) is ( >= LogZone.PlausibleFromMs and var ms, _) ? ms : null;
 
-    private IEnumerable<T> WithProgress<T>(IEnumerable<T> frames, string action)
+    // The offset holds the number of the file until the overlap has been removed.
+    private void Sort(SurveyedLog log, Range place, long startMs, int number)
+    {
+        var frames = WithProgress(buffer.Read(place, log.Clock.IsNewestFirst), log.Name, "sorted");
+        var keyMs = startMs;
+        foreach (var (record, frame) in converter.Convert(log, log.InUtc(frames, startMs)))
+        {
+            keyMs = record.TimestampMs ?? (logs.Count == 1 ? keyMs : Math.Max(keyMs, PlausibleTimeIn(frame) ?? keyMs));
+            sorter.Add(record with { Offset = number }, keyMs);
+        }
+    }
+
+    private IEnumerable<T> WithProgress<T>(IEnumerable<T> frames, string name, string action)
     {
         var progress = ProgressLine.ForStderr(settings.Error);
         var count = 0L;
@@ -160,12 +191,4 @@ internal sealed class FrameRecords : IFileRecords
             progress.Clear();
         }
     }
-
-    private void Report(FormattableString text)
-    {
-        notes.Add($"{name}: {FormattableString.Invariant(text)}");
-        settings.Error.WriteLine(notes[^1]);
-    }
-
-    private BadArgumentsException Invalid(long line, string problem) => new($"{name}:{line}: {problem}");
 }

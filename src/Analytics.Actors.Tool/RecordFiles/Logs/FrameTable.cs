@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Core.Charging.Logs;
 using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tool.RecordFiles.Logs;
 /// </summary>
 internal sealed partial class FrameTable : IFrameSource
 {
-    private const int SampleRows = 1_000;
+    private const int SampleRows = 1_000, WordCharsMax = 64;
 
     // In order of likelihood.
     private static readonly string[] ChargerNames =
@@ -22,23 +22,27 @@ internal sealed partial class FrameTable : IFrameSource
     private static readonly string[] IdNames = ["IDENTITY", "IDENTIFIER", "ID", "SERIALNUMBER", "SERIAL", "SN", "KEY"];
 
     private readonly ITable table;
-    private readonly int frameColumn;
-    private readonly int? timeColumn;
-    private readonly bool hasLogLines;
+    private readonly List<int> frameColumns;
     private readonly List<string[]> sample;
-    private int? chargerColumn;
-    private long skipped;
+    private readonly int? timeColumn, chargerColumn;
 
-    private FrameTable(ITable table, int frameColumn, List<string[]> sample)
+    private FrameTable(ITable table, List<int> frameColumns, List<string[]> sample)
     {
         this.table = table;
-        this.frameColumn = frameColumn;
+        this.frameColumns = frameColumns;
         this.sample = sample;
-        hasLogLines = !sample.Exists(cells => IsFrame(cells[frameColumn]));
         timeColumn = FindTime();
+        // A line of a log names its charger itself, and a column beside it may name a host.
+        chargerColumn = sample.Exists(cells => frameColumns.Exists(column => IsFrame(cells[column]))) ? FindCharger() : null;
     }
 
-    public string FrameColumn => NameOf(frameColumn);
+    public IEnumerable<string> FrameColumns => frameColumns.Select(NameOf);
+
+    public long Skipped { get; private set; }
+
+    public string Columns => $"from the {(frameColumns.Count == 1 ? "column" : "columns")} \"{string.Join("\" and \"", FrameColumns)}\""
+        + (chargerColumn is { } charger ? $", with the charger id in \"{NameOf(charger)}\"" : "")
+        + (timeColumn is { } time ? $" {(chargerColumn is null ? "with" : "and")} the time in \"{NameOf(time)}\"" : "");
 
     /// <summary>Returns null if the first rows are not a log of frames, or of log lines with frames.</summary>
     public static FrameTable? Find(ITable table)
@@ -46,13 +50,13 @@ internal sealed partial class FrameTable : IFrameSource
         var rows = table.Rows().Take(SampleRows).Select(row => row.Cells);
         // Rows can be large, so the sample keeps only the beginning of each cell.
         List<string[]> sample = [.. rows.Select(cells => Array.ConvertAll(cells, cell => cell[..Math.Min(cell.Length, 1_024)]))];
-        var counts = table.Columns.Select((_, column) => sample.Count(cells => HasFrame(cells[column]))).ToList();
-        if (counts.Count == 0 || counts.Max() == 0) return null;
-        var found = counts.IndexOf(counts.Max());
-        var withFrames = sample.FindAll(cells => HasFrame(cells[found]));
+        var found = Enumerable.Range(0, table.Columns.Count).Where(column => sample.Exists(cells => HasFrame(cells[column]))).ToList();
+        if (found.Count == 0) return null;
+        var withFrames = sample.FindAll(cells => found.Exists(column => HasFrame(cells[column])));
         // A table of sessions or faults may quote a call in a note, or keep the call from which its row was made. It has no results.
         var hasEnergy = table.Columns.Any(column => EnergyName().IsMatch(TopicFields.Simplify(column.Name)));
-        var isLog = withFrames.Exists(cells => ResultStart().IsMatch(cells[found])) || (withFrames.Count * 2 > sample.Count && !hasEnergy);
+        var isLog = withFrames.Exists(cells => found.Exists(column => ResultStart().IsMatch(cells[column])))
+            || (withFrames.Count * 2 > sample.Count && !hasEnergy);
         return isLog ? new FrameTable(table, found, withFrames) : null;
     }
 
@@ -61,58 +65,68 @@ internal sealed partial class FrameTable : IFrameSource
 
     public IEnumerable<LoggedFrame> Frames()
     {
-        if (!hasLogLines) chargerColumn ??= FindCharger();
-        skipped = 0;
+        Skipped = 0;
         foreach (var (line, cells) in table.Rows())
         {
-            var time = timeColumn is { } column ? cells[column] : "";
-            var cell = cells[frameColumn];
-            if (chargerColumn is { } charger && cell is ['[', ..] or ['"', '[', ..])
-                yield return new LoggedFrame(line, time, CsvText.WithoutFormula(cells[charger]), cell);
-            else if (hasLogLines && TextLogLine.Parse(cell) is { } logged)
-                yield return new LoggedFrame(
-                    line, time.Length > 0 ? time : logged.Time, logged.Charger, logged.Text[logged.FrameStart..], logged.Prefix);
-            else
-                skipped++;
+            var frames = frameColumns.SelectMany(column => FramesOf(line, cells, cells[column])).ToList();
+            if (frames.Count == 0) Skipped++;
+            // A second column may hold a copy of the frame in another notation.
+            var ordered = frames.Count < 2 ? frames
+                : frames.DistinctBy(frame => (frame.IsCall, frame.MessageId.ToString())).OrderBy(frame => !frame.IsCall).AsEnumerable();
+            foreach (var frame in ordered) yield return frame;
         }
     }
 
-    public long Skipped => skipped;
+    private IEnumerable<LoggedFrame> FramesOf(long line, string[] cells, string cell)
+    {
+        var time = timeColumn is { } column ? TimeIn(cells[column]) : null;
+        var charger = chargerColumn is { } named ? CsvText.WithoutFormula(cells[named]) : "";
+        // An invalid frame must reach the views, which report it.
+        var entries = AnyFrameStart().IsMatch(cell) ? [new LogEntry("", cell, "")] : LogEntry.Find(cell, out _);
+        foreach (var entry in entries)
+        {
+            var inRow = chargerColumn is null ? entry with { Suffix = entry.Suffix + OtherCells(cells) } : entry;
+            yield return new LoggedFrame(line, time ?? LogTimes.Find(entry.Prefix) ?? "", inRow, charger);
+        }
+    }
 
-    public string Describe() => $"from the column \"{FrameColumn}\""
-        + (chargerColumn is { } charger ? $", with the charger id in \"{NameOf(charger)}\"" : "")
-        + (timeColumn is { } time ? $" and the time in \"{NameOf(time)}\"" : "")
-        + FormattableString.Invariant($". Rows without a frame were skipped: {skipped:N0}.");
+    // The search for the charger id reads them as the fields of a log entry.
+    private string OtherCells(string[] cells) => string.Concat(cells.Index()
+        .Where(cell => cell.Index != timeColumn && !frameColumns.Contains(cell.Index) && cell.Item.Length is > 0 and <= WordCharsMax)
+        .Select(cell => $" {NameOf(cell.Index).Replace(' ', '_')}=\"{cell.Item}\""));
+
+    private static string? TimeIn(string cell) => TimeColumn.Parse(cell, null, out _) ? cell : LogTimes.Find(cell);
 
     // A database exports a frame that it has stored as a JSON string with these quotes. The views read such a string.
     private static bool IsFrame(string cell) => FrameStart().IsMatch(cell);
 
-    private static bool HasFrame(string cell) => IsFrame(cell) || TextLogLine.Parse(cell) is { HasPlainFrame: true };
+    private static bool HasFrame(string cell) => IsFrame(cell) || LogEntry.Find(cell, out _) is [{ Prefix.Length: > 0 } entry, ..]
+        && !LogRecognition.BeginsAsJson(entry.Prefix);
 
     private string NameOf(int column) => table.Columns[column].Name;
 
     private int? FindTime() => Enumerable.Range(0, table.Columns.Count)
         .Where(column => sample.Count(cells => IsTime(column, cells[column])) * 2 > sample.Count)
-        .OrderByDescending(column => sample[0][column].Contains(':', StringComparison.Ordinal))
+        .OrderByDescending(column => TimeColumn.LooksLikeTime(sample[0][column]))
+        .ThenByDescending(column => sample[0][column].Contains(':', StringComparison.Ordinal))
         .ThenByDescending(column => TopicFields.IsTimeName(NameOf(column)))
         .Cast<int?>().FirstOrDefault();
 
     // Only the name distinguishes Unix time from a numeric id. A date without a time of day is too coarse for a record timestamp.
-    private bool IsTime(int column, string cell) => TimeColumn.LooksLikeTime(cell)
-        && (cell.Contains(':', StringComparison.Ordinal)
-            || (UnixTime().IsMatch(cell) && TimeName().IsMatch(TopicFields.Simplify(NameOf(column)))));
+    private bool IsTime(int column, string cell) => cell.Contains(':', StringComparison.Ordinal)
+        ? !frameColumns.Contains(column) && cell.Length <= WordCharsMax && TimeIn(cell) is not null
+        : UnixTime().IsMatch(cell) && TimeColumn.LooksLikeTime(cell) && TimeName().IsMatch(TopicFields.Simplify(NameOf(column)));
 
-    private int FindCharger()
+    private int? FindCharger()
     {
-        var columns = Enumerable.Range(0, table.Columns.Count).Where(column => column != frameColumn && column != timeColumn).ToList();
+        var columns = Enumerable.Range(0, table.Columns.Count).Except(frameColumns).Where(column => column != timeColumn).ToList();
         var named = from noun in ChargerNames
                     from suffix in IdSuffixes
                     from column in columns
                     where IsNamed(column, noun, suffix) && !(noun == "EVSE" && IsEvseNumber(column))
                     select column;
         var ids = IdNames.SelectMany(name => columns.Where(column => TopicFields.Simplify(NameOf(column)) == name && !IsMessageId(column)));
-        return named.Concat(ids).Cast<int?>().FirstOrDefault() ?? throw new BadArgumentsException(
-            $"{table.Name}: the column \"{FrameColumn}\" has OCPP frames, but no column has the charger id. Name that column \"charger\", or add it.");
+        return named.Concat(ids).Cast<int?>().FirstOrDefault();
     }
 
     // A name without a suffix must be complete, because a name such as "from_charger" gives the direction.
@@ -128,10 +142,14 @@ internal sealed partial class FrameTable : IFrameSource
     // A column with a name such as "id" may number the rows or repeat the message id.
     private bool IsMessageId(int column) =>
         (sample.Count > 2 && sample.DistinctBy(cells => cells[column]).Count() == sample.Count)
-        || sample.TrueForAll(cells => cells[frameColumn].Split(',', 3)[1].Trim(' ', '"', '\\') == cells[column]);
+        || sample.TrueForAll(cells => frameColumns.Exists(
+            frame => new LoggedFrame(0, "", new LogEntry("", cells[frame], "")).MessageId.SequenceEqual(cells[column])));
 
     [GeneratedRegex("""^"?\[\s*[2-6]\s*,[^,]+,\s*(?:\\?"[A-Z]\w+\\?"\s*,|\{)""")]
     private static partial Regex FrameStart();
+
+    [GeneratedRegex("""^"?\[\s*[2-6]\s*,(?!\s*')""")]
+    private static partial Regex AnyFrameStart();
 
     [GeneratedRegex("""\[\s*3\s*,[^,]+,\s*\{""")]
     private static partial Regex ResultStart();

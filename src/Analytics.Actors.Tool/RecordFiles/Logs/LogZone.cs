@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Text;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
@@ -8,28 +7,39 @@ namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
 /// <summary>The time zone of a log, with the reason for it as the end of a sentence.</summary>
 /// <param name="IsFromLog">False if the zone is only an option or a default.</param>
-internal sealed record ChosenZone(LocalClock Zone, string Reason, bool IsFromLog);
+internal sealed record ChosenZone(LocalClock Zone, string Reason, bool IsFromLog)
+{
+    public bool IsFromBackend { get; init; }
+}
 
 /// <summary>
-/// Finds the time zone of log times that have no offset, by comparing them with the times inside the frames. The views compare the record timestamp with
-/// the charger's clock, so a wrong zone would make them shift the times of a correct charger.
+/// Finds the time zone of log times that have no offset, by comparing them with the times inside the frames. The views compare the record
+/// timestamp with the charger's clock, so a wrong zone would make them shift the times of a correct charger.
 /// </summary>
 internal sealed partial class LogZone
 {
+    /// <summary>2001-01-01. A charger whose clock was reset reports an earlier time.</summary>
+    public const long PlausibleFromMs = 978_307_200_000;
+
     private const long QuarterMs = 15 * MinuteMs, OffsetMaxMs = 14 * HourMs;
     private const int SamplesMax = 100_000;
 
     // One zone for each common set of rules for daylight saving time.
     private static readonly string[] SeasonalZones =
     [
-        "Europe/London", "Europe/Berlin", "Europe/Helsinki", "America/St_Johns", "America/Halifax", "America/New_York", "America/Chicago", "America/Denver",
-        "America/Los_Angeles", "America/Anchorage", "America/Santiago", "Africa/Cairo", "Asia/Jerusalem", "Australia/Adelaide", "Australia/Sydney",
+        "Europe/London", "Europe/Berlin", "Europe/Helsinki", "America/St_Johns", "America/Halifax", "America/New_York", "America/Chicago",
+        "America/Denver",
+        "America/Los_Angeles", "America/Anchorage", "America/Santiago", "Africa/Cairo", "Asia/Jerusalem", "Australia/Adelaide",
+        "Australia/Sydney",
         "Pacific/Auckland",
     ];
 
     // The number of frames by the quarter of an hour in UTC, and by the lead of the log time. The backend and its log share one clock.
     private readonly Dictionary<(long UtcMs, long LeadMs), long> ofBackend = [];
     private readonly Dictionary<(long UtcMs, long LeadMs), long> ofChargers = [];
+
+    /// <summary>The number of distinct observations.</summary>
+    public int Count => ofBackend.Count + ofChargers.Count;
 
     /// <summary>Returns the newest time that a frame reports in UTC, or null if it has none.</summary>
     public static (long UtcMs, bool IsOfBackend)? TimeIn(string frame)
@@ -38,7 +48,8 @@ internal sealed partial class LogZone
         foreach (var match in TimeField().EnumerateMatches(frame))
         {
             var field = frame.AsSpan(match.Index, match.Length);
-            // A charger's time without an offset may be local. A backend's is usually in UTC, but is no better evidence than a charger's clock.
+            // A charger's time without an offset may be local. A backend's is usually in UTC, but is no better evidence than a charger's
+            // clock.
             var isCurrent = field.StartsWith("currentTime", StringComparison.Ordinal);
             if (!TimeColumn.Parse(field[(field.LastIndexOf('"') + 1)..], null, out var time) || !(time.IsUtc || isCurrent)) continue;
             if (newest is null || time.Ms > newest.Value.UtcMs) newest = (time.Ms, isCurrent && time.IsUtc);
@@ -71,7 +82,10 @@ internal sealed partial class LogZone
             return new ChosenZone(best, "as the currentTime in the backend's results shows."
                 + (given is not null && given != best ? " --time-zone differs, and does not apply to them." : "")
                 + (contrary == 0 ? "" : FormattableString.Invariant(
-                    $" {contrary:N0} of {results:N0} results contradict this zone. If the file joins logs of several zones, pass them separately.")), true);
+                    $" {contrary:N0} of {results:N0} results contradict this zone. If the file joins logs of several zones, split it.")), true)
+            {
+                IsFromBackend = true,
+            };
         }
 
         if (given is not null) return new ChosenZone(given, "as --time-zone specifies.", false);
@@ -81,12 +95,14 @@ internal sealed partial class LogZone
             : new ChosenZone(usual, $"the time zone of the pipeline, because the frames do not show the zone. {Advice}", false);
     }
 
-    /// <summary>Converts a log time to UTC. When the clock is set back, the frame's own time or the previous line decides between the two hours.</summary>
-    public static long ToUtcMs(LocalClock zone, long localMs, ReadOnlySpan<byte> frame, long? previousMs)
+    /// <summary>
+    /// Converts a log time to UTC. When the clock is set back, the frame's own time or the previous line decides between the two hours.
+    /// </summary>
+    public static long ToUtcMs(LocalClock zone, long localMs, string frame, long? previousMs)
     {
         var (firstMs, secondMs) = zone.ToUtcCandidates(localMs);
         if (firstMs == secondMs) return firstMs;
-        if (TimeIn(Encoding.UTF8.GetString(frame)) is var (ownMs, _))
+        if (TimeIn(frame) is var (ownMs, _))
         {
             if (Math.Abs(ownMs - firstMs) < QuarterMs) return firstMs;
             if (Math.Abs(ownMs - secondMs) < QuarterMs) return secondMs;
@@ -96,7 +112,8 @@ internal sealed partial class LogZone
     }
 
     // In order of preference among zones that fit equally well.
-    private static IEnumerable<LocalClock> Candidates(LocalClock preferred, Dictionary<(long UtcMs, long LeadMs), long> samples, long stepMs)
+    private static IEnumerable<LocalClock> Candidates(
+        LocalClock preferred, Dictionary<(long UtcMs, long LeadMs), long> samples, long stepMs)
     {
         yield return preferred;
         yield return LocalClock.Utc;

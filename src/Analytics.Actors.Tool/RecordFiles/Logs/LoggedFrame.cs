@@ -1,11 +1,29 @@
+using Analytics.Actors.Core.Charging.Logs;
+
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
 /// <summary>One OCPP-J frame of a log.</summary>
 /// <param name="Line">The line or row in which the frame begins.</param>
-/// <param name="Time">The time of the line as the log writes it. Empty if the line has none.</param>
-/// <param name="Json">The frame. It may be truncated or invalid, and then becomes a dead letter.</param>
-/// <param name="Prefix">The text of the log entry in front of the frame.</param>
-internal readonly record struct LoggedFrame(long Line, string Time, string Charger, string Json, ReadOnlyMemory<char> Prefix = default);
+/// <param name="Time">The time of the entry, as <see cref="LogTimes.Find"/> returns it. Empty if the entry has none.</param>
+/// <param name="Charger">Empty until it is known.</param>
+internal readonly record struct LoggedFrame(long Line, string Time, LogEntry Entry, string Charger = "")
+{
+    public string Json => Entry.Frame;
+
+    public bool IsCall => Element(0) is "2" or "6";
+
+    public ReadOnlySpan<char> MessageId => Element(1);
+
+    /// <summary>Empty for a result.</summary>
+    public ReadOnlySpan<char> Action => IsCall ? Element(2) : [];
+
+    private ReadOnlySpan<char> Element(int index)
+    {
+        foreach (var range in Json.AsSpan().Split(','))
+            if (index-- == 0) return Json.AsSpan(range).Trim("[ \t\r\n\\\"");
+        return [];
+    }
+}
 
 /// <summary>A file of OCPP-J frames that can be read several times.</summary>
 internal interface IFrameSource
@@ -13,9 +31,9 @@ internal interface IFrameSource
     /// <summary>The number of lines or rows without a frame that a complete enumeration has skipped.</summary>
     long Skipped { get; }
 
+    /// <summary>The columns that are read, as a phrase such as <c>from the column "frame"</c>. Null for a text log.</summary>
+    string? Columns { get; }
+
     /// <summary>Returns the frames in the order of the file.</summary>
     IEnumerable<LoggedFrame> Frames();
-
-    /// <summary>Describes what a complete enumeration has skipped and assumed, as the end of a sentence that begins with the number of frames.</summary>
-    string Describe();
 }

@@ -1,100 +1,142 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Core.Charging.Logs;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
-/// <summary>
-/// The frames in a log of SteVe or of the Python library <c>ocpp</c>. Both log a message as the charger sent it, so a frame can span lines.
-/// </summary>
-internal sealed partial class TextLog(string name, Func<IEnumerable<FileValue>> lines) : IFrameSource
+/// <summary>The frames in a text log of any layout. An entry may have a heading, and its frame may span lines.</summary>
+/// <param name="mayGrow">True if further lines may follow, so that an unfinished entry at the end is left out.</param>
+internal sealed partial class TextLog(Func<IEnumerable<FileValue>> lines, bool mayGrow = false) : IFrameSource
 {
-    private long skipped;
-    private LogWriter writer;
+    private const int HeadingLinesMax = 4;
 
-    public long Skipped => skipped;
+    // The latest lines without a frame.
+    private readonly List<(long Line, string Text)> recent = [];
+
+    public long Skipped { get; private set; }
+
+    public string? Columns => null;
+
+    /// <summary>
+    /// After an enumeration, the first line that may belong to an entry that further lines complete. Null if there is none.
+    /// </summary>
+    public long? UnfinishedLine { get; private set; }
 
     public IEnumerable<LoggedFrame> Frames()
     {
-        skipped = 0;
-        OpenFrame? open = null;
+        Skipped = 0;
+        recent.Clear();
+        OpenEntry? open = null;
         foreach (var (bytes, number) in lines())
         {
             // Invalid bytes in other lines, such as those that a power failure leaves, must not make the log unreadable.
-            var text = TextLogLine.WithoutColors(Encoding.UTF8.GetString(bytes));
-            var line = TextLogLine.Parse(text);
-            if (open is not null && (line is not null || open.Length > TextLimit.Row.BytesMax || !Continuation().IsMatch(text)))
+            var text = LogEntry.WithoutColors(Encoding.UTF8.GetString(bytes));
+            if (open is not null)
             {
-                yield return open.ToFrame();
+                var isTaken = open.TryAppend(text);
+                if (isTaken && !open.IsClosed) continue;
+                foreach (var frame in FramesOf(open)) yield return frame;
                 open = null;
+                if (isTaken) continue;
             }
 
-            if (line is { } first) open = Begin(first, number);
-            else if (open is not null) open.Append($"\n{text}");
-            else skipped++;
-            if (open is not { IsComplete: true }) continue;
-            yield return open.ToFrame();
-            open = null;
+            var entries = LogEntry.Find(text, out var openStart);
+            if (openStart >= 0) open = new OpenEntry(number, text, openStart);
+            else foreach (var frame in FramesOf(entries, number, text, 1)) yield return frame;
         }
 
-        if (open is not null) yield return open.ToFrame();
+        UnfinishedLine = recent.Count > 0 ? recent[0].Line : open?.Line;
+        if (open is null || mayGrow) yield break;
+        foreach (var frame in FramesOf(open)) yield return frame;
     }
 
-    public string Describe() => FormattableString.Invariant(
-        $"from a log of {(writer == LogWriter.Steve ? "SteVe" : "the Python library ocpp")}. Lines without a frame were skipped: {skipped:N0}.");
+    private LoggedFrame[] FramesOf(OpenEntry open) => FramesOf(LogEntry.Find(open.Text, out _), open.Line, "", open.LineCount);
 
-    private OpenFrame Begin(TextLogLine line, long number)
+    private LoggedFrame[] FramesOf(IReadOnlyList<LogEntry> entries, long line, string text, int lineCount)
     {
-        if (line.Charger.Contains('\uFFFD', StringComparison.Ordinal))
-            throw new BadArgumentsException(
-                $"{name}:{number}: the charger id is not UTF-8. Pass the file's --encoding, such as gbk or windows-1252.");
-        writer = line.Writer;
-        return new OpenFrame(line, number);
+        if (entries.Count == 0)
+        {
+            Skipped += lineCount;
+            if (recent.Count == HeadingLinesMax) recent.RemoveAt(0);
+            recent.Add((line, text[..Math.Min(text.Length, LogEntry.ContextCharsMax)]));
+            return [];
+        }
+
+        var frames = new LoggedFrame[entries.Count];
+        for (var index = 0; index < frames.Length; index++)
+        {
+            var entry = entries[index];
+            var time = LogTimes.Find(entry.Prefix) ?? (entry.Suffix.Length > 0 ? LogTimes.Find(entry.Suffix) : null);
+            frames[index] = time is null ? WithHeading(line, entry) : new LoggedFrame(line, time, entry);
+        }
+
+        Skipped -= frames[0].Entry.Prefix.AsSpan().Count('\n') - entries[0].Prefix.AsSpan().Count('\n');
+        recent.Clear();
+        return frames;
+    }
+
+    // The heading begins with the latest line that has a time. Without such a line, only a frame that stands alone has a heading.
+    private LoggedFrame WithHeading(long line, LogEntry entry)
+    {
+        var start = recent.FindLastIndex(earlier => LogTimes.Find(earlier.Text) is not null);
+        if (start < 0 && (recent.Count == 0 || entry.HasContext)) return new LoggedFrame(line, "", entry);
+        var heading = recent[(start < 0 ? recent.Count - 1 : start)..].ConvertAll(earlier => earlier.Text);
+        return new LoggedFrame(
+            line, LogTimes.Find(heading[0]) ?? "", entry with { Prefix = $"{string.Join('\n', heading)}\n{entry.Prefix}" });
     }
 
     // A line that continues JSON. A new log entry may also begin with a bracket or a digit, as in "[INFO ]" and "2025-11-04".
     [GeneratedRegex("""^\s*(?:[{}\]",:]|\[\s*(?:$|[{\["\]])|(?:-?[0-9.]+|true|false|null)\s*(?:[,\]}]|$))""")]
     private static partial Regex Continuation();
 
-    /// <summary>
-    /// Collects the text of a frame up to its closing bracket. It does not validate the text, so that an invalid frame reaches the views.
-    /// </summary>
-    private sealed class OpenFrame
+    /// <summary>Collects the lines of an entry up to the closing bracket of its frame.</summary>
+    private sealed class OpenEntry
     {
-        private readonly LoggedFrame firstLine;
-        private StringBuilder? allLines;
-        private (int Depth, bool IsInString, bool IsEscaped) state;
+        private readonly StringBuilder text;
+        private readonly string prefix;
+        private FrameScanner scanner;
 
-        public OpenFrame(TextLogLine line, long number) =>
-            firstLine = new LoggedFrame(number, line.Time, line.Charger, Scan(line.Text.AsSpan(line.FrameStart)).ToString(), line.Prefix);
-
-        public bool IsComplete => state.Depth == 0;
-
-        public int Length => allLines?.Length ?? firstLine.Json.Length;
-
-        public void Append(ReadOnlySpan<char> text) => (allLines ??= new StringBuilder(firstLine.Json)).Append(Scan(text));
-
-        public LoggedFrame ToFrame() => allLines is null ? firstLine : firstLine with { Json = allLines.ToString() };
-
-        // Returns the part of the text that belongs to the frame.
-        private ReadOnlySpan<char> Scan(ReadOnlySpan<char> text)
+        public OpenEntry(long line, string first, int frameStart)
         {
-            var (depth, isInString, isEscaped) = state;
-            var length = isEscaped ? 1 : 0;
-            while (length < text.Length)
+            Line = line;
+            text = new StringBuilder(first);
+            prefix = first[..frameStart];
+            scanner.Scan(first.AsSpan(frameStart));
+        }
+
+        public long Line { get; }
+
+        public int LineCount { get; private set; } = 1;
+
+        public bool IsClosed => scanner.IsClosed;
+
+        public string Text => text.ToString();
+
+        /// <summary>Returns false if the line does not continue the frame.</summary>
+        public bool TryAppend(string line)
+        {
+            if (text.Length > TextLimit.Row.BytesMax || LogEntry.IndexOfPlainFrame(line) >= 0) return false;
+            var content = Continuation().IsMatch(line) ? line : line.AsSpan(RepeatedPrefixLength(line));
+            if (!Continuation().IsMatch(content)) return false;
+            scanner.Scan(content);
+            text.Append('\n').Append(content);
+            LineCount++;
+            return true;
+        }
+
+        // Syslog and container runtimes put their prefix, with a new time, in front of every line.
+        private int RepeatedPrefixLength(string line)
+        {
+            var length = 0;
+            for (var index = 0; index < Math.Min(prefix.Length, line.Length); index++)
             {
-                var character = text[length++];
-                if (character == '"') isInString = !isInString;
-                else if (character is < '[' or > ']') continue;
-                else if (isInString) length += character == '\\' ? 1 : 0;
-                else if (character == '[') depth++;
-                else if (character == ']' && --depth == 0) break;
+                if (prefix[index] != line[index] && !(char.IsAsciiDigit(prefix[index]) && char.IsAsciiDigit(line[index]))) break;
+                if (line[index] == ' ') length = index + 1;
             }
 
-            state = (depth, isInString, length > text.Length);
-            return text[..Math.Min(length, text.Length)];
+            return line.AsSpan(length).Trim() is "[" ? 0 : length;
         }
     }
 }

@@ -1,43 +1,60 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Logs;
 using Analytics.Actors.Tool.RecordFiles.Logs;
+using Analytics.Actors.Tool.RecordFiles.Logs.Chargers;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;
 
-/// <summary>
-/// Recognizes records that carry the log lines of SteVe or of the Python library <c>ocpp</c>, as a log shipper sends them.
-/// </summary>
+/// <summary>How the views read the frames of a log.</summary>
+/// <param name="IsText">False for a table of frames, which needs no format.</param>
+/// <param name="Pattern">Null if the record key names the charger.</param>
+internal sealed record LogReading(bool IsText, string? Pattern, bool HasZeroId)
+{
+    public void Declare(Declaration declaration)
+    {
+        if (IsText) declaration.Set(OcppFormats.Key, OcppFormats.Log);
+        if (IsText && Pattern is not null) declaration.Set(OcppFormats.PatternKey, Pattern);
+        if (HasZeroId) declaration.Set("allowZeroId", DeclaredValue.True, "A charger has the id 0.");
+    }
+}
+
+/// <summary>Recognizes records that carry the entries of an OCPP log, as a log shipper sends them.</summary>
 internal static partial class LogLineSuggestion
 {
     /// <summary>Returns true if enough of the texts are lines with a frame. Most lines of a log may have other content.</summary>
-    public static bool AreLogLines(IEnumerable<string> texts, int count) =>
-        texts.Count(text => WriterOf(text) is not null) * 50 >= Math.Max(1, count);
+    public static bool AreLogLines(IEnumerable<string> texts, int count) => texts.Count(IsLogLine) * 50 >= Math.Max(1, count);
 
-    /// <summary>Returns the transform and the evidence for it, or null if no field has log lines.</summary>
-    public static (string Transform, string Evidence)? Find(RecordSample sample)
+    /// <summary>Returns the settings and the evidence for them, or null if no field has log lines.</summary>
+    public static (LogReading Reading, string Evidence)? Find(RecordSample sample)
     {
-        if (sample.Fields.Find(field => AreLogLines(Texts(field), sample.Documents.Count) && IsLog(sample, field)) is not { } found)
-            return null;
-        var (writer, count) = Texts(found).Select(WriterOf).OfType<LogWriter>().CountBy(writer => writer).MaxBy(counted => counted.Value);
-        var line = found.Expression == "value" ? "value" : $"{found.Expression} || ''";
-        var transform = writer == LogWriter.Steve
-            ? $"let $parts = split({WithOneMarker(line, Texts(found))}, '] Received: ', `1`) in $parts[1] && "
-                + "{charger: split(split($parts[0], 'chargeBoxId=')[1], ',')[0], frame: $parts[1]}"
-            : $"let $parts = split(replace({line}, ': send [', ': receive message [', `1`), ': receive message [', `1`) in $parts[1] && "
-                + $"{{charger: {PythonCharger(Texts(found))}, frame: join('', ['[', $parts[1]])}}";
-        var program = writer == LogWriter.Steve ? "SteVe" : "the Python library ocpp";
-        return (transform, $"{count:#,0} of {sample.Documents.Count:#,0} records are log lines of {program} with an OCPP-J frame. Other lines are skipped.");
+        if (!sample.Fields.Exists(field => AreLogLines(Texts(field), sample.Documents.Count) && IsLog(sample, field))) return null;
+        // A node searches the whole value, whichever field has the line.
+        var frames = sample.Documents.SelectMany(document => LogEntry.Find(document.GetProperty("value").ToString(), out _))
+            .Select(entry => new LoggedFrame(0, LogTimes.Find(entry.Prefix) ?? "", entry)).ToList();
+        var chargers = new ChargerSample();
+        foreach (var frame in frames) chargers.Observe(frame);
+        var choice = ChargerChoice.Of(chargers.Frames, null, null, isTable: false);
+        var hasKeys = sample.Records.TrueForAll(record => record.Key is not null);
+        var rule = hasKeys && choice.Rule is { IsCertain: false, Ids.Count: 1 } ? null : choice.Rule;
+        var pattern = rule is null ? null : PatternSuggestion.Of(frames.Select(frame => frame with { Charger = rule.Read(frame) ?? "" }));
+        var origin = pattern is not null ? $"The charger id is {rule!.Origin} ({rule.Ids.Count:#,0} distinct)."
+            : rule is not null ? "Uncertain: no simple pattern finds all charger ids. Set \"chargerPattern\"."
+            : hasKeys ? "The lines name no charger, so the record key is its id."
+            : "Uncertain: neither the lines nor a key contain a charger id. The producer must add one.";
+        return (new LogReading(true, pattern, rule?.Ids.Contains("0") == true),
+            $"{frames.Count:#,0} of {sample.Documents.Count:#,0} records are log lines with an OCPP-J frame. Other lines are skipped. {origin}"
+            + (choice.Doubt is null ? "" : " Uncertain: another word of the lines may be the charger id."));
     }
 
     // A table of sessions or faults may quote log lines in a note, so a few frames in a field are not enough evidence.
     private static bool IsLog(RecordSample sample, DocumentField field)
     {
         if (field.Expression == "value") return true;
-        var frames = Texts(field).Select(TextLogLine.Parse).OfType<TextLogLine>()
-            .Select(line => line.Text[(line.FrameStart + 1)..].TrimStart()).ToList();
-        var hasCallsAndResults = frames.Exists(frame => frame is ['2', ..]) && frames.Exists(frame => frame is ['3', ..]);
-        var hasLogEntries = IsMost(
-            Texts(field).Count(text => WriterOf(text) is not null || LogEntry().IsMatch(TextLogLine.WithoutColors(text))));
+        var frames = Texts(field).SelectMany(text => LogEntry.Find(text, out _)).Select(entry => new LoggedFrame(0, "", entry)).ToList();
+        var hasCallsAndResults = frames.Exists(frame => frame.IsCall) && frames.Exists(frame => !frame.IsCall);
+        var hasLogEntries = IsMost(Texts(field).Count(text => IsLogLine(text) || LogLevel().IsMatch(LogEntry.WithoutColors(text))));
         var hasEnergy = sample.Fields.Exists(other => EnergyName().IsMatch(other.PlainName) && IsMost(other.Values.Count)
             && other.Values.Values.Any(value => value.ToString() is [>= '0' and <= '9', ..]));
         return hasEnergy
@@ -46,33 +63,15 @@ internal static partial class LogLineSuggestion
         bool IsMost(int count) => count * 2 > sample.Documents.Count;
     }
 
-    // The transform for an older SteVe also reads the current markers, so that it still works after an upgrade.
-    private static string WithOneMarker(string line, IEnumerable<string> texts)
-    {
-        string[] older = ["] Received message: ", "] Sending message: "];
-        var isOlder = texts.Any(text => text.Contains("chargeBoxId=", StringComparison.Ordinal)
-            && older.Any(marker => text.Contains(marker, StringComparison.Ordinal)));
-        return (isOlder ? older : []).Append("] Sending: ")
-            .Aggregate(line, (inner, marker) => $"replace({inner}, '{marker}', '] Received: ', `1`)");
-    }
-
-    // An id may contain spaces and colons, so the text in front of it is a safer boundary than the last word.
-    private static string PythonCharger(IEnumerable<string> texts)
-    {
-        var lines = texts.Select(TextLogLine.Parse).OfType<TextLogLine>().ToList();
-        var boundary = ((string[])["INFO:ocpp:", "[ocpp] ", "INFO - "])
-            .FirstOrDefault(text => lines.TrueForAll(line => line.Text.Contains($"{text}{line.Charger}: ", StringComparison.Ordinal)));
-        return boundary is null ? "split(replace($parts[0], ':', ' '), ' ')[-1]" : $"split($parts[0], '{boundary}')[-1]";
-    }
-
     private static IEnumerable<string> Texts(DocumentField field) =>
         field.Values.Values.Where(value => value.ValueKind == JsonValueKind.String).Select(value => value.GetString()!);
 
-    private static LogWriter? WriterOf(string text) => TextLogLine.Parse(text) is { HasPlainFrame: true } line ? line.Writer : null;
+    private static bool IsLogLine(string text) =>
+        !LogRecognition.BeginsAsJson(text) && LogEntry.Find(text, out _) is [{ HasContext: true }, ..];
 
     // The texts in a table of faults may contain ERROR and WARN too.
     [GeneratedRegex(@"\b(?:INFO|DEBUG|TRACE)\b|\[chargeBoxId=|^\s+at ")]
-    private static partial Regex LogEntry();
+    private static partial Regex LogLevel();
 
     [GeneratedRegex("(?:message|msg|log|line|body|payload|original|raw|text|content|event|stringvalue|data|entry)$")]
     private static partial Regex ShipperName();

@@ -24,9 +24,10 @@ internal static class OcppSuggestion
     ];
 
     /// <summary>Returns no declarations if the records are not OCPP messages.</summary>
-    public static List<Declaration> Of(string topic, RecordSample sample, List<MessageType> types)
+    /// <param name="log">The logs from which the records come, or null.</param>
+    public static List<Declaration> Of(string topic, RecordSample sample, List<MessageType> types, LogReading? log = null)
     {
-        if (sample.Fields.Count == 0 || Find(sample, types) is not var (transform, evidence, actions)) return [];
+        if (sample.Fields.Count == 0 || Find(sample, types) is not var (transform, evidence, actions, lines)) return [];
         List<Declaration> declarations = [];
         foreach (var (view, name, _) in Views.Where(view => actions?.Overlaps(view.Actions) != false))
         {
@@ -38,8 +39,9 @@ internal static class OcppSuggestion
                     "Each charger is a station. To group chargers by site, set \"station\": { \"lookup\": NAME, \"by\": \"charger\" }.");
             }
 
-            sample.DeclareUnwrap(declaration);
-            if (transform != "{charger: key, frame: value}") declaration.Set("transform", transform);
+            sample.DeclareUnwrap(declaration, readsEntries: lines is not null);
+            if ((lines ?? log) is { } reading) reading.Declare(declaration);
+            else if (transform != "{charger: key, frame: value}") declaration.Set("transform", transform);
             declaration.Set("ocpp", view);
             declarations.Add(declaration);
         }
@@ -52,10 +54,11 @@ internal static class OcppSuggestion
         value.ValueKind == JsonValueKind.String && value.GetString()!.TrimStart() is ['[' or '{', ..] text
             ? RecordSample.Parse(text) : value;
 
-    private static (string Transform, string Evidence, IReadOnlySet<string>? Actions)? Find(RecordSample sample, List<MessageType> types)
+    private static (string Transform, string Evidence, IReadOnlySet<string>? Actions, LogReading? Lines)? Find(
+        RecordSample sample, List<MessageType> types)
     {
         if ((FindFrames(sample) ?? FindMessages(sample, types)) is { } match) return WithCharger(sample, match, "");
-        if (LogLineSuggestion.Find(sample) is var (transform, evidence)) return (transform, evidence, null);
+        if (LogLineSuggestion.Find(sample) is var (lines, evidence)) return ("", evidence, null, lines);
 
         // The rule of an MQTT broker puts the whole message of a gateway into a string.
         const string Variable = "$message";
@@ -67,10 +70,10 @@ internal static class OcppSuggestion
             ? WithCharger(parsed, inner, $"let {Variable} = from_json({strings.Expression}) in ")
             : null;
 
-        static (string, string, IReadOnlySet<string>?) WithCharger(RecordSample searched, OcppMatch found, string bindings)
+        static (string, string, IReadOnlySet<string>?, LogReading?) WithCharger(RecordSample searched, OcppMatch found, string bindings)
         {
             var (charger, origin) = FindCharger(searched);
-            return (bindings + found.Transform(charger), $"{found.Evidence} {origin}", found.Actions);
+            return (bindings + found.Transform(charger), $"{found.Evidence} {origin}", found.Actions, null);
         }
     }
 

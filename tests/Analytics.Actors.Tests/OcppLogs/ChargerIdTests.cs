@@ -1,0 +1,153 @@
+using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tests.CommandLines;
+using Analytics.Actors.Tool.RecordFiles;
+using static Analytics.Actors.Tests.OcppLogs.LogFiles;
+
+namespace Analytics.Actors.Tests.OcppLogs;
+
+/// <summary>Tests how the reader of logs finds the chargers, and that it never merges them in silence.</summary>
+public sealed class ChargerIdTests : IDisposable
+{
+    private const string Time = "@(yyyy-MM-dd HH:mm:ss)";
+
+    private readonly LogFiles files = new();
+    private readonly StringWriter messages = new();
+
+    public static TheoryData<string, string> Layouts => new()
+    {
+        { $"{Time} [qtp1-@row] [chargeBoxId=@id, sessionId=@session] @steve: @frame", "Garage 1,a:b,7" },
+        { $"{Time} TRACE @python @id: @frame", "charger,CP2" },
+        { $"{Time} [pool-1-thread-@thread] @id @steve @frame", "garage,carport" },
+        { $"{Time} [@thread] @id @steve @frame", "1001,1002,1003" },
+        { $"{Time} | @id | @steve | @frame", "North 1,South 1,North 2" },
+        { $"{Time} [@id] ocppj: @python @frame", "CP1,CP2" },
+        { $"{Time} @session @id <- @frame", "CP1,CP2" },
+        { $"{Time} @steve @frame (@id)", "0a:1B:2c:3D:4e:5F,0a:1B:2c:3D:4e:60" },
+        { $"ts=@unix level=info device=@id conn=@session msg=\"@escaped\"", "CP1,CP2" },
+    };
+
+    public void Dispose()
+    {
+        files.Dispose();
+        messages.Dispose();
+    }
+
+    [Theory, MemberData(nameof(Layouts))]
+    public void Each_charger_gets_its_frames(string layout, string ids)
+    {
+        var chargers = Read(files.Write("l", Fleet(layout, ids.Split(',')))).ToLookup(record => Text(record.Key));
+        chargers.Select(charger => charger.Key).ShouldBe(ids.Split(','), messages.ToString());
+        foreach (var charger in chargers) ShouldBeTheFrames(charger, charger.Key);
+    }
+
+    [Theory, MemberData(nameof(Layouts))]
+    public async Task The_suggested_pattern_finds_the_same_chargers(string layout, string ids)
+    {
+        var lines = Fleet(layout, ids.Split(','));
+        var run = await CommandRun.RunAsync("config", "suggest", files.Write("l", lines), "--write", files.PathOf("p.json"));
+        run.Code.ShouldBe(0, run.Error);
+        var format = ConfigurationFile.ReadPipeline(files.PathOf("p.json")).Configuration!.Sources["ocpp-frames"].Readers.Single().Entries;
+        var pattern = format.ShouldBeOfType<OcppLogFormat>().Pattern.ShouldNotBeNull();
+        lines.Select(line => pattern.Read(LogEntry.Find(line, out _).Single())).ShouldBe(Frames.SelectMany(_ => ids.Split(',')), pattern.Text);
+    }
+
+    [Theory]
+    [InlineData("[MO] @python: @frame")]
+    [InlineData($"{Time} [pool-1-thread-@thread] @steve @frame")]
+    [InlineData($"{Time} session @session @steve @frame")]
+    [InlineData($"{Time} INFO (MainThread) [ocpp] : @python @frame")]
+    public void A_log_without_ids_is_named_after_its_file(string layout) =>
+        Read(files.Write("garage-2025-11-04.log.1", Fleet(layout, ""))).ShouldAllBe(record => Text(record.Key) == "garage");
+
+    [Fact]
+    public void A_rare_charger_is_found_in_a_long_log()
+    {
+        var lines = Enumerable.Range(0, 9_000).Select(index => $"{(index is 7_003 or 7_011 ? "carport" : "garage")} > [2,\"{index}\",\"Heartbeat\",{{}}]");
+        Read(files.Write("l", lines)).Count(record => Text(record.Key) == "carport").ShouldBe(2);
+    }
+
+    [Fact]
+    public void A_result_without_an_id_belongs_to_the_charger_of_its_call()
+    {
+        var lines = Lines($"{Time} @python @frame").Select(line => line.Replace("receive message", "received from CP1:", StringComparison.Ordinal));
+        ShouldBeTheFrames(Read(files.Write("l", lines)));
+    }
+
+    [Fact]
+    public void Debug_lines_without_an_id_are_skipped_with_a_warning()
+    {
+        var lines = Lines($"{Time} DEBUG [websockets.server] < TEXT '@frame' [40 bytes]\n{Python}");
+        ShouldBeTheFrames(Read(files.Write("l", lines)));
+        messages.ToString().ShouldContain($"name no charger were skipped: {Frames.Count}, first in line 1.");
+    }
+
+    [Theory]
+    [InlineData("{0}")]
+    [InlineData("app-1 | {0}")]
+    public void Several_serial_numbers_without_ids_are_refused_unless_the_user_names_the_charger(string layout)
+    {
+        var file = files.Write("l.log", ["Started", .. ((string[])["S1", "S2"]).Select(serial => layout.Replace(
+            "{0}", $$"""[2,"1","BootNotification",{"chargePointModel":"M","chargePointSerialNumber":"{{serial}}"}]""", StringComparison.Ordinal))]);
+        Should.Throw<BadArgumentsException>(() => Read(file)).Message.ShouldContain("several devices, \"S1\" and \"S2\"");
+        LogFiles.Read(new FileSettings { Error = messages, Charger = "A" }, file).Select(record => Text(record.Key)).ShouldBe(["A", "A"]);
+        messages.ToString().ShouldContain("They count as one charger.");
+    }
+
+    [Fact]
+    public async Task Concurrent_connections_without_ids_give_a_warning_in_the_report()
+    {
+        var file = files.Write("l", Fleet($"{Time} @id @steve @frame", "10.0.0.1", "10.0.0.2"));
+        var run = await CommandRun.RunAsync("report", "--json", "--records", file);
+        JsonNode.Parse(run.Output)!["warnings"]!.ToJsonString().ShouldContain("uncertain-chargers");
+        run = await CommandRun.RunAsync("report", "--json", "--records", file, "--charger-pattern", @" (?P<id>10\.[0-9.]+) ");
+        JsonNode.Parse(run.Output)!["guns"]!.AsArray().Select(gun => $"{gun!["station"]} {gun["energyKwh"]}").ShouldBe(["10.0.0.1 19", "10.0.0.2 19"]);
+    }
+
+    [Fact]
+    public void A_column_with_an_unknown_name_identifies_the_chargers_of_a_table()
+    {
+        var rows = Fleet("@unix,@steve,@id,\"@cell\"", "Nord", "Süd").Prepend("time,Richtung,Ladepunkt,Nachricht");
+        Read(files.Write("t.csv", rows)).CountBy(record => Text(record.Key)).Select(charger => charger.Value).ShouldBe([Frames.Count, Frames.Count]);
+        messages.ToString().ShouldContain("are read as different chargers");
+    }
+
+    [Theory]
+    [InlineData("--charger A would merge the chargers \"CP1\" and \"CP2\"", "--charger", "A")]
+    [InlineData("finds no charger id in", "--charger-pattern", "id=(.+)")]
+    [InlineData("must be a regular expression", "--charger-pattern", "(")]
+    [InlineData("must not have lookarounds", "--charger-pattern", "(?<=x)y")]
+    [InlineData("cannot be combined", "--charger-pattern", "x", "--charger", "A")]
+    [InlineData("it is empty", "--charger", " ")]
+    public async Task A_wrong_option_is_refused(string message, params string[] options)
+    {
+        var run = await CommandRun.RunAsync(["report", "--records", files.Write("l", Fleet($"{Time} @id: @python @frame", "CP1", "CP2")), .. options]);
+        run.Code.ShouldBe(2);
+        run.Error.ShouldContain(message);
+    }
+
+    [Theory]
+    [InlineData("l.log", "@frame")]
+    [InlineData("l.json", """{"level":"debug","msg":"@python CP1: @escaped","time":"@(yyyy-MM-ddTHH:mm:ss)Z"}""")]
+    [InlineData("l.log", "{main} @python @frame")]
+    [InlineData("l.csv", $"{Time},CP1,@frame")]
+    public async Task A_file_of_frames_gets_no_error_about_json_or_csv(string name, string layout)
+    {
+        var run = await CommandRun.RunAsync("report", "--json", "--records", files.Write(name, Lines(layout)));
+        run.Code.ShouldBe(0, run.Error);
+        ((double)JsonNode.Parse(run.Output)!["guns"]!.AsArray().Single()!["energyKwh"]!).ShouldBe(19);
+    }
+
+    // All chargers send the same frames at the same times. A call and its result share their thread, and sessions change twice.
+    private static List<string> Fleet(string layout, params string[] ids) =>
+    [
+        .. from line in Lines(layout).Index()
+           from id in ids.Index()
+           select line.Item.Replace("@id", id.Item, StringComparison.Ordinal)
+               .Replace("@thread", $"{((line.Index / 2) + id.Index) % 5}", StringComparison.Ordinal)
+               .Replace("@session", $"0a1b2c3d-{id.Index}{line.Index / 10}", StringComparison.Ordinal),
+    ];
+
+    private List<Node.Tracing.RecordedLine> Read(string file) => LogFiles.Read(new FileSettings { Error = messages }, file);
+}
