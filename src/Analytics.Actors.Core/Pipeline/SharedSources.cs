@@ -44,7 +44,8 @@ internal static class SharedSources
         if (declaration.ValueKind != JsonValueKind.Object || source.ValueKind != JsonValueKind.Object) return declaration;
         var protocol = IDeviceProtocol.Instance;
         // A transform and a format are alternatives, so either of them replaces both keys of the source.
-        var hasOwnReading = Has("transform") || Has("format");
+        var hasOwnReading = Has("transform")
+            || (Has("format") && Field(declaration, "format").ToString() != Field(source, "format").ToString());
         var inherited = source.EnumerateObject().Where(field => !Has(field.Name) && (protocol.FormatKeys.Contains(field.Name)
             ? Has(protocol.Key) && !hasOwnReading
             : field.Name != "transform" || !hasOwnReading));

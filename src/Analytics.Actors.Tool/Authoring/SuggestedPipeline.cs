@@ -46,15 +46,18 @@ internal sealed class SuggestedPipeline
         var parsed = SectionDiff.Parse(text);
         var declared = TopicNames.ToDictionary(
             name => name, name => JsonSerializer.SerializeToNode(SharedSources.Declaration(parsed, name)));
+        var existing = ConfigurationFile.ReadPipeline(text, file).Configuration;
+        var readers = existing is null ? [] : suggested.ViewsThatRead(existing, topic);
         var same = Parse($"{{\n{suggested.Text}\n}}")!.ToDictionary(added => added.Key, string? (added) =>
-            declared.Where(old => JsonNode.DeepEquals(Identity(old, suggested), Identity(added, suggested)))
+            declared.Where(old => IsSameView(old.Key, added.Value) || JsonNode.DeepEquals(Identity(old), Identity(added)))
                 .OrderBy(old => !ShippedNames.Contains(old.Key))
                 .FirstOrDefault().Key);
         var missing = suggested.Names.Index().Select(added => (Name: added.Item, added.Index))
             .Where(added => same[added.Name] is null).ToList();
         if (missing.Count == 0)
             throw new BadArgumentsException(
-                $"{file} already declares {topic} in this way, as {string.Join(", ", same.Values)}. The file was not changed.");
+                $"{file} already declares {topic} in this way, as {string.Join(", ", same.Values)}. The file was not changed."
+                + (suggested.OcppViews.Count > 0 ? " To replace the views, delete them and their entry of \"sources\" first." : ""));
 
         var sibling = suggested.OcppViews.Select(view => same[view]).OfType<string>().Select(name => topics[name]).FirstOrDefault();
         // An entry of "sources" would also apply to the declarations that already read the topic.
@@ -92,6 +95,10 @@ internal sealed class SuggestedPipeline
 
         File.WriteAllText(file, changed);
         return string.Join('\n', report);
+
+        // A view may read the messages with a format, or with a transform that an earlier release has suggested.
+        bool IsSameView(string name, JsonNode? added) =>
+            readers.Contains(name) && JsonNode.DeepEquals(declared[name]?["ocpp"], added?["ocpp"]);
     }
 
     /// <summary>
@@ -146,13 +153,12 @@ internal sealed class SuggestedPipeline
             json, documentOptions: new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }) as JsonObject;
 
     // An OCPP view stays the same view if the user changes its options.
-    private static JsonNode? Identity(KeyValuePair<string, JsonNode?> declaration, SuggestedTopic suggested)
+    private static JsonNode? Identity(KeyValuePair<string, JsonNode?> declaration)
     {
         var copy = declaration.Value?.DeepClone();
         if (copy is not JsonObject keys) return copy;
         keys["source"] ??= declaration.Key;
         string[] defining = ["source", "ocpp", "transform", "unwrap", "format"];
-        if (suggested.IsOfLog && keys["format"]?.ToString() == "log") keys.Remove("format");
         return keys.ContainsKey("ocpp") ? new JsonArray([.. defining.Select(key => keys[key]?.DeepClone())]) : keys;
     }
 }

@@ -1,4 +1,6 @@
+using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
@@ -9,7 +11,7 @@ using Analytics.Actors.Tool.RecordFiles;
 namespace Analytics.Actors.Tool.Reporting;
 
 /// <summary>Finds out how a file carries OCPP messages, for a report without a pipeline.</summary>
-internal static class FileRecognition
+internal static partial class FileRecognition
 {
     public const int SampleSize = 2_000;
 
@@ -67,8 +69,11 @@ internal static class FileRecognition
         var found = records.GroupBy(record => record.Topic ?? ReportViews.DefaultTopic, ReportViews.Recognize)
             .OfType<ReportViews>().ToList();
         // Frames without keys have no charger, and log entries have their own times.
-        var isLog = records is [{ Value: [(byte)'[', ..] }, ..] || found.Exists(views => views.Declared[0].ContainsKey(OcppFormats.Key));
-        if (isLog && found.Count > 0 && FileRecords.IsLogInJson(file)) return ofLog;
+        var isLog = (found.Count > 0 && records is [{ Value: [(byte)'[', ..] }, ..])
+            || found.Exists(views => views.Declared[0].ContainsKey(OcppFormats.Key));
+        // A table of sessions may quote frames in a note.
+        isLog |= found.Count == 0 && !records.Exists(record => EnergyField().IsMatch(Encoding.UTF8.GetString(record.Value ?? [])));
+        if (isLog && FileRecords.IsLogInJson(file)) return ofLog;
         return found switch
         {
             [var only] => only,
@@ -77,4 +82,7 @@ internal static class FileRecognition
                 $"{file.Name} has OCPP messages of several topics: {string.Join(", ", found.Select(views => views.Topic))}. Select one with --topic."),
         };
     }
+
+    [GeneratedRegex("""(?:energy|kwh)[^"\\]{0,32}"\s*:""", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex EnergyField();
 }

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
@@ -39,8 +40,8 @@ internal sealed record SuggestedTopic(
     /// <summary>The <see cref="Entries"/> without the keys that say how OCPP messages are read.</summary>
     public IReadOnlyList<string> ShortEntries { get; private init; } = [];
 
-    /// <summary>True if the sample has frames without their log entries, which views read with and without a format.</summary>
-    public bool IsOfLog { get; private init; }
+    /// <summary>The sampled records, and how many frames the suggested views find in them.</summary>
+    private (IReadOnlyList<RecordedLine> Records, int FrameCount) Tried { get; init; } = ([], 0);
 
     /// <summary>The text for the user: the entries of <c>topics</c>, or both sections if there is a <see cref="Source"/>.</summary>
     public string Sections => Source is null ? Text
@@ -66,6 +67,13 @@ internal sealed record SuggestedTopic(
     public List<(string Name, DeclaredValue Entry)> Modules(Func<string, string> nameOf) => SessionPower is var (declaration, series)
         ? [OcppModules.LoadPrediction(nameOf(declaration), series)]
         : [.. OcppModules.For([.. OcppViews.Select(nameOf)])];
+
+    /// <summary>Returns the OCPP views of a pipeline that find the sample's frames, with whichever transform or format.</summary>
+    public List<string> ViewsThatRead(PipelineConfiguration pipeline, string topic) =>
+    [
+        .. FrameCounts(pipeline, topic, Tried.Records).Where(reader => reader.Value * 10 >= Tried.FrameCount * 9)
+            .SelectMany(reader => pipeline.DeviceWindows[reader.Key].Views.Select(view => view.Name)),
+    ];
 
     /// <param name="clock">The time zone of the pipeline.</param>
     public static SuggestedTopic Of(
@@ -121,13 +129,22 @@ internal sealed record SuggestedTopic(
             Entries = declarations.ConvertAll(declaration => declaration.Write(Indent)),
             Source = topics.TrueForAll(declared => declared.Ocpp is not null) ? declarations[0].ToSource()?.Write(Indent) : null,
             ShortEntries = [.. declarations.Zip(topics, (entry, declared) => entry.Write(Indent, declared.Ocpp is null ? [] : Declaration.ReadingKeys))],
-            IsOfLog = settings.Log is not null,
+            Tried = (tried, FrameCounts(pipeline, topic, tried).Select(reader => reader.Value).FirstOrDefault()),
             Advice = advice,
             Summary = [.. declarations.SelectMany(declaration => declaration.Summary)],
             SessionPower = sessions is null ? null : (sessions.Name!, sessions.PowerSeries!),
             OcppViews = [.. topics.Where(declared => declared.Ocpp is not null).Select(declared => declared.Name)],
             Zone = declarations.Find(declaration => declaration.Zone is not null)?.Zone ?? PipelineZone.OfOffsets(sample),
         };
+    }
+
+    private static IEnumerable<KeyValuePair<string, int>> FrameCounts(
+        PipelineConfiguration pipeline, string topic, IEnumerable<RecordedLine> records)
+    {
+        var items = new SourceItems(pipeline);
+        var reader = new OcppReader();
+        return records.SelectMany(record => items.Of(topic, record))
+            .Where(item => item.Reader.Views.Count > 0 && reader.Read(item.Json.Span) is null).CountBy(item => item.Reader.Name);
     }
 
     private static string Write(List<Declaration> declarations, params string[] omitted) =>

@@ -25,6 +25,7 @@ internal static class ReliabilitySimulator
 
     private static PipelineConfiguration PipelineOf(string limit) => PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
         { "timeZone": "Z",
+          "sources": { "frames": { "format": "log" } },
           "lookups": { "sites": { "entries": { "C0": "S0", "C1": "S0", "C2": "S1", "C3": "S1", "C4": "S0" } } },
           "topics": {
             "STATES": { "source": "frames", "start": "earliest", {{limit}} "ocpp": "availability" },
@@ -74,9 +75,14 @@ internal static class ReliabilitySimulator
         });
     }
 
-    private static void Append(SimulatedLog log, FleetRecord record) => log.Append(
-        new TopicPartition(Frames, Murmur2.Partition(record.Charger, Partitions)), record.TimestampMs, Encoding.UTF8.GetBytes(record.Charger),
-        Encoding.UTF8.GetBytes(record.Frame), null);
+    // The frames of one charger are log entries, whose key is the host of a shipper.
+    private static void Append(SimulatedLog log, FleetRecord record)
+    {
+        var (key, value) = record.Charger == "C1" ? ("host", $"[chargeBoxId=C1, sessionId=7] {record.Frame}") : (record.Charger, record.Frame);
+        log.Append(
+            new TopicPartition(Frames, Murmur2.Partition(record.Charger, Partitions)), record.TimestampMs, Encoding.UTF8.GetBytes(key),
+            Encoding.UTF8.GetBytes(value), null);
+    }
 
     private static IEnumerable<string?> ProblemsOf(Cluster cluster, PlantedFleet fleet, PipelineConfiguration pipeline)
     {

@@ -3,6 +3,8 @@ using Analytics.Actors.Core.Charging.Logs;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tests.CommandLines;
 using Analytics.Actors.Tool.RecordFiles;
+using Analytics.Actors.Tool.RecordFiles.Logs;
+using Analytics.Actors.Tool.Suggest.Ocpp;
 using static Analytics.Actors.Tests.OcppLogs.LogFiles;
 
 namespace Analytics.Actors.Tests.OcppLogs;
@@ -23,6 +25,8 @@ public sealed class ChargerIdTests : IDisposable
         { $"{Time} [@thread] @id @steve @frame", "1001,1002,1003" },
         { $"{Time} | @id | @steve | @frame", "North 1,South 1,North 2" },
         { $"{Time} [@id] ocppj: @python @frame", "CP1,CP2" },
+        { $"{Time} INFO station=depot @id: @python @frame", "CP1,CP2" },
+        { $"{Time} [@id] @steve from 10.0.0.5: @frame", "CP1,CP2" },
         { $"{Time} @session @id <- @frame", "CP1,CP2" },
         { $"{Time} @steve @frame (@id)", "0a:1B:2c:3D:4e:5F,0a:1B:2c:3D:4e:60" },
         { $"ts=@unix level=info device=@id conn=@session msg=\"@escaped\"", "CP1,CP2" },
@@ -55,6 +59,7 @@ public sealed class ChargerIdTests : IDisposable
 
     [Theory]
     [InlineData("[MO] @python: @frame")]
+    [InlineData($"{Time} @python String @frame [@row bytes]")]
     [InlineData($"{Time} [pool-1-thread-@thread] @steve @frame")]
     [InlineData($"{Time} session @session @steve @frame")]
     [InlineData($"{Time} INFO (MainThread) [ocpp] : @python @frame")]
@@ -73,6 +78,63 @@ public sealed class ChargerIdTests : IDisposable
     {
         var lines = Lines($"{Time} @python @frame").Select(line => line.Replace("receive message", "received from CP1:", StringComparison.Ordinal));
         ShouldBeTheFrames(Read(files.Write("l", lines)));
+    }
+
+    [Fact]
+    public void Results_with_one_message_id_go_to_their_calls_in_order_with_a_warning()
+    {
+        var lines = Fleet($"{Time} @python @id: @frame", "CP1", "CP2")
+            .Select(line => line.Contains(" send ", StringComparison.Ordinal) ? $"{line[..24]} {line[line.IndexOf('[', 0)..]}" : line)
+            .Select(line => line.Replace("receive message", "recv", StringComparison.Ordinal));
+        foreach (var charger in Read(files.Write("l", lines)).GroupBy(record => Text(record.Key))) ShouldBeTheFrames(charger, charger.Key);
+        messages.ToString().ShouldContain("several chargers used one message id at once");
+    }
+
+    [Fact]
+    public void A_word_that_may_name_the_program_gives_a_warning_if_files_or_other_words_differ()
+    {
+        foreach (var name in (string[])["CP1", "CP2"]) files.Write($"logs/{name}.log", Lines($"{Time} agent: @python @frame"));
+        Read(files.PathOf("logs"));
+        messages.ToString().ShouldContain("\"agent\" is read as one charger in files with different names");
+        var lines = Lines($"{Time} [CP1] @steve blob: @frame")
+            .Select((line, index) => index < 16 ? line : line.Replace("CP1", "CP2", StringComparison.Ordinal));
+        Read(files.Write("l", lines));
+        messages.ToString().ShouldContain("\"CP1\" and \"CP2\" may identify different chargers");
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("\n")]
+    public async Task The_entries_of_a_json_list_keep_their_own_fields(string space)
+    {
+        var entries = Fleet($$"""{{{space}}"time":"{{Time}}",{{space}}"message":"recv @escaped",{{space}}"chargePointId":"@id"{{space}}}""", "A", "B");
+        var file = files.Write("l.json", [$"[{space}{string.Join($",{space}", entries.Where((_, index) => index % 2 == 0 || index < 4))}{space}]"]);
+        var run = await CommandRun.RunAsync("report", "--json", "--records", file);
+        run.Code.ShouldBe(0, run.Error);
+        JsonNode.Parse(run.Output)!["guns"]!.AsArray().Where(gun => (double)gun!["energyKwh"]! > 0)
+            .Select(gun => $"{gun!["station"]} {gun["energyKwh"]}").ShouldBe(["A 19"]);
+    }
+
+    [Theory]
+    [InlineData("chargeBoxId=CP1 Heartbeat @frame", "chargeBoxId=CP2 Authorize @frame")]
+    [InlineData("CP1: @python @frame", """{"host":"h","message":"CP2: @python @escaped"}""")]
+    public void A_suggested_pattern_does_not_depend_on_other_words_of_its_sample(string sample, string later)
+    {
+        var text = PatternSuggestion.Of(Lines(sample).Select(line => new LoggedFrame(0, "", LogEntry.Find(line, out _)[0], "CP1")));
+        ChargerPattern.TryParse(text!, out var pattern, out _).ShouldBeTrue();
+        Lines(later).ShouldAllBe(line => Read(pattern, line) == "CP2", text);
+    }
+
+    [Theory]
+    [InlineData("22-aws-gateway", "\"format\": \"aws\"")]
+    [InlineData("23-log-lines-from-a-shipper", "\"transform\": \"let $frame = split(value.message, '] Received: ', `1`)[1] "
+        + "|| split(value.message, '] Sending: ', `1`)[1] in $frame && {charger: 'CP1', frame: $frame}\"")]
+    public async Task Suggest_completes_views_that_read_the_sample_in_another_way(string sample, string reading)
+    {
+        var file = files.Write("p.json", [$$"""{ "sources": { "ocpp-frames": { {{reading}} } }, "topics": { {{ChargingDay.Views}} }, "modules": {} }"""]);
+        var run = await CommandRun.RunAsync("config", "suggest", ChargingDay.Input(sample), "--write", file);
+        run.Code.ShouldBe(0, run.Error);
+        ConfigurationFile.ReadPipeline(file).Configuration!.Sources["ocpp-frames"].Readers.ShouldHaveSingleItem().Views.Count.ShouldBe(6);
     }
 
     [Fact]
@@ -130,6 +192,7 @@ public sealed class ChargerIdTests : IDisposable
     [Theory]
     [InlineData("l.log", "@frame")]
     [InlineData("l.json", """{"level":"debug","msg":"@python CP1: @escaped","time":"@(yyyy-MM-ddTHH:mm:ss)Z"}""")]
+    [InlineData("l.log", """{"ts":"@(yyyy-MM-ddTHH:mm:ss)Z","note":"delivered: b'@escaped'"}""")]
     [InlineData("l.log", "{main} @python @frame")]
     [InlineData("l.csv", $"{Time},CP1,@frame")]
     public async Task A_file_of_frames_gets_no_error_about_json_or_csv(string name, string layout)
@@ -148,6 +211,8 @@ public sealed class ChargerIdTests : IDisposable
                .Replace("@thread", $"{((line.Index / 2) + id.Index) % 5}", StringComparison.Ordinal)
                .Replace("@session", $"0a1b2c3d-{id.Index}{line.Index / 10}", StringComparison.Ordinal),
     ];
+
+    private static string? Read(ChargerPattern pattern, string line) => pattern.Read(LogEntry.Find(line, out _)[0]);
 
     private List<Node.Tracing.RecordedLine> Read(string file) => LogFiles.Read(new FileSettings { Error = messages }, file);
 }

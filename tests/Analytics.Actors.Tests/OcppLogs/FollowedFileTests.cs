@@ -100,7 +100,39 @@ public sealed class FollowedFileTests : IDisposable
         File.WriteAllText(path, "\0\0\0\0\0\0second\n");
         ReadAll(file, read);
         read.ShouldBe(["first", "second"]);
-        messages.ToString().ShouldContain("they are missing");
+        messages.ToString().ShouldContain("lines are missing");
+    }
+
+    [Fact]
+    public void A_truncation_while_a_block_is_sent_loses_no_line()
+    {
+        using var file = new FollowedFile(path, null, true, messages);
+        File.AppendAllText(path, "a\n");
+        var block = file.Read()!;
+        File.AppendAllText(path, "b\n");
+        File.Copy(path, $"{path}.1");
+        File.WriteAllText(path, "c\n");
+        File.SetLastWriteTimeUtc(path, clock);
+        file.Advance(block, null);
+        List<string> read = [];
+        ReadAll(file, read);
+        read.ShouldBe(["b", "c"]);
+    }
+
+    [Fact]
+    public void An_empty_file_may_be_rotated_before_its_first_line()
+    {
+        List<string> read = [];
+        using var file = new FollowedFile(path, null, true, messages);
+        ReadAll(file, read);
+        File.Move(path, $"{path}.1");
+        File.WriteAllText(path, "");
+        ReadAll(file, read);
+        File.AppendAllText($"{path}.1", "a\n");
+        File.AppendAllText(path, "b\n");
+        File.WriteAllText(files.PathOf("ocpp.out"), "other\n");
+        ReadAll(file, read);
+        read.ShouldBe(["a", "b"]);
     }
 
     [Fact]

@@ -49,6 +49,7 @@ public sealed class LogInputTests : IDisposable
     [InlineData("[@(yyyy-MM-ddTHH:mm:ss:fff)] [msg-in] [CP1] @frame", 0)]
     [InlineData("10.0.0.7 [@(dd/MMM/yyyy:HH:mm:ss) +0530] @frame station=CP1", 5.5)]
     [InlineData("@(ddd MMM dd HH:mm:ss) CET @(yyyy) CP1 @frame", 1)]
+    [InlineData("@(dd/MM/yyyy, hh:mm:ss)\u202F@(tt) CP1: @python @frame", 3)]
     [InlineData("[@unix] cs/in/CP1 @frame", 0)]
     [InlineData("@(yyyyMMddTHHmmss)Z CP1 @frame", 0)]
     [InlineData("@(MMM dd, yyyy h:mm:ss tt) eu.example.Server onMessage\nINFO: CP1 @steve @frame", 1)]
@@ -223,6 +224,27 @@ public sealed class LogInputTests : IDisposable
         var lines = times.Select((time, index) => $"{time.AddHours(1).ToString(notation, CultureInfo.InvariantCulture)} CP1: send "
             + (index == 8 ? $$"""[3,"1",{"currentTime":"{{time:s}}Z"}]""" : """[3,"1",{}]"""));
         Read(files.Write("l", lines)).Select(record => record.TimestampMs).ShouldBe(times.Select(time => (long?)Ms(time)));
+    }
+
+    [Theory]
+    [InlineData("started", "2025-11-04T08:0N:00Z chargePointId=CPN\n  Request: [2,\"1\",\"Heartbeat\",{}]\n  Response: [3,\"1\",{}]")]
+    [InlineData("started", "2025-11-04T08:0N:00Z CPN: recv [2,\"1\",\"Heartbeat\",{}] answered with [3,\"1\",{}]")]
+    [InlineData("time,charger,Request,Response", "2025-11-04T08:0N:00Z,CPN,\"[2,\"\"1\"\",\"\"Heartbeat\"\",{}]\",{}")]
+    public void A_result_beside_its_call_has_the_same_time_and_charger(string header, string layout)
+    {
+        var records = Read(files.Write("t", [header, layout.Replace('N', '1'), layout.Replace('N', '2')]));
+        records.Select(record => $"{record.TimestampMs / 60_000 % 60} {Text(record.Key)} {Text(record.Value)}").ShouldBe(
+            ["""1 CP1 [2,"1","Heartbeat",{}]""", """1 CP1 [3,"1",{}]""", """2 CP2 [2,"1","Heartbeat",{}]""", """2 CP2 [3,"1",{}]"""]);
+    }
+
+    [Theory]
+    [InlineData("Date,Time,charger,frame", "{0:yyyy-MM-dd},{0:HH:mm:ss},CP1,\"[3,\"\"1\"\",{{}}]\"")]
+    [InlineData("started", "{0:HH:mm:ss} CP1: send [2,\"1\",\"StatusNotification\",{{\"timestamp\":\"{0:s}Z\"}}]")]
+    public void A_silence_of_several_days_keeps_its_length(string header, string layout)
+    {
+        DateTime[] times = [.. ((int[])[0, 1, 75, 76]).Select(hours => LogFiles.Frames[0].Time.AddHours(hours))];
+        var file = files.Write("t", times.Select(time => string.Format(CultureInfo.InvariantCulture, layout, time)).Prepend(header));
+        Read(file, LocalClock.Utc).Select(record => record.TimestampMs).ShouldBe(times.Select(time => (long?)Ms(time)));
     }
 
     [Fact]

@@ -51,6 +51,7 @@ public sealed class SeveralLogsTests : IDisposable
 
     [Theory]
     [InlineData("2025-11-04/CP-1.log,2025-11-05/CP-1.log,2025-11-04/CP-2.log", "CP-1,CP-2")]
+    [InlineData("ocpp.log,ocpp.1.log,ocpp.north,CP.1.log,CP.2.log", "ocpp,ocpp.north,CP.1,CP.2")]
     [InlineData("north/ocpp.log,south/ocpp.log", "north/ocpp,south/ocpp")]
     public void Files_without_ids_are_named_by_the_distinct_part_of_their_paths(string paths, string chargers)
     {

@@ -43,7 +43,7 @@ public sealed class SharedSourceTests
     {
         var topics = PipelineFiles.Valid("""
             { "sources": { "F": { "format": "log", "chargerPattern": "x", "timeZone": "+01:00", /* shared */ "allowZeroId": true, } },
-              "topics": { "F": {}, "A": { "source": "F", "ocpp": "power" },
+              "topics": { "F": {}, "A": { "source": "F", "ocpp": "power", "format": "log" },
                           "B": { "source": "F", "ocpp": "status", "transform": "value", "timeZone": "+02:00" } }, "modules": {} }
             """).Topics.Values;
         topics.Select(topic => $"{topic.Entries?.Rule}|{topic.Transform}|{topic.TimeZone!.Text}|{topic.AllowsZeroId}")

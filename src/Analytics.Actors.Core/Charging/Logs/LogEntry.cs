@@ -15,10 +15,16 @@ internal readonly partial record struct LogEntry(string Prefix, string Frame, st
     // A shipper may put the line of a logger that quotes its messages into a JSON string.
     private const int QuotingsMax = 3;
 
+    private const int FailureCharsMax = 80;
+
     public string Text => string.Concat(Prefix, Frame, Suffix);
 
     /// <summary>False if only spaces and punctuation surround the frame.</summary>
     public bool HasContext => Prefix.Any(char.IsLetterOrDigit) || Suffix.Any(char.IsLetterOrDigit);
+
+    // An entry that reports a failure quotes a frame that was not sent, or that has its own entry. An error frame is the failure itself.
+    private bool IsQuoted =>
+        Failure().IsMatch(Prefix.AsSpan(Math.Max(0, Prefix.Length - FailureCharsMax))) && !Frame.AsSpan(1).TrimStart().StartsWith('4');
 
     /// <summary>Returns the frames of a log entry, also if their quotes are escaped. The time is linear in its length.</summary>
     /// <param name="openStart">The index in the text without colors of a frame that may continue in the next line, or -1.</param>
@@ -26,7 +32,7 @@ internal readonly partial record struct LogEntry(string Prefix, string Frame, st
     {
         text = WithoutColors(text);
         var entries = FindPlain(text, out openStart);
-        for (var level = 0; entries.Length == 0 && level < QuotingsMax && EscapedStart().IsMatch(text); level++)
+        for (var level = 0; entries.Count == 0 && level < QuotingsMax && EscapedStart().IsMatch(text); level++)
         {
             text = WithoutColors(Escape().Replace(text, Unescape));
             entries = FindPlain(text, out _);
@@ -46,28 +52,41 @@ internal readonly partial record struct LogEntry(string Prefix, string Frame, st
     public static string WithoutColors(string line) =>
         line.Contains('\u001b', StringComparison.Ordinal) ? ColorCode().Replace(line, "") : line;
 
-    private static LogEntry[] FindPlain(string text, out int openStart)
+    private static List<LogEntry> FindPlain(string text, out int openStart)
     {
         openStart = -1;
-        List<(string Prefix, string Frame)>? found = null;
+        List<LogEntry> found = [];
         var end = 0;
+        var entryStart = 0;
         while (IndexOfPlainFrame(text.AsSpan(end)) is >= 0 and var distance)
         {
             var start = end + distance;
             var prefix = text[Math.Max(end, start - ContextCharsMax)..start];
+            if (found.Count > 0 && FirstBoundary().IsMatch(text.AsSpan(end, distance))) EndEntry();
+            if (LastBoundary().Match(prefix) is { Success: true } boundary) prefix = prefix[(boundary.Index + 1)..];
+            // A call and its result may share one time and one charger id.
+            if (found.Count > entryStart && !BeginsEntry(prefix)) prefix = found[^1].Prefix;
+            else entryStart = found.Count;
             var scanner = default(FrameScanner);
             end = start + scanner.Scan(text.AsSpan(start));
             if (!scanner.IsClosed) openStart = start;
-            // A call and its result may share one time and one charger id.
-            if (found is [.., var previous] && !BeginsEntry(prefix)) prefix = previous.Prefix;
-            (found ??= []).Add((prefix, AsJson(text[start..end])));
+            found.Add(new LogEntry(prefix, AsJson(text[start..end]), ""));
         }
 
         var tail = Math.Max(end, text.Length - ContextCharsMax);
         foreach (var beginning in UnfinishedStart().EnumerateMatches(text.AsSpan(tail))) openStart = tail + beginning.Index;
-        if (found is null) return [];
-        var suffix = text[end..Math.Min(text.Length, end + ContextCharsMax)];
-        return [.. found.Where(part => !Failure().IsMatch(part.Prefix)).Select(part => new LogEntry(part.Prefix, part.Frame, suffix))];
+        EndEntry();
+        found.RemoveAll(entry => entry.IsQuoted);
+        return found;
+
+        // Gives the frames of the current entry their suffix.
+        void EndEntry()
+        {
+            if (entryStart == found.Count) return;
+            var suffix = text[end..Math.Min(text.Length, end + ContextCharsMax)];
+            if (FirstBoundary().Match(suffix) is { Success: true } next) suffix = suffix[..(next.Index + 1)];
+            for (; entryStart < found.Count; entryStart++) found[entryStart] = found[entryStart] with { Suffix = suffix };
+        }
     }
 
     private static bool BeginsEntry(string prefix) => TimeOfDay().IsMatch(prefix)
@@ -104,7 +123,13 @@ internal readonly partial record struct LogEntry(string Prefix, string Frame, st
     [GeneratedRegex("""\\(?:u[0-9A-Fa-f]{4}|[nrt"'/\\])""")]
     private static partial Regex Escape();
 
-    // Such an entry quotes a frame that was not sent, or that has its own entry.
+    // The entries of a log may be the objects of one JSON list.
+    [GeneratedRegex("""\}\s{0,64},\s{0,64}\{""")]
+    private static partial Regex FirstBoundary();
+
+    [GeneratedRegex("""\}\s{0,64},\s{0,64}\{""", RegexOptions.RightToLeft)]
+    private static partial Regex LastBoundary();
+
     [GeneratedRegex(@"\b(?:[Aa]ttempted|[Ff]ailed|[Uu]nable|[Cc]annot|[Cc]ould not) (?:to )?[a-z]")]
     private static partial Regex Failure();
 

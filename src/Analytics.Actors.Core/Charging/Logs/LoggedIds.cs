@@ -21,8 +21,10 @@ internal static partial class LoggedIds
         var prefix = entry.Prefix.AsSpan();
         var direction = FirstMatch(FinalDirection(), prefix);
         var id = direction.IsEmpty ? [] : FirstMatch(FinalId(), prefix[..^direction.Length].TrimEnd());
-        if (id.IsEmpty || IsLogWord(id)) id = FirstMatch(IdAfterDirection(), prefix.TrimEnd(" \t:'\"-<>=")).Trim("'\"");
-        return id.IsEmpty || IsLogWord(id) ? null : id.ToString();
+        if (!IsLogWord(id)) return id.ToString();
+        id = FirstMatch(IdAfterDirection(), prefix.TrimEnd(" \t:'\"-<>=")).Trim("'\"");
+        // Any noun may follow a direction, as in "send string".
+        return IsLogWord(id) || !(prefix.TrimEnd().EndsWith(':') || id.ContainsAnyInRange('0', '9')) ? null : id.ToString();
     }
 
     /// <summary>Returns true for punctuation, and for the words with which logs describe a level, a direction or a message.</summary>
@@ -82,7 +84,7 @@ internal static partial class LoggedIds
         ^(?:[^\p{L}\p{N}]* | (?:cp|charg(?:e|ing)?(?:r|point|station)?)[-_]*(?:to|2)?[-_]*(?:cs?ms|cs|server)
         | (?:cs?ms|cs|server)[-_]*(?:to|2)?[-_]*(?:cp|charg(?:e|ing)?(?:r|point|station)?)
         | (?:(?:{{Direction}}|trace|trc|debug|dbg|info|inf|notice|warn|warning|wrn|error|err|verbose|fine|in|out|incoming|outgoing|inbound
-          |outbound|from|to|with|for|message|msg|frame|payload|data|text|raw|json|call|result|request|req|response|res|resp|responding
+          |outbound|from|to|with|for|message|msg|frame|payload|data|bytes|packet|text|raw|json|call|result|request|req|response|res|resp|responding
           |reply|conf|csms|cms|server|backend|central|system|ws|web|socket|logger|log|main|thread|ocppj?(?:[-_]?v?[12][.0-9]{0,4}j?)?)
           [-_./]{0,2}){1,5})\z
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

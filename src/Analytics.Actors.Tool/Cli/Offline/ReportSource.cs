@@ -95,8 +95,6 @@ internal sealed class ReportSource
 
     private FleetReport ReadFiles(ParseResult parse, string[] files, Action<ReportedSession>? takeSession, CancellationToken cancellation)
     {
-        // A log is empty just after its rotation.
-        if (Array.FindAll(files, entry => !IsEmptyFile(RecordInput.Split(entry).Path)) is [_, ..] filled) files = filled;
         var settings = TableOptions.Read(
             parse, parse.GetValue(encoding), RecordInput.Split(files[0]).Topic ?? parse.GetValue(topic),
             cancellation) with { SortsByTime = true };
@@ -157,10 +155,6 @@ internal sealed class ReportSource
         var range = times.Read(parse, zone.Zone, NowMs);
         return report.Finish(range.SinceMs, range.UntilMs, assumptions, settings.Warnings ?? [], takeSession);
     }
-
-    // A pipe has the length 0 too, but its path is a link or has no extension.
-    private static bool IsEmptyFile(string path) =>
-        File.Exists(path) && new FileInfo(path) is { Length: 0, LinkTarget: null, Extension.Length: > 0 };
 
     private async Task<FleetReport> ReadKafkaAsync(ParseResult parse, Action<ReportedSession>? takeSession, CancellationToken cancellation)
     {

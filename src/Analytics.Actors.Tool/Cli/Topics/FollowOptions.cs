@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.RecordFiles;
@@ -55,7 +55,6 @@ internal sealed class FollowOptions
         var topic = FileRecords.TopicOfLogs(target.Pipeline, request.File, settings);
         var views = target.Pipeline.Sources.GetValueOrDefault(topic)?.Readers.Where(reader => reader.Views.Count > 0).ToList() ?? [];
         var mayBeLog = request.Form == RecordedForm.ByForm && (views.Count > 0 || target.Pipeline.FindKafkaTopic(topic) is null);
-        var readsJsonAsLog = settings.NamesChargers || views.Exists(reader => reader.Entries is not null);
         var positionFile = parse.GetValue(Position) ?? FollowPosition.DefaultFile(request.File, topic, target.Kafka.BootstrapServers);
         using var session = new SendSession(target, request, parse.InvocationConfiguration.Output, settings.Error);
         return await session.RunAsync([topic], Records, settings.Cancellation).ConfigureAwait(false);
@@ -63,11 +62,11 @@ internal sealed class FollowOptions
         IEnumerable<RecordedLine> Records()
         {
             // The embedded broker loses its records when it stops.
-            var saved = FollowPosition.Load(positionFile) is { } stored && !session.IsEmpty(topic) ? stored : null;
+            var saved = FollowPosition.Load(positionFile) is { } stored && stored.TopicEnd <= session.EndOf(topic) ? stored : null;
             settings.Error.WriteLine(FormattableString.Invariant(
                 $"Following {request.File} from line {saved?.Line ?? 1:N0}. The position is stored in {positionFile}. Press Ctrl-C to stop."));
             using var file = new FollowedFile(request.File, saved, mayBeLog, settings.Error);
-            file.Position.Save(positionFile);
+            if (saved is null) file.Position.Save(positionFile);
             var log = new FollowedLog(request.File, new FrameConverter(target.Pipeline, topic, settings), settings);
             bool? isLog = null;
             if (file.ReadBefore() is { } earlier) Convert(earlier, out _);
@@ -84,18 +83,28 @@ internal sealed class FollowOptions
                 foreach (var record in records) yield return record;
                 session.Confirm(topic, settings.Cancellation);
                 file.Advance(block, unfinishedLine);
-                if (file.Position.Offset > 0) file.Position.Save(positionFile);
+                if (file.Position.Offset > 0) (file.Position with { TopicEnd = session.EndOf(topic) }).Save(positionFile);
             }
 
             List<RecordedLine> Convert(LineBlock block, out long? unfinishedLine)
             {
                 unfinishedLine = null;
-                if (block.Lines is not [var first, ..]) return [];
-                isLog ??= mayBeLog && (readsJsonAsLog || !LogRecognition.BeginsAsJson(Encoding.UTF8.GetString(first.Bytes)));
+                if (block.Lines.Count == 0) return [];
+                if (isLog is null)
+                {
+                    isLog = mayBeLog && IsLog(file.Current!, views, settings);
+                    if (isLog == false) settings.Error.WriteLine("Each line is sent as one record, with the current time.");
+                }
+
                 if (isLog == true && request.Key is not null) throw request.KeyOfLog();
                 return isLog == true
                     ? log.Read(block, out unfinishedLine) : block.Lines.ConvertAll(line => new RecordedLine(line.Line, topic, line.Bytes));
             }
         }
     }
+
+    // Views that read no text can use only the frames of a text file, although it may have none so far.
+    private static bool IsLog(InputFile file, List<TopicConfiguration> views, FileSettings settings) =>
+        settings.NamesChargers || views.Exists(reader => reader.Entries is not null) || file.Format() == FileFormat.OcppLog
+        || (views.Count > 0 && !views.Exists(reader => reader.ReadsText) && file.IsPlainText());
 }

@@ -57,8 +57,7 @@ internal sealed class SendSession : IDisposable
     private readonly List<string> refused = [];
     private long refusedCount;
     private long skippedCount;
-    private int printedCount;
-    private bool hasUnconfirmed;
+    private bool hasUnconfirmed, hasReportedRefusals;
     private readonly List<ReadyRecord> refusedTogether = [];
 
     public SendSession(KafkaTarget target, SendRequest request, TextWriter output, TextWriter error)
@@ -104,8 +103,10 @@ internal sealed class SendSession : IDisposable
         return code;
     }
 
-    /// <summary>Returns true if the topic has never had a record.</summary>
-    public bool IsEmpty(string topic) => EndOf(topic) == 0;
+    /// <summary>Returns the sum of the topic's end offsets.</summary>
+    public long EndOf(string topic) =>
+        lookup.EndsAsync([.. Enumerable.Range(0, partitions[topic]).Select(number => new TopicPartition(topic, number))])
+            .GetAwaiter().GetResult().Values.Sum();
 
     /// <summary>Blocks until the brokers have stored or rejected every record. Call it from the enumeration of the records.</summary>
     /// <exception cref="BrokerUnavailableException">The outcome of a record is unknown.</exception>
@@ -121,8 +122,11 @@ internal sealed class SendSession : IDisposable
         {
             if (hasUnconfirmed)
                 throw new BrokerUnavailableException("Some records were not stored. Start the command again to repeat them.");
-            foreach (var line in refused.Skip(printedCount)) error.WriteLine(line);
-            printedCount = refused.Count;
+            foreach (var line in refused) error.WriteLine(line);
+            if (refusedCount > refused.Count) error.WriteLine($"{refusedCount - refused.Count} more records were not sent.");
+            hasReportedRefusals |= refusedCount > 0;
+            refused.Clear();
+            refusedCount = 0;
         }
 
         if (target.Node is { } node && (isEmbedded ??= lookup.IsEmbeddedAsync().GetAwaiter().GetResult()))
@@ -136,19 +140,18 @@ internal sealed class SendSession : IDisposable
         capacity.Dispose();
     }
 
-    private long EndOf(string topic) =>
-        lookup.EndsAsync([.. Enumerable.Range(0, partitions[topic]).Select(number => new TopicPartition(topic, number))])
-        .GetAwaiter().GetResult().Values.Sum();
-
     // The embedded broker keeps only a few MB of each partition, so a long log must not run ahead of the nodes.
     private void AwaitNodes(HttpClient node, string topic, CancellationToken cancellation)
     {
         if (unreadBytes < UnreadBytesMax) return;
         var end = EndOf(topic);
+        var waited = TimeSpan.Zero;
         while (KafkaTargetOptions.AskAsync(node, "sources", cancellation).GetAwaiter().GetResult() is JsonArray sources
             && sources.Where(source => source?["topic"]?.ToString() == topic).ToList() is [_, ..] read
             && read.Sum(source => (long)source!["position"]!) < end)
         {
+            if ((waited += WaitStep / 5) == Limit)
+                error.WriteLine($"Waiting for the node to read {topic}. See \"analytics cluster status\".");
             cancellation.WaitHandle.WaitOne(WaitStep / 5);
             cancellation.ThrowIfCancellationRequested();
         }
@@ -225,8 +228,8 @@ internal sealed class SendSession : IDisposable
             else if (outcome.Result == SendResult.Impossible && !isAlone) refusedTogether.Add(record);
             else if (refusedCount++ < NamedMax)
                 refused.Add($"{request.Name}:{record.Line}: Not sent to {record.To.Topic}: {Explain(outcome, record)}");
-            // Only a record that is too large or too old would be rejected again.
-            hasUnconfirmed |= outcome.Result != SendResult.Sent && !outcome.IsTooLarge && !outcome.IsTimestampRefused
+            // Only a record that is too large cannot be sent later.
+            hasUnconfirmed |= outcome.Result != SendResult.Sent && !outcome.IsTooLarge
                 && (outcome.Result != SendResult.Impossible || isAlone);
         }
 
@@ -316,7 +319,7 @@ internal sealed class SendSession : IDisposable
         lock (gate)
         {
             summaries.AddRange(sent.Select(topic => $"{topic.Value} {(topic.Value == 1 ? "record" : "records")} sent to {topic.Key}"));
-            failed = [.. refused.Skip(printedCount)];
+            failed = [.. refused];
             more = refusedCount - refused.Count;
         }
 
@@ -334,7 +337,7 @@ internal sealed class SendSession : IDisposable
                 .ConfigureAwait(false);
         }
 
-        return failed.Count + printedCount == 0 && isFlushed ? CommandRoot.Done : CommandRoot.Failed;
+        return failed.Count == 0 && !hasReportedRefusals && isFlushed ? CommandRoot.Done : CommandRoot.Failed;
     }
 
     /// <summary>

@@ -67,6 +67,8 @@ internal sealed class FrameConverter
         if (!log.Clock.HasTimes) Notes.Add(name, $"the frames have no usable log time, so the chargers' clocks cannot be checked.");
         else if (log.Clock.AssumesYear)
             Notes.Warn(name, "assumed-year", "neither the log nor its frames have a year. The latest possible year is used.");
+        if (log.Zone is { IsDoubtful: true })
+            Notes.Warn(name, "uncertain-zone", "many log times differ from the backend's own times, so they may be wrong by hours.");
         if (log.Zone is { } zone) Notes.Add(name, $"log times without an offset are read in {zone.Zone.Text}, {zone.Reason}");
     }
 
@@ -92,6 +94,12 @@ internal sealed class FrameConverter
                 serials.Check(log.Name, frame, isGuessed, isGuessed && log.Chargers.Rule is null);
             HasZeroId |= frame.Charger == "0";
             yield return (forms.ToRecord(frame, form, timeMs), frame);
+        }
+
+        if (log.OpenCalls.HasGuessed)
+        {
+            Notes.Warn(log.Name, "uncertain-chargers",
+                "results name no charger, and several chargers used one message id at once. The first result went to the first call.");
         }
 
         if (unnamed.Count == 0) yield break;

@@ -144,13 +144,15 @@ internal sealed class FrameRecords(PipelineConfiguration pipeline, string topic,
             }
         }
 
-        var guessed = logs.Select(part => part.Log)
-            .Where(log => log.Chargers.Rule is { IsCertain: false, Ids: [var id] } && !ids.Contains(id));
+        // A word without digits beside the direction may be the name of the program.
+        var guessed = logs.Select(part => part.Log).Where(log => settings.ChargerPattern is null
+            && log.Chargers.Rule is { Origin: not null, Ids: [var id] } rule && !ids.Contains(id)
+            && !(rule.IsCertain && id.Any(char.IsDigit)));
         if (settings.Charger is null && guessed.GroupBy(log => log.Chargers.Rule!.Ids[0])
             .FirstOrDefault(same => same.DistinctBy(log => log.DefaultCharger).Count() > 1) is { } shared)
         {
             Notes.Warn(shared.First().Name, "uncertain-chargers",
-                $"\"{shared.Key}\" is read as one charger in files with different names. If the files belong to several chargers, pass them separately.");
+                $"\"{shared.Key}\" is read as one charger in files with different names. If the files belong to several chargers, pass each with --charger.");
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed partial class FrameTable : IFrameSource
     private readonly ITable table;
     private readonly List<int> frameColumns;
     private readonly List<string[]> sample;
-    private readonly int? timeColumn, chargerColumn;
+    private readonly int? timeColumn, dateColumn, chargerColumn, payloadColumn;
 
     private FrameTable(ITable table, List<int> frameColumns, List<string[]> sample)
     {
@@ -32,6 +32,9 @@ internal sealed partial class FrameTable : IFrameSource
         this.frameColumns = frameColumns;
         this.sample = sample;
         timeColumn = FindTime();
+        if (timeColumn is { } time && !TimeColumn.LooksLikeTime(sample[0][time]))
+            dateColumn = FindColumn((_, cell) => cell.AsSpan().ContainsAny("-/.") && TimeColumn.LooksLikeTime(cell));
+        payloadColumn = FindColumn((column, cell) => cell is ['{', ..] && ResultName().IsMatch(TopicFields.Simplify(NameOf(column))));
         // A line of a log names its charger itself, and a column beside it may name a host.
         chargerColumn = sample.Exists(cells => frameColumns.Exists(column => IsFrame(cells[column]))) ? FindCharger() : null;
     }
@@ -41,6 +44,7 @@ internal sealed partial class FrameTable : IFrameSource
     public long Skipped { get; private set; }
 
     public string Columns => $"from the {(frameColumns.Count == 1 ? "column" : "columns")} \"{string.Join("\" and \"", FrameColumns)}\""
+        + (payloadColumn is { } payload ? $" and the results in \"{NameOf(payload)}\"" : "")
         + (chargerColumn is { } charger ? $", with the charger id in \"{NameOf(charger)}\"" : "")
         + (timeColumn is { } time ? $" {(chargerColumn is null ? "with" : "and")} the time in \"{NameOf(time)}\"" : "");
 
@@ -70,6 +74,8 @@ internal sealed partial class FrameTable : IFrameSource
         {
             var frames = frameColumns.SelectMany(column => FramesOf(line, cells, cells[column])).ToList();
             if (frames.Count == 0) Skipped++;
+            if (frames is [{ IsCall: true } call] && payloadColumn is { } payload && cells[payload] is ['{', ..] result)
+                frames.Add(call with { Entry = call.Entry with { Frame = $"[3,\"{call.MessageId}\",{result}]" } });
             // A second column may hold a copy of the frame in another notation.
             var ordered = frames.Count < 2 ? frames
                 : frames.DistinctBy(frame => (frame.IsCall, frame.MessageId.ToString())).OrderBy(frame => !frame.IsCall).AsEnumerable();
@@ -79,7 +85,8 @@ internal sealed partial class FrameTable : IFrameSource
 
     private IEnumerable<LoggedFrame> FramesOf(long line, string[] cells, string cell)
     {
-        var time = timeColumn is { } column ? TimeIn(cells[column]) : null;
+        var time = timeColumn is { } column
+            ? TimeIn(dateColumn is { } date ? $"{cells[date]} {cells[column]}" : cells[column]) : null;
         var charger = chargerColumn is { } named ? CsvText.WithoutFormula(cells[named]) : "";
         // An invalid frame must reach the views, which report it.
         var entries = AnyFrameStart().IsMatch(cell) ? [new LogEntry("", cell, "")] : LogEntry.Find(cell, out _);
@@ -92,7 +99,8 @@ internal sealed partial class FrameTable : IFrameSource
 
     // The search for the charger id reads them as the fields of a log entry.
     private string OtherCells(string[] cells) => string.Concat(cells.Index()
-        .Where(cell => cell.Index != timeColumn && !frameColumns.Contains(cell.Index) && cell.Item.Length is > 0 and <= WordCharsMax)
+        .Where(cell => cell.Index != timeColumn && cell.Index != dateColumn && cell.Index != payloadColumn)
+        .Where(cell => !frameColumns.Contains(cell.Index) && cell.Item.Length is > 0 and <= WordCharsMax)
         .Select(cell => $" {NameOf(cell.Index).Replace(' ', '_')}=\"{cell.Item}\""));
 
     private static string? TimeIn(string cell) => TimeColumn.Parse(cell, null, out _) ? cell : LogTimes.Find(cell);
@@ -104,6 +112,9 @@ internal sealed partial class FrameTable : IFrameSource
         && !LogRecognition.BeginsAsJson(entry.Prefix);
 
     private string NameOf(int column) => table.Columns[column].Name;
+
+    private int? FindColumn(Func<int, string, bool> fits) => Enumerable.Range(0, table.Columns.Count)
+        .Where(column => sample.Count(cells => fits(column, cells[column])) * 4 > sample.Count).Cast<int?>().FirstOrDefault();
 
     private int? FindTime() => Enumerable.Range(0, table.Columns.Count)
         .Where(column => sample.Count(cells => IsTime(column, cells[column])) * 2 > sample.Count)
@@ -153,6 +164,9 @@ internal sealed partial class FrameTable : IFrameSource
 
     [GeneratedRegex("""\[\s*3\s*,[^,]+,\s*\{""")]
     private static partial Regex ResultStart();
+
+    [GeneratedRegex("RESPONSE|RESULT|REPLY|CONF$")]
+    private static partial Regex ResultName();
 
     [GeneratedRegex("ENERGY|KWH")]
     private static partial Regex EnergyName();

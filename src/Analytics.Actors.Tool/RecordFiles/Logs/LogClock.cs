@@ -140,12 +140,19 @@ internal sealed partial class LogClock(string name, FileSettings settings)
         foreach (var frame in frames)
         {
             var time = TimeColumn.Parse(frame.Time, null, out var complete) ? complete
-                : frame.Time.Length == 0 ? null
-                : LogZone.TimeIn(frame.Json) is ( >= LogZone.PlausibleFromMs and var ownMs, true) ? Read(frame.Time, order, ownMs, Nearest)
-                : Read(frame.Time, order, lastMs ?? anchor?.Ms ?? PastYearMs, lastMs is null ? Nearest : Following);
+                : frame.Time.Length == 0 ? null : Complete(frame, lastMs);
             lastMs = time?.Ms ?? lastMs;
             yield return (frame, time);
         }
+    }
+
+    // A charger's time may be that of a queued message, so it can only show that more time has passed.
+    private ParsedTime? Complete(in LoggedFrame frame, long? lastMs)
+    {
+        var next = Read(frame.Time, order, lastMs ?? anchor?.Ms ?? PastYearMs, lastMs is null ? Nearest : Following);
+        return LogZone.TimeIn(frame.Json) is ( >= LogZone.PlausibleFromMs and var ownMs, var isOfBackend)
+            && Read(frame.Time, order, ownMs, Nearest) is { } near && (isOfBackend || (near.Ms > next?.Ms && Agreement(frame, near) > 0))
+            ? near : next;
     }
 
     // The middle of the year that ends tomorrow.

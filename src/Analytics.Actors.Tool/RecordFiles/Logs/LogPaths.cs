@@ -28,7 +28,7 @@ internal static partial class LogPaths
 
     public static bool HasLogs(string folder) => FilesIn(folder).Any(file => HasFrames(file, new FileSettings()));
 
-    /// <summary>Removes the rotations of a log that have no frames.</summary>
+    /// <summary>Removes empty files, and the rotations of a log that have no frames.</summary>
     public static List<string> WithoutIdleRotations(List<string> paths, FileSettings settings)
     {
         // A pipe can be read only once, and has the length 0.
@@ -37,7 +37,7 @@ internal static partial class LogPaths
             .Select(rotations => rotations.ToLookup(path => HasFrames(path, settings)))
             .SelectMany(rotations => rotations[true].Any() ? rotations[false] : []).ToList();
         ReportSkipped(idle, settings);
-        return paths.FindAll(path => !idle.Contains(path));
+        return paths.FindAll(path => !idle.Contains(path) && !IsEmptyFile(path)) is [_, ..] kept ? kept : paths;
     }
 
     /// <summary>Returns the full path without the dates, numbers and extensions that rotation adds.</summary>
@@ -50,25 +50,34 @@ internal static partial class LogPaths
     }
 
     /// <summary>Returns true if a path is that of a log with a date, a number or an ending that a rotation has added.</summary>
-    public static bool IsRotation(string path, string log) =>
-        LogOf(path) == LogOf(log) || (LogOf(path) is var other && other.StartsWith($"{LogOf(log)}.", StringComparison.Ordinal)
-            && !other.AsSpan(LogOf(log).Length + 1).ContainsAnyExceptInRange('0', '9'));
+    public static bool IsRotation(string path, string log) => (LogOf(path) == LogOf(log) || WithoutNumber(LogOf(path)) == LogOf(log))
+        && Path.GetFileName(path).Contains(Path.GetExtension(log), StringComparison.Ordinal);
 
     /// <summary>
     /// Returns a name for the charger of each file. It is the name of the file, with the folders that tell the files apart.
     /// </summary>
     public static List<string> ChargerNames(IEnumerable<string> paths)
     {
-        var logs = paths.Select(path => File.Exists(path) ? LogOf(path).Split('/') : ["charger"]).ToList();
+        var all = paths.Select(path => File.Exists(path) ? LogOf(path) : "charger").ToList();
+        var known = all.ToHashSet(StringComparer.Ordinal);
+        var logs = all.ConvertAll(log => (known.Contains(WithoutNumber(log)) ? WithoutNumber(log) : log).Split('/'));
         var common = Enumerable.Range(0, logs.Min(parts => parts.Length) - 1)
             .TakeWhile(level => logs.TrueForAll(parts => parts[level] == logs[0][level])).Count();
         return logs.ConvertAll(parts => string.Join('/', parts[common..]));
     }
 
+    // The number in ocpp.1.log is that of a rotation only if ocpp.log exists too.
+    private static string WithoutNumber(string log) =>
+        log.TrimEnd("0123456789".ToCharArray()) is [.. var name, '.'] && !log.EndsWith('.') ? name : log;
+
     // A pipe or a device has the length 0.
     private static IEnumerable<string> FilesIn(string folder) => Directory
         .EnumerateFiles(folder, "*", new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 8 })
         .Where(file => new FileInfo(file) is { Exists: true, Length: > 0 });
+
+    // A log is empty just after its rotation. A pipe has the length 0 too, but its path is a link or has no extension.
+    private static bool IsEmptyFile(string path) =>
+        File.Exists(path) && new FileInfo(path) is { Length: 0, LinkTarget: null, Extension.Length: > 0 };
 
     private static bool HasFrames(string path, FileSettings settings)
     {
@@ -93,7 +102,8 @@ internal static partial class LogPaths
     }
 
     // A number in front of the extension belongs to the name, unless a date precedes it.
-    [GeneratedRegex(@"(?:(?<=[0-9]{4}-[0-9]{2}-[0-9]{2})[-.][0-9]{1,3})?(?:\.[A-Za-z]{2,7}(?:[-._][0-9][-.0-9_T]*)?)?(?:\.gz)?$")]
+    [GeneratedRegex(@"(?:(?<=[0-9]{4}-[0-9]{2}-[0-9]{2})[-.][0-9]{1,3})?"
+        + @"(?:\.(?i:log|txt|out|[ct]sv|jsonl?|xlsx?|parquet)(?:[-._](?:[0-9][-.0-9_T]*|old))?)?(?:\.gz)?$")]
     private static partial Regex Ending();
 
     // A number in a charger id may look like a date, so a date without separators must stand apart.

@@ -25,7 +25,7 @@ internal static partial class LogTimes
         if (found is null) return null;
 
         var time = found.Groups["time"].Value + (found.Groups["fraction"] is { Success: true } fraction ? $".{fraction}" : "")
-            + found.Groups["half"] + found.Groups["offset"];
+            + (found.Groups["half"] is { Success: true } half ? $" {half}" : "") + found.Groups["offset"];
         return DateOf(found.Groups) is { Length: > 0 } date ? $"{date} {time}" : time;
     }
 
@@ -51,7 +51,7 @@ internal static partial class LogTimes
             ? null : string.Concat(time[..^4], ".", time[^3..]);
     }
 
-    [GeneratedRegex("^[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}:[0-9]{2}:[0-9]{2}[.,][0-9]{3}(?= [^APUGZ+-]| - )")]
+    [GeneratedRegex("^[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}:[0-9]{2}:[0-9]{2}[.,][0-9]{3}(?= [^APUGZap+-]| - )")]
     private static partial Regex UsualTime();
 
     [GeneratedRegex("[0-9]:[0-9]")]
@@ -69,7 +69,7 @@ internal static partial class LogTimes
           [T_:,@\s-]{1,3}
           | (?<![0-9]|\b[0-9A-Fa-f]{2}:)(?=[0-9]{1,2}:[0-9]{2}:[0-9]{2}))
         (?<time>[0-9]{1,2}:[0-9]{2}(?::[0-9]{2})?)(?:\.(?<fraction>[0-9]{1,9}) | ,(?<fraction>[0-9]{3,9}) | :(?<fraction>[0-9]{3}))?
-        (?![0-9]|:[0-9A-Fa-f]{2}\b)(?<half>[ ][AP]M\b)?
+        (?![0-9]|:[0-9A-Fa-f]{2}\b)(?:[ \u00A0\u202F]?(?<half>(?i:[AP]M))\b)?
         (?:[ ]?(?<offset>(?:UTC|GMT)?[+-](?:0[0-9]|1[0-4])(?::?(?:00|30|45))?(?![0-9]) | (?:Z|UTC|GMT)\b))?
         (?(year)|(?(day)(?:(?:[ ][A-Z]{3,4})?[ ](?<year>20[0-9]{2})(?![0-9:]))?))
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture | RegexOptions.CultureInvariant)]

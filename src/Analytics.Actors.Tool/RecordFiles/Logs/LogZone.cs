@@ -10,6 +10,9 @@ namespace Analytics.Actors.Tool.RecordFiles.Logs;
 internal sealed record ChosenZone(LocalClock Zone, string Reason, bool IsFromLog)
 {
     public bool IsFromBackend { get; init; }
+
+    /// <summary>True if many of the backend's results contradict the zone.</summary>
+    public bool IsDoubtful { get; init; }
 }
 
 /// <summary>
@@ -84,7 +87,7 @@ internal sealed partial class LogZone
                 + (contrary == 0 ? "" : FormattableString.Invariant(
                     $" {contrary:N0} of {results:N0} results contradict this zone. If the file joins logs of several zones, split it.")), true)
             {
-                IsFromBackend = true,
+                IsFromBackend = true, IsDoubtful = contrary * 10 > results,
             };
         }
 

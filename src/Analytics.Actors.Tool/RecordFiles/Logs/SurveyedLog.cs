@@ -8,10 +8,6 @@ namespace Analytics.Actors.Tool.RecordFiles.Logs;
 /// <param name="name">The file name for messages.</param>
 internal sealed class SurveyedLog(string name, FileSettings settings)
 {
-    // A result follows its call closely.
-    private const int OpenCallsMax = 100_000;
-
-    private readonly Dictionary<string, string> openCalls = new(StringComparer.Ordinal);
     private ChargerSample sample = new();
     private int chosenCount, zoneEvidenceCount = -1;
     private LoggedFrame? first;
@@ -19,6 +15,8 @@ internal sealed class SurveyedLog(string name, FileSettings settings)
     public string Name => name;
 
     public LogClock Clock { get; } = new(name, settings);
+
+    public OpenCalls OpenCalls { get; } = new();
 
     public ChargerChoice Chargers { get; set; } = new(null);
 
@@ -67,11 +65,6 @@ internal sealed class SurveyedLog(string name, FileSettings settings)
     public string? IdOf(in LoggedFrame frame)
     {
         if (Chargers.Rule is not { } rule) return DefaultCharger;
-        var id = rule.Read(frame);
-        if (!rule.IsOnlyInCalls) return id;
-        var messageId = frame.MessageId.ToString();
-        if (openCalls.Count == OpenCallsMax) openCalls.Clear();
-        if (frame.IsCall) return id is null ? null : openCalls[messageId] = id;
-        return openCalls.Remove(messageId, out var ofCall) ? id ?? ofCall : id;
+        return rule.IsOnlyInCalls ? OpenCalls.ChargerOf(frame, rule.Read(frame)) : rule.Read(frame);
     }
 }

@@ -14,6 +14,7 @@ internal sealed partial class TextLog(Func<IEnumerable<FileValue>> lines, bool m
 
     // The latest lines without a frame.
     private readonly List<(long Line, string Text)> recent = [];
+    private LoggedFrame? previous;
 
     public long Skipped { get; private set; }
 
@@ -28,6 +29,7 @@ internal sealed partial class TextLog(Func<IEnumerable<FileValue>> lines, bool m
     {
         Skipped = 0;
         recent.Clear();
+        previous = null;
         OpenEntry? open = null;
         foreach (var (bytes, number) in lines())
         {
@@ -69,7 +71,11 @@ internal sealed partial class TextLog(Func<IEnumerable<FileValue>> lines, bool m
         {
             var entry = entries[index];
             var time = LogTimes.Find(entry.Prefix) ?? (entry.Suffix.Length > 0 ? LogTimes.Find(entry.Suffix) : null);
-            frames[index] = time is null ? WithHeading(line, entry) : new LoggedFrame(line, time, entry);
+            var frame = time is null ? WithHeading(line, entry) : new LoggedFrame(line, time, entry);
+            // A result may stand below its call, without a time of its own.
+            if (frame.Time.Length == 0 && previous is { IsCall: true } call && call.MessageId.SequenceEqual(frame.MessageId))
+                frame = frame with { Time = call.Time };
+            previous = frames[index] = frame;
         }
 
         Skipped -= frames[0].Entry.Prefix.AsSpan().Count('\n') - entries[0].Prefix.AsSpan().Count('\n');

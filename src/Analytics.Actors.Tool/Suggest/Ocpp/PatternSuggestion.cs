@@ -8,20 +8,22 @@ namespace Analytics.Actors.Tool.Suggest.Ocpp;
 internal static partial class PatternSuggestion
 {
     private const int AlternativesMax = 6;
-    private const string Word = $"""({LoggedIds.Mac}|[^\s,;:|\[\]()"']+)""";
+    private const string Word = """([^\s,;:|\[\]()"']+)""", WordWithColons = """([^\s,;|\[\]()"']*[^\s,;:|\[\]()"'])""";
 
     /// <summary>Returns null if no pattern of the tried forms finds every id.</summary>
     public static string? Of(IEnumerable<LoggedFrame> frames)
     {
         var examples = frames.Where(frame => frame.Charger.Length > 0).ToList();
         var sides = examples.Select(SidesOf).OfType<(string Before, string After)>().ToList();
-        var before = Alternatives(sides.Select(side => side.Before));
+        var before = Alternatives(sides.Select(side => side.Before).Where(text => text != "^").DefaultIfEmpty(""));
+        var end = Alternatives(sides.Select(side => side.After.Split(' ')[0]));
         var after = Alternatives(sides.Select(side => side.After));
-        // The first form also reads ids with characters that the sample does not have.
+        // The earlier forms depend on fewer words, which later entries may lack. Punctuation after the id admits ids with spaces.
         string?[] patterns =
         [
-            before is null || after is null ? null : $"{before}(.+?){after}", before is null ? null : before + Word,
-            after is null ? null : Word + after,
+            before is not [_, ..] || end is not [_] ? null : $"{before}([^{end}]+){end}", before is [_, ..] ? before + Word : null,
+            after is null ? null : Word + after, before is [_, ..] ? before + WordWithColons : null,
+            before is null || after is null ? null : $"{(before is [] ? "^" : before)}(.+?){after}",
         ];
         return Array.Find(
             patterns, text => text is { Length: <= ChargerPattern.LengthMax } && ChargerPattern.TryParse(text, out var pattern, out _)

@@ -47,17 +47,20 @@ internal sealed partial record ChargerChoice(ChargerRule? Rule)
             return new(byPipeline);
         }
 
-        if (Test(frame => LoggedIds.InField(frame.Entry), "the value of a field") is
-            ({ Coverage: >= CertainCoverageMin, FitsResults: true }, var byField))
-        {
-            return new(byField);
-        }
+        var field = Test(frame => LoggedIds.InField(frame.Entry), "the value of a field");
+        var beside = Test(frame => LoggedIds.BesideDirection(frame.Entry), "the word beside the direction");
+        // The field may name a site, and the word may be an address.
+        var isAddress = beside.Candidate.Has(Connection());
+        var isField = IsUsable(field.Candidate) && (!IsUsable(beside.Candidate) || isAddress
+            || beside.Candidate.Ids.Count - (beside.Candidate.Has(Alphanumeric()) ? 0 : 1) < field.Candidate.Ids.Count);
+        if (!isField && !IsUsable(beside.Candidate)) return Guess(sample, null, isTable);
+        if (!isField && isAddress && Guess(sample, null, isTable) is { Rule: not null } guessed) return guessed;
+        var (named, rule) = isField ? field : beside;
+        if (named.Ids.Count > 1) return new(rule);
+        var others = Guess([.. sample.Where((_, index) => named.Values[index] is not null)], rule, isTable);
+        return isField ? others with { Rule = rule, Doubt = others.Rule == rule ? others.Doubt : MayIdentify(others.Rule!.Ids) } : others;
 
-        var (beside, byDirection) = Test(frame => LoggedIds.BesideDirection(frame.Entry), "the word beside the direction");
-        var hasDirection = beside is { Coverage: >= CertainCoverageMin, FitsResults: true };
-        if (!hasDirection) return Guess(sample, null, isTable);
-        return beside.Ids.Count > 1
-            ? new(byDirection) : Guess([.. sample.Where((_, index) => beside.Values[index] is not null)], byDirection, isTable);
+        static bool IsUsable(IdCandidate candidate) => candidate is { Coverage: >= CertainCoverageMin, FitsResults: true };
 
         (IdCandidate Candidate, ChargerRule Rule) Test(Func<LoggedFrame, string?> read, string? origin)
         {
@@ -66,8 +69,8 @@ internal sealed partial record ChargerChoice(ChargerRule? Rule)
         }
     }
 
-    /// <param name="byDirection">The rule for the word beside the direction if that word never changes, or else null.</param>
-    private static ChargerChoice Guess(List<SampledFrame> sample, ChargerRule? byDirection, bool isTable)
+    /// <param name="named">The rule for a field or for the word beside the direction if its value never changes, or else null.</param>
+    private static ChargerChoice Guess(List<SampledFrame> sample, ChargerRule? named, bool isTable)
     {
         var words = Words(sample).Where(word => word.Candidate is { Coverage: >= GuessedCoverageMin, FitsResults: true, IsMessageId: false }
             && !word.Candidate.Has(Thread()) && !ThreadName().IsMatch(word.Hint) && !word.Candidate.SplitsTransactions).ToList();
@@ -75,7 +78,12 @@ internal sealed partial record ChargerChoice(ChargerRule? Rule)
             .OrderByDescending(scored => scored.Score).ThenByDescending(scored => scored.Word.Candidate.Ids.Count)
             .ThenBy(scored => scored.Word.Place.JoinsWords).ThenBy(scored => scored.Word.Place.Index < 0 ? -scored.Word.Place.Index : 100)
             .ToList();
-        if (byDirection is not null && ranked is not [{ Score: > OfDirection + OfHint }, ..]) return new(byDirection);
+        if (named is not null && ranked is not [{ Score: > OfDirection + OfHint }, ..])
+        {
+            var varying = ranked.Select(scored => scored.Word.Candidate).FirstOrDefault(candidate => candidate.Ids.Count > 1);
+            // A name without digits may be that of the program.
+            return new(named) { Doubt = varying is null || Alphanumeric().IsMatch(named.Ids[0]) ? null : MayIdentify(varying.Ids) };
+        }
 
         var chosen = ranked.Select(scored => scored.Word).FirstOrDefault();
         // The connections of a charger follow each other, so concurrent values belong to different chargers.
@@ -83,11 +91,12 @@ internal sealed partial record ChargerChoice(ChargerRule? Rule)
             ? word.Candidate.IsConcurrent || (word.Candidate.IsUniquePerCall && HasIdForm(word) && word.Candidate.Ids.Count > 1_000)
             : word.Candidate.IsConcurrent && !IsConnection(word) && word.Candidate.Ids.Count >= chosen.Candidate.Ids.Count
                 && !word.Candidate.IsEquivalentTo(chosen.Candidate));
-        var isWeak = chosen?.Candidate.Ids.Count > 1 && (byDirection is not null || isTable || ranked[0].Score < OfConcurrency + OfForm);
+        var isWeak = chosen?.Candidate.Ids.Count > 1 && (named is not null || isTable || ranked[0].Score < OfConcurrency + OfForm);
         return new(chosen?.ToRule())
         {
-            Doubt = rival is not null ? $"The values {Examples(rival)} may identify different chargers. If they do, pass --charger-pattern."
-                : isWeak ? $"The values {Examples(chosen!)} are read as different chargers. If that is wrong, pass --charger or --charger-pattern."
+            Doubt = rival is not null ? MayIdentify(rival.Candidate.Ids)
+                : isWeak ? $"The values {Examples(chosen!.Candidate.Ids)} are read as different chargers. "
+                    + "If that is wrong, pass --charger or --charger-pattern."
                 : null,
             Constants = [.. words.Where(word => word.Candidate.Ids.Count == 1).Select(word => word.ToRule())],
         };
@@ -101,14 +110,18 @@ internal sealed partial record ChargerChoice(ChargerRule? Rule)
             ? OfConcurrentNumbers : OfConcurrency
             : candidate.SplitsSerial ? -OfSerials : 0;
         var score = Math.Max(variation, candidate.SeparatesSerials && variation >= 0 ? OfSerials : variation);
-        return isTable && score <= 0 ? 0 : score + (Device().IsMatch(word.Hint) ? OfHint : 0) + (HasIdForm(word) ? OfForm : 0);
+        return (isTable || word.Place.JoinsWords) && score <= 0
+            ? 0 : score + (Device().IsMatch(word.Hint) ? OfHint : 0) + (HasIdForm(word) ? OfForm : 0);
     }
 
     private static bool HasIdForm(Word word) => word.Candidate.Has(Alphanumeric()) && !word.Candidate.Has(Opaque());
 
     private static bool IsConnection(Word word) => ConnectionName().IsMatch(word.Hint) || word.Candidate.Has(Connection());
 
-    private static string Examples(Word word) => string.Join(" and ", word.Candidate.Ids.Take(2).Select(id => $"\"{id}\""));
+    private static string MayIdentify(IEnumerable<string> ids) =>
+        $"The values {Examples(ids)} may identify different chargers. If they do, pass --charger-pattern.";
+
+    private static string Examples(IEnumerable<string> ids) => string.Join(" and ", ids.Take(2).Select(id => $"\"{id}\""));
 
     private static IEnumerable<Word> Words(List<SampledFrame> sample)
     {

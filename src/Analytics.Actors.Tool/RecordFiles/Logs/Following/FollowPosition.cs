@@ -13,6 +13,9 @@ internal sealed record FollowPosition(long Offset, long Line, string Hash, DateT
 {
     public const int HashedBytes = 1_024;
 
+    /// <summary>The sum of the topic's end offsets when the position was stored. A topic with fewer records has lost some.</summary>
+    public long TopicEnd { get; init; }
+
     public static FollowPosition Start(DateTime modified) => new(0, 1, HashOf([]), modified);
 
     public static string HashOf(ReadOnlySpan<byte> before) =>

@@ -20,6 +20,12 @@ internal sealed class FollowedFile(string path, FollowPosition? saved, bool isTe
     // Lines before this offset have been returned, but may be part of an unfinished entry after the position.
     private long returnedOffset;
 
+    // Taken before the last read. A later time may be that of the content after a truncation.
+    private DateTime modified;
+
+    /// <summary>The file of the last block.</summary>
+    public InputFile? Current => current;
+
     public FollowPosition Position { get; private set; } = saved ?? FollowPosition.Start(DateTime.UtcNow);
 
     /// <summary>Returns the lines after the position, or null if none of them is new.</summary>
@@ -27,6 +33,7 @@ internal sealed class FollowedFile(string path, FollowPosition? saved, bool isTe
     {
         while (true)
         {
+            modified = current is null ? default : ModifiedOf(current);
             if (current is null
                 || ReadAfter(current, Position, (int)Math.Max(0, returnedOffset - Position.Offset) + BlockBytes) is not { } bytes)
             {
@@ -53,7 +60,7 @@ internal sealed class FollowedFile(string path, FollowPosition? saved, bool isTe
     }
 
     /// <summary>Moves the position to a line of the last block, or behind the block if the line is null.</summary>
-    public void Advance(LineBlock block, long? line) => Position = block.PositionOf(line) with { Modified = ModifiedOf(current!) };
+    public void Advance(LineBlock block, long? line) => Position = block.PositionOf(line) with { Modified = modified };
 
     public void Dispose()
     {
@@ -93,6 +100,14 @@ internal sealed class FollowedFile(string path, FollowPosition? saved, bool isTe
 
     private bool HasPosition(InputFile file) => Position.Offset > 0 && ReadAfter(file, Position, 0) is not null;
 
+    // The position 0 fits every file. The length of a growing file is read first, so that the other handle has at least those bytes.
+    private bool BeginsLikeCurrent(InputFile file)
+    {
+        var start = FollowPosition.Start(default);
+        return ReadAfter(file, start, FollowPosition.HashedBytes) is var (other, _)
+            && ReadAfter(current!, start, FollowPosition.HashedBytes) is var (own, _) && own.AsSpan().StartsWith(other);
+    }
+
     private void Begin(InputFile file, FollowPosition position)
     {
         current?.Dispose();
@@ -116,7 +131,7 @@ internal sealed class FollowedFile(string path, FollowPosition? saved, bool isTe
         if (index < 0 && Position.Offset > 0)
         {
             error.WriteLine($"Warning: {path} was rotated, and its folder has no file with the last line that was sent. "
-                + "If that file had further lines, they are missing. Send it with \"analytics send\".");
+                + "Its further lines are missing. Send the rotated files with \"analytics send\".");
         }
 
         foreach (var sent in rotated.Take(index)) sent.Dispose();
@@ -134,17 +149,15 @@ internal sealed class FollowedFile(string path, FollowPosition? saved, bool isTe
     private bool FindSuccessors()
     {
         if (Open(path) is not { } newest) return false;
-        if (Position.Offset == 0 || newest.Content.Length == 0 || HasPosition(newest))
+        if (newest.Content.Length == 0 || HasPosition(newest) || (Position.Offset == 0 && BeginsLikeCurrent(newest)))
         {
-            // Nothing identifies a file of which no line has been sent, so its name does.
-            if (Position.Offset == 0) (current, newest) = (newest, current!);
             newest.Dispose();
             return false;
         }
 
         foreach (var file in Rotations(ModifiedOf(current!)))
         {
-            if (HasPosition(file)) file.Dispose();
+            if (Position.Offset == 0 ? BeginsLikeCurrent(file) : HasPosition(file)) file.Dispose();
             else waiting.Enqueue(file);
         }
 
