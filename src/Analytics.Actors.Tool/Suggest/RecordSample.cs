@@ -46,7 +46,8 @@ internal sealed class RecordSample
         // A few unusual records do not determine the wrapping of the topic.
         if (wrapped.Count * 5 > Records.Count) Unwrap = wrapped.MaxBy(layers => layers.Count)!;
         var invalid = Enumerable.Range(0, values.Count).Where(index => values[index].ValueKind == JsonValueKind.Undefined).ToList();
-        var isText = LogLineSuggestion.AreLogLines(invalid.Select(TextAt), values.Count);
+        // A topic may have frames from "send" beside the lines of a shipper.
+        var isText = LogLineSuggestion.AreLogLines(invalid.Select(TextAt), values.Count(value => value.ValueKind != JsonValueKind.Array));
         if (isText) Unwrap = [.. Unwrap, Wrapping.Text];
         foreach (var index in isText ? Enumerable.Range(0, values.Count) : invalid)
             values[index] = isText ? Parse(DeclaredValue.Of(TextAt(index)).ToString()) : Parse(ReadLeniently(contents[index]));

@@ -120,7 +120,7 @@ internal sealed record SuggestedTopic(
 
         Dictionary<string, string> advice = [];
         foreach (var (declaration, declared) in declarations.Zip(topics))
-            if (MissingMessages.Describe(pipeline, declared, sample.Records) is { } doubt)
+            if (MissingMessages.Describe(pipeline, declared, sample.Records.Concat(settings.Log?.Examples ?? [])) is { } doubt)
                 declaration.Remark(advice[declared.Name] = doubt);
 
         return new SuggestedTopic(Write(declarations), [.. topics.Select(declared => declared.Name)],

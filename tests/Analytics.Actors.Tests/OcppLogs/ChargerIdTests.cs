@@ -138,6 +138,24 @@ public sealed class ChargerIdTests : IDisposable
     }
 
     [Fact]
+    public void A_topic_with_frames_and_a_few_log_lines_gets_the_format_log()
+    {
+        var frames = Enumerable.Repeat(Read(files.Write("l", Lines(Steve))), 5).SelectMany(records => records);
+        var line = new Node.Tracing.RecordedLine(1, "ocpp-frames", System.Text.Encoding.UTF8.GetBytes(Lines(Steve).First()));
+        var text = Tool.Suggest.SuggestedTopic.Of("ocpp-frames", [line, .. frames], Core.Times.LocalClock.Utc).Sections;
+        text.ShouldContain("\"chargerPattern\": \"chargeBoxId=([^,]+),\"");
+        text.ShouldContain("rejects 0 of");
+    }
+
+    [Fact]
+    public async Task The_advice_for_a_log_considers_more_than_its_latest_frames()
+    {
+        var run = await CommandRun.RunAsync("config", "suggest", files.Write("l", Lines(Steve)), "--last", "1");
+        run.Code.ShouldBe(0, run.Error);
+        run.Output.ShouldNotContain("gets no");
+    }
+
+    [Fact]
     public void Debug_lines_without_an_id_are_skipped_with_a_warning()
     {
         var lines = Lines($"{Time} DEBUG [websockets.server] < TEXT '@frame' [40 bytes]\n{Python}");

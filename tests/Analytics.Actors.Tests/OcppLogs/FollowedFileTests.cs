@@ -63,7 +63,7 @@ public sealed class FollowedFileTests : IDisposable
         ReadAll(file, read);
         file.Dispose();
         read.ShouldBe(written);
-        messages.ToString().ShouldBeEmpty();
+        messages.ToString().ShouldNotContain("Warning");
 
         void Append(string target, string line)
         {

@@ -247,6 +247,15 @@ public sealed class LogInputTests : IDisposable
         Read(file, LocalClock.Utc).Select(record => record.TimestampMs).ShouldBe(times.Select(time => (long?)Ms(time)));
     }
 
+    [Theory]
+    [InlineData("> ", """[4,"1","Handler not implemented","Not supported",null]""")]
+    [InlineData("> ", """[3,1,null]""")]
+    [InlineData("> ", """[2,"1","heartbeat",{}]""")]
+    [InlineData("CP1: send ", """[3,"1"]""")]
+    [InlineData("CP1: send ", """[2,"1""")]
+    public void An_unusual_or_damaged_frame_reaches_the_views(string prefix, string frame) =>
+        Text(Read(files.Write("l", ["Started", $"INFO {prefix}{frame}"])).ShouldHaveSingleItem().Value).ShouldBe(frame);
+
     [Fact]
     public void A_frame_may_span_lines_that_repeat_their_prefix() => ShouldBeTheFrames(Read(files.Write("l",
         LogFiles.Lines("@(MMM dd HH:mm:ss) host app[7]: ").Zip(LogFiles.Lines("CP1: @python @pretty"))

@@ -86,6 +86,15 @@ public sealed class SharedSourceTests
         split.Items.ShouldAllBe(item => Encoding.UTF8.GetString(item.ToArray()) == Frame);
     }
 
+    [Fact]
+    public void A_damaged_frame_with_a_key_reaches_the_views()
+    {
+        var split = new SplitRecord();
+        var record = new LogRecord(new TopicPartition("F", 0), 0, 0, "[2,\"m1\",\"Hear"u8.ToArray(), "CP1"u8.ToArray());
+        new SourceSplitter(Valid("\"format\": \"log\"").Sources["F"], 1_000_000).Split(record, split);
+        split.Events.ShouldHaveSingleItem().StationText.ShouldBe("CP1");
+    }
+
     private static PipelineConfiguration Valid(string source, string view = "") => PipelineFiles.Valid(Text(source, view));
 
     private static string Text(string source, string view) => $$"""

@@ -58,7 +58,7 @@ internal readonly partial record struct LogEntry(string Prefix, string Frame, st
         List<LogEntry> found = [];
         var end = 0;
         var entryStart = 0;
-        while (IndexOfPlainFrame(text.AsSpan(end)) is >= 0 and var distance)
+        for (var distance = IndexOfFirstFrame(text); distance >= 0; distance = IndexOfPlainFrame(text.AsSpan(end)))
         {
             var start = end + distance;
             var prefix = text[Math.Max(end, start - ContextCharsMax)..start];
@@ -89,8 +89,16 @@ internal readonly partial record struct LogEntry(string Prefix, string Frame, st
         }
     }
 
-    private static bool BeginsEntry(string prefix) => TimeOfDay().IsMatch(prefix)
-        || (LoggedIds.InField(new LogEntry(prefix, "", "")) ?? LoggedIds.BesideDirection(new LogEntry(prefix, "", ""))) is not null;
+    // After a charger id, a list that only begins like a frame is a damaged frame, which the views must report.
+    private static int IndexOfFirstFrame(string text) => IndexOfPlainFrame(text) is >= 0 and var index ? index
+        : DamagedStart().Match(text) is { Success: true, Index: var start }
+            && NamesCharger(text[Math.Max(0, start - ContextCharsMax)..start])
+        ? start : -1;
+
+    private static bool BeginsEntry(string prefix) => TimeOfDay().IsMatch(prefix) || NamesCharger(prefix);
+
+    private static bool NamesCharger(string prefix) =>
+        (LoggedIds.InField(new LogEntry(prefix, "", "")) ?? LoggedIds.BesideDirection(new LogEntry(prefix, "", ""))) is not null;
 
     // Python prints a list with single quotes.
     private static string AsJson(string frame) => frame.AsSpan().IndexOfAny('"', '\'') is >= 0 and var quote && frame[quote] == '\''
@@ -108,8 +116,8 @@ internal readonly partial record struct LogEntry(string Prefix, string Frame, st
     // The type, the message id, and the action or the payload. Other lists may begin with a digit too.
     [GeneratedRegex("""
         \[\s*(?:(?:[2-6]|"[2-6]")\s*,\s*(?:"[^"\n]{0,128}"|'[^'\n]{0,128}'|[0-9]{1,20})\s*,\s*(?:"[A-Z]\w{2,63}"|'[A-Z]\w{2,63}')\s*(?:,|$)
-        | 2\s*,\s*"[^"\n]{0,128}"\s*,\s*"[A-Z]\w{0,63}\s*$
-        | [24]\s*,\s*"[^"\n]{0,128}"\s*,\s*"[^"\n]{0,128}"\s*,\s*(?:\{|"[^"\n]{0,512}"\s*,\s*\{)
+        | 2\s*,\s*"[^"\n]{0,128}"\s*,\s*"[^"\n]{0,128}"\s*,\s*\{
+        | [45]\s*,\s*"[^"\n]{0,128}"\s*,\s*"[^"\n]{0,256}"\s*,\s*(?:"|null)
         | 3\s*,\s*(?:"[^"\n]{0,128}"|'[^'\n]{0,128}'|[0-9]{1,20})\s*,\s*(?:\{|null\s*\]|\[\s*\]))
         """, RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex FrameStart();
@@ -119,6 +127,9 @@ internal readonly partial record struct LogEntry(string Prefix, string Frame, st
 
     [GeneratedRegex("""\[(?:\s|\\+[nrt])*[2-6](?:\s|\\+[nrt])*,(?:\s|[0-9]{1,20}\s*,)*\\""")]
     private static partial Regex EscapedStart();
+
+    [GeneratedRegex("""\[\s*[2-6]\s*,\s*"(?!"[^,])""")]
+    private static partial Regex DamagedStart();
 
     [GeneratedRegex("""\\(?:u[0-9A-Fa-f]{4}|[nrt"'/\\])""")]
     private static partial Regex Escape();

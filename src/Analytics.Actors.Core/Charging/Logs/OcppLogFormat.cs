@@ -15,14 +15,11 @@ internal sealed class OcppLogFormat(ChargerPattern? pattern) : EntryFormat
     public override (string Code, string Detail)? Read(
         ReadOnlyMemory<byte> value, ReadOnlyMemory<byte> key, List<(ReadOnlyMemory<byte> Device, ReadOnlyMemory<byte> Frame)> frames)
     {
-        // The command "send" writes frames without their lines.
-        if (!key.IsEmpty && value.Span is [(byte)'[', >= (byte)'2' and <= (byte)'6', (byte)',', .., (byte)']'])
-        {
-            frames.Add((key, value));
-            return null;
-        }
-
-        var entries = LogEntry.Find(Encoding.UTF8.GetString(value.Span), out _);
+        // The command "send" writes frames without their entries. A damaged one must reach the views too.
+        var isFrame = !key.IsEmpty && value.Span.TrimStart("\""u8) is [(byte)'[', .. var elements]
+            && elements.TrimStart(" \t\r\n"u8) is [>= (byte)'2' and <= (byte)'6', (byte)',' or <= (byte)' ', ..];
+        var entries = isFrame && value.Span[^1] == ']' ? [] : LogEntry.Find(Encoding.UTF8.GetString(value.Span), out _);
+        if (isFrame && entries.Count == 0) frames.Add((key, value));
         if (entries.Count > FramesMax)
             return ("too-large", $"The value has more than {FramesMax} frames. Send one log entry per record.");
         foreach (var entry in entries)

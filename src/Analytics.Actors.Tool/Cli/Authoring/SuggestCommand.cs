@@ -191,7 +191,10 @@ internal sealed class SuggestCommand
             {
                 Log = new LogReading(
                     log.HasText, settings.NamesChargers ? settings.ChargerPattern?.Text : PatternSuggestion.Of(log.Examples),
-                    log.HasZeroId),
+                    log.HasZeroId)
+                {
+                    Examples = MissingMessages.ExamplesIn(log.Records()),
+                },
             };
         }
 

@@ -69,11 +69,14 @@ internal sealed class FollowOptions
             if (saved is null) file.Position.Save(positionFile);
             var log = new FollowedLog(request.File, new FrameConverter(target.Pipeline, topic, settings), settings);
             bool? isLog = null;
+            var hasCaughtUp = false;
             if (file.ReadBefore() is { } earlier) Convert(earlier, out _);
             while (true)
             {
                 if (file.Read() is not { } block)
                 {
+                    if (!hasCaughtUp) session.Announce($"All lines of {request.File} were sent. Waiting for new lines.");
+                    hasCaughtUp = true;
                     settings.Cancellation.WaitHandle.WaitOne(PollInterval);
                     settings.Cancellation.ThrowIfCancellationRequested();
                     continue;

@@ -41,6 +41,7 @@ internal sealed class SendSession : IDisposable
     private readonly SendRequest request;
     private readonly TextWriter output;
     private readonly TextWriter error;
+    private readonly ProgressLine progress;
     private readonly PartitionProducer producer;
     private readonly PositionLookup lookup;
     private readonly SemaphoreSlim capacity = new(InFlightMax, InFlightMax);
@@ -66,6 +67,7 @@ internal sealed class SendSession : IDisposable
         this.request = request;
         this.output = output;
         this.error = error;
+        progress = ProgressLine.ForStderr(error);
         // Allow one request at a time, so that a retry cannot reorder records.
         var kafka = target.Kafka with
         {
@@ -101,6 +103,13 @@ internal sealed class SendSession : IDisposable
         var code = await ReportAsync(isFlushed).ConfigureAwait(false);
         if (wrong is not null) ExceptionDispatchInfo.Throw(wrong);
         return code;
+    }
+
+    /// <summary>Prints a line in place of the progress.</summary>
+    public void Announce(string line)
+    {
+        progress.Clear();
+        error.WriteLine(line);
     }
 
     /// <summary>Returns the sum of the topic's end offsets.</summary>
@@ -161,7 +170,6 @@ internal sealed class SendSession : IDisposable
 
     private async Task SendAllAsync(IEnumerable<RecordedLine> records, CancellationToken cancellation)
     {
-        var progress = ProgressLine.ForStderr(error);
         var count = 0L;
         try
         {

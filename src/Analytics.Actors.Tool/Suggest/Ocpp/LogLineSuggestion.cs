@@ -2,6 +2,8 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Logs;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.RecordFiles.Logs;
 using Analytics.Actors.Tool.RecordFiles.Logs.Chargers;
 
@@ -12,6 +14,9 @@ namespace Analytics.Actors.Tool.Suggest.Ocpp;
 /// <param name="Pattern">Null if the record key names the charger.</param>
 internal sealed record LogReading(bool IsText, string? Pattern, bool HasZeroId)
 {
+    /// <summary>The first heartbeat and the first messages of transactions, which the latest records may lack.</summary>
+    public IReadOnlyList<RecordedLine> Examples { get; init; } = [];
+
     public void Declare(Declaration declaration)
     {
         if (IsText) declaration.Set(OcppFormats.Key, OcppFormats.Log);
@@ -29,10 +34,11 @@ internal static partial class LogLineSuggestion
     /// <summary>Returns the settings and the evidence for them, or null if no field has log lines.</summary>
     public static (LogReading Reading, string Evidence)? Find(RecordSample sample)
     {
-        if (!sample.Fields.Exists(field => AreLogLines(Texts(field), sample.Documents.Count) && IsLog(sample, field))) return null;
+        if (sample.Unwrap is not [.., Wrapping.Text]
+            && !sample.Fields.Exists(field => AreLogLines(Texts(field), sample.Documents.Count) && IsLog(sample, field))) return null;
         // A node searches the whole value, whichever field has the line.
         var frames = sample.Documents.SelectMany(document => LogEntry.Find(document.GetProperty("value").ToString(), out _))
-            .Select(entry => new LoggedFrame(0, LogTimes.Find(entry.Prefix) ?? "", entry)).ToList();
+            .Where(entry => entry.HasContext).Select(entry => new LoggedFrame(0, LogTimes.Find(entry.Prefix) ?? "", entry)).ToList();
         var chargers = new ChargerSample();
         foreach (var frame in frames) chargers.Observe(frame);
         var choice = ChargerChoice.Of(chargers.Frames, null, null, isTable: false);

@@ -8,6 +8,13 @@ namespace Analytics.Actors.Tool.Suggest.Ocpp;
 /// <summary>Checks that a view receives the messages whose absence it would take for a failure of the charger.</summary>
 internal static class MissingMessages
 {
+    /// <summary>Returns the first frame of each action whose absence is checked.</summary>
+    public static List<RecordedLine> ExamplesIn(IEnumerable<RecordedLine> frames)
+    {
+        List<byte[]> missing = ["\"Heartbeat\""u8.ToArray(), "\"StartTransaction\""u8.ToArray(), "\"TransactionEvent\""u8.ToArray()];
+        return [.. frames.Where(frame => missing.RemoveAll(action => frame.Value.AsSpan().IndexOf(action) >= 0) > 0)];
+    }
+
     /// <summary>Returns the advice for the user, or null if the view needs no such message or the sample has one.</summary>
     public static string? Describe(PipelineConfiguration pipeline, TopicConfiguration view, IEnumerable<RecordedLine> records)
     {

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Tool.Suggest.Ocpp;
 
@@ -57,7 +58,8 @@ internal static class OcppSuggestion
     private static (string Transform, string Evidence, IReadOnlySet<string>? Actions, LogReading? Lines)? Find(
         RecordSample sample, List<MessageType> types)
     {
-        if ((FindFrames(sample) ?? FindMessages(sample, types)) is { } match) return WithCharger(sample, match, "");
+        if (sample.Unwrap is not [.., Wrapping.Text] && (FindFrames(sample) ?? FindMessages(sample, types)) is { } match)
+            return WithCharger(sample, match, "");
         if (LogLineSuggestion.Find(sample) is var (lines, evidence)) return ("", evidence, null, lines);
 
         // The rule of an MQTT broker puts the whole message of a gateway into a string.

@@ -110,6 +110,7 @@ internal sealed class FollowedFile(string path, FollowPosition? saved, bool isTe
 
     private void Begin(InputFile file, FollowPosition position)
     {
+        if (file.Name != path) error.WriteLine($"Reading the rotated file {file.Name} from line {position.Line}.");
         current?.Dispose();
         current = file;
         Position = position;
