@@ -29,7 +29,12 @@ RUNTIMES = {
 }
 
 # The manual, the service scripts, and native libraries that are never loaded. They need musl, LTTng or a newer system than the other files.
-OMITTED = ("docs/", "deploy/", "alpine-librdkafka.", "libcoreclrtraceptprovider.", "liblmdb.")
+OMITTED: Tuple[str, ...] = ("docs/", "deploy/", "alpine-librdkafka.", "libcoreclrtraceptprovider.", "liblmdb.")
+# PyPI accepts at most 100 MB. These parts of ASP.NET Core serve web applications, and the program never loads them.
+OMITTED += (
+    *(f"Microsoft.AspNetCore.{part}." for part in ("Components", "Identity", "Mvc", "Razor", "Server.HttpSys", "SignalR")),
+    "Microsoft.Extensions.Identity.", "Microsoft.JSInterop.",
+)
 
 # The license files of the program. Tools that collect licenses look for them in the wheel's metadata.
 LICENSES = {"LICENSE": "LICENSE.txt", "THIRD-PARTY-NOTICES.txt": "THIRD-PARTY-NOTICES.txt"}
