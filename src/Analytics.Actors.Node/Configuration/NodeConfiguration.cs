@@ -96,7 +96,8 @@ internal static class NodeConfiguration
         UsesEnvironment = knowsVariables,
         // A malformed database URL may contain its password at any position.
         IsSecret = path => Secrets.IsSecret(path) || path.Equals("store.url", StringComparison.OrdinalIgnoreCase)
-            || path.Equals("history.url", StringComparison.OrdinalIgnoreCase),
+            || path.Equals("history.url", StringComparison.OrdinalIgnoreCase)
+            || NotificationOptions.MayBeUrl(path),
         Mask = Secrets.MaskInside,
     };
 
@@ -142,8 +143,9 @@ internal static class NodeConfiguration
         {
             var equals = setting.IndexOf('=', StringComparison.Ordinal);
             // A malformed argument may contain a secret at any position.
-            if (equals <= 0)
-                problems.AddFrom(SettingPrefix, "(argument)", Secrets.IsSecret(setting) ? Secrets.Masked : setting,
+            if (equals <= 0 || setting.AsSpan(0, equals).Contains("://", StringComparison.Ordinal))
+                problems.AddFrom(SettingPrefix, "(argument)",
+                    Secrets.IsSecret(setting) || setting.Contains("://", StringComparison.Ordinal) ? Secrets.Masked : setting,
                     "must be KEY=VALUE, such as log.level=Debug");
             else Add(overrides, setting[..equals].Trim(), setting[(equals + 1)..], $"{SettingPrefix} {setting[..equals].Trim()}", SettingRank);
         }

@@ -94,6 +94,7 @@ internal sealed record NodeOptions
     public AccessOptions Access { get; init; } = AccessOptions.None;
     public LogOptions Log { get; init; } = new();
     public TelemetryOptions Telemetry { get; init; } = new();
+    public IReadOnlyList<NotificationOptions> Notifications { get; init; } = [];
 
     /// <summary>The time that a shutdown may take before unfinished work is abandoned.</summary>
     public TimeSpan StopDeadline { get; init; } = TimeSpan.FromSeconds(30);
@@ -133,7 +134,7 @@ internal sealed record NodeOptions
             ("roles", string.Join(',', Roles.Names)), ("advertise", Advertise ?? ""),
             .. Http.Describe("http"), .. Metrics.Describe("metrics"), .. Grpc.Describe(), .. Cluster.Describe(), .. Access.Describe(),
             .. Log.Describe(),
-            .. Telemetry.Describe(),
+            .. Telemetry.Describe(), .. Notifications.SelectMany(target => target.Describe()),
             ("stopDeadlineSeconds", Text(StopDeadline.TotalSeconds)),
         ];
         var text = new StringBuilder();
@@ -198,6 +199,7 @@ internal sealed record NodeOptions
             Access = access,
             Log = LogOptions.Read(root.Section("log")),
             Telemetry = TelemetryOptions.Read(root.Section("telemetry")),
+            Notifications = NotificationOptions.Read(root.Section(NotificationOptions.Section)),
             StopDeadline = TimeSpan.FromSeconds(root.Find("stopDeadlineSeconds")?.Number(0.1, 3_600) ?? 30),
         };
         options = options with { History = StoreOptions.ReadHistory(root.Section("history"), options.Store) };

@@ -85,7 +85,7 @@ internal static partial class Secrets
     }
 
     [GeneratedRegex(@"pass(?!ivat)|pas+w|pwd|secret|token|jaas|(?<!cors\.)credential|oauthbearer\.(config|extensions)|key\.pem"
-        + @"|apikey|user\.info|api\.key|jwt\.(k|.*key)",
+        + @"|apikey|user\.info|api\.key|jwt\.(k|.*key)|notif.*\.url",
         RegexOptions.IgnoreCase)]
     private static partial Regex SecretName();
 

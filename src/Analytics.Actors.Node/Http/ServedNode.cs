@@ -1,12 +1,13 @@
 using Akka.Hosting;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Storage;
 using Microsoft.Extensions.Logging;
 
 namespace Analytics.Actors.Node.Http;
 
-/// <summary>Bundles a node, its configured store and, optionally, its HTTP server. It disposes the server first and the store last.</summary>
+/// <summary>Bundles a node, its configured store, its notifier and, optionally, its HTTP server. It disposes the store last.</summary>
 internal sealed class ServedNode : IAsyncDisposable
 {
     // Do not wait for an unresponsive database, because the process is exiting.
@@ -14,6 +15,8 @@ internal sealed class ServedNode : IAsyncDisposable
 
     private readonly CheckpointStore store;
     private readonly NodeServer? server;
+    private readonly ILoggerFactory logging;
+    private FleetNotifier? notifier;
 
     /// <param name="modules">The modules to register in addition to the built-in modules.</param>
     /// <param name="isServed">Whether the node listens on its configured endpoints.</param>
@@ -21,6 +24,7 @@ internal sealed class ServedNode : IAsyncDisposable
     public ServedNode(
         NodePlan plan, ILoggerFactory logging, IReadOnlyList<IModule> modules, bool isServed = true, Action<AkkaConfigurationBuilder>? akka = null)
     {
+        this.logging = logging;
         store = plan.Options.Store.Connect();
         Host = new NodeHost(plan.Options, plan.Dependencies(store, logging, modules) with { Akka = akka });
         server = isServed ? new NodeServer(Host, logging) : null;
@@ -35,10 +39,12 @@ internal sealed class ServedNode : IAsyncDisposable
         // Start the server first, so that clients can observe a slow startup.
         if (server is not null) await server.StartAsync(cancellation).ConfigureAwait(false);
         await Host.StartAsync(cancellation).ConfigureAwait(false);
+        if (Host.Options.Notifications.Count > 0) notifier = new FleetNotifier(new NodeFacade(Host), store, logging);
     }
 
     public async ValueTask DisposeAsync()
     {
+        if (Interlocked.Exchange(ref notifier, null) is { } running) await running.DisposeAsync().ConfigureAwait(false);
         if (server is not null) await server.DisposeAsync().ConfigureAwait(false);
         await Host.DisposeAsync().ConfigureAwait(false);
         await Task.WhenAny(store.DisposeAsync().AsTask(), Task.Delay(CloseLimit)).ConfigureAwait(false);

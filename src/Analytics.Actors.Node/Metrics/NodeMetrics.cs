@@ -126,6 +126,7 @@ internal sealed class NodeMetrics : IDisposable
         Forecasts = new ForecastMetrics(meter);
         Guns = new GunMetrics(meter);
         History = new HistoryMetrics(meter);
+        Notifications = new NotificationMetrics(meter);
         Executors = new ExecutorMetrics(meter);
         RelayMetrics.Register(meter);
 
@@ -156,6 +157,8 @@ internal sealed class NodeMetrics : IDisposable
     public GunMetrics Guns { get; }
 
     public HistoryMetrics History { get; }
+
+    public NotificationMetrics Notifications { get; }
 
     public ExecutorMetrics Executors { get; }
 

@@ -123,7 +123,7 @@ internal static class CommandRoot
             ([new DeadLetterCommands(context).Command()], "Inspect, replay or discard dead letters."),
             ([new PositionCommands(context).Command()], "Show or reset the read offsets of topics."));
         root.AddSection("set up",
-            ([Config(context)], "Create, check, apply or import a configuration."),
+            ([Config(context), NotifyCommand.Command()], "Manage the configuration; test notifications."),
             ([Store()], "Inspect, back up, restore or reshard the store."),
             ([FromWorkshop("bench")], "Run benchmarks on this machine."),
             ([CompletionCommand.Command()], "Print a shell completion script."));

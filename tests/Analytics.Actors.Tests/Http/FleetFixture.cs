@@ -18,7 +18,6 @@ internal sealed class ChargerCluster : IAsyncDisposable
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("fleet-");
     private readonly List<LiveNode> nodes = [];
     private readonly List<(DateTimeOffset Time, string Charger, string Frame)> frames = [];
-    private readonly PipelineConfiguration pipeline;
     private readonly EmbeddedBroker broker;
     private readonly PartitionProducer producer;
     private int calls;
@@ -28,16 +27,18 @@ internal sealed class ChargerCluster : IAsyncDisposable
     {
         var station = sites is null ? "" : """, "station": { "lookup": "sites", "by": "charger" }""";
         var lookups = sites is null ? "" : $$""" "lookups": { "sites": { "entries": {{sites}} } },""";
-        pipeline = PipelineFiles.Valid($$"""
+        Pipeline = PipelineFiles.Valid($$"""
             { "timeZone": "Europe/Berlin", {{lookups}}
               "topics": {
                 "UP": { "source": "frames", "ocpp": "availability", "offlineAfter": "{{offlineAfter}}", "start": "earliest" {{station}} },
                 "TRIES": { "source": "frames", "ocpp": "attempts", "start": "earliest" {{station}} } },
               "modules": {} }
             """);
-        broker = LiveNode.StartBroker(pipeline);
+        broker = LiveNode.StartBroker(Pipeline);
         producer = new PartitionProducer(KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers));
     }
+
+    public PipelineConfiguration Pipeline { get; }
 
     /// <summary>The time that the ages of frames refer to, in whole seconds.</summary>
     public DateTimeOffset Now { get; } = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds());
@@ -51,7 +52,7 @@ internal sealed class ChargerCluster : IAsyncDisposable
 
     public async Task<LiveNode> StartAsync(NodeOptions? options = null)
     {
-        var node = new LiveNode(options ?? Options(), pipeline);
+        var node = new LiveNode(options ?? Options(), Pipeline);
         nodes.Add(node);
         await node.StartAsync();
         await node.WaitReadyAsync();

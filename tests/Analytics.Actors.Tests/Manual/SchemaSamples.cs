@@ -49,7 +49,8 @@ internal static class SchemaSamples
             "rateLimit": { "requestsPerSecond": 5 }
           },
           "cluster": {},
-          "telemetry": {}
+          "telemetry": {},
+          "notifications": { "ops": { "url": "https://hooks.example.com/a", "format": "slack" } }
         }
         """;
 }

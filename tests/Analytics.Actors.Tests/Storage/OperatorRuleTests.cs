@@ -6,7 +6,7 @@ using Analytics.Actors.Storage;
 
 namespace Analytics.Actors.Tests.Storage;
 
-/// <summary>Tests skipped records and stored schema verdicts in both databases.</summary>
+/// <summary>Tests skipped records, stored schema verdicts and notified outages in both databases.</summary>
 [Collection(PostgreSqlTests.Name)]
 public sealed class OperatorRuleTests(PostgreSqlServer server)
 {
@@ -48,5 +48,19 @@ public sealed class OperatorRuleTests(PostgreSqlServer server)
         verdict.IsKnown.ShouldBeTrue();
         verdict.UnknownSlots.ShouldBe([1L]);
         (await store.ListDeadLetterStationsAsync("", 10, default)).ShouldAllBe(station => station.Station.Length > 0);
+    }
+
+    [Theory]
+    [InlineData("85c1fdb2-stopped.db.gz")]
+    [InlineData("85c1fdb2-stopped.sql.gz")]
+    public async Task Each_notification_target_has_its_own_stored_outages(string name)
+    {
+        using var released = new ReleasedStore(name, server);
+        await using var store = (CheckpointStore)released.Connect();
+        await store.OpenAsync("demo", 4, default);
+        await store.WriteNotifiedAsync("ops", "first", default);
+        await store.WriteNotifiedAsync("ops", "second", default);
+        (await store.ReadNotifiedAsync("ops", default)).ShouldBe("second");
+        (await store.ReadNotifiedAsync("op", default)).ShouldBeNull();
     }
 }

@@ -1,7 +1,5 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Loop;
@@ -19,9 +17,6 @@ namespace Analytics.Actors.Node.Http.Fleet;
 /// </summary>
 internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers peers)
 {
-    // The dashboard's overview highlights lag above the same number.
-    private const long BacklogRecords = 1_000;
-
     private static readonly TimeSpan StationListWait = TimeSpan.FromSeconds(2);
 
     private readonly FleetReader reader = new(node.Stored, TimeProvider.System, pauseFactor: 20, maxAge: TimeSpan.FromSeconds(10));
@@ -83,40 +78,10 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
             ? await NodeApi.AskAsync(node, router => router.SelectAsync(shard => shard.Id))
             : [.. Enumerable.Range(0, node.Options.Shards).Select(number => new ShardId(number))];
         var reading = NodeApi.QueryAsync(node, () => reader.ReadAsync(views, shards).WaitAsync(wait));
-        var lines = await ShardLinesAsync(request.HttpContext, isForNode);
+        var freshness = await FleetFreshness.ReadAsync(
+            node, status, isForNode ? null : peers, shards.Count, request.HttpContext.RequestAborted);
+        if (!isForNode) ClusterRoutes.SetUnreachable(request.HttpContext, freshness.UnreachableNodes);
         var fleet = await reading;
-        return (fleet, FleetJson.Summary(fleet, Warnings(shards.Count, lines)));
-    }
-
-    private async Task<List<JsonObject>> ShardLinesAsync(HttpContext context, bool isForNode)
-    {
-        List<JsonObject> lines = [.. (await NodeApi.ShardsAsync(node)).OfType<JsonObject>()];
-        if (isForNode) return lines;
-        var (responses, silent) = await peers.AskAllAsync(
-            "/api/v1/shards", response => response.Status == StatusCodes.Status200OK, context.RequestAborted);
-        ClusterRoutes.SetUnreachable(context, silent.Select(row => row.Entry.Node));
-        return [.. lines, .. responses.SelectMany(ClusterMerge.Take)];
-    }
-
-    // The figures assume that each gun's last state still holds, which only a shard that keeps up with its source can confirm.
-    private IEnumerable<string> Warnings(int shardCount, List<JsonObject> shards)
-    {
-        const string Outdated = "so states may be outdated.";
-        var silences = shards.SelectMany(shard => shard["silent_sources"] as JsonArray ?? [])
-            .Select(source => ((string)source!["topic"]!, (long)ClusterMerge.Number(source["since"])));
-        foreach (var warning in SourceSilences.Warnings(node.Pipeline, silences)) yield return warning;
-
-        var running = shards.Where(shard => (string?)shard["phase"] == "running")
-            .DistinctBy(shard => ClusterMerge.Number(shard["shard"])).Count();
-        if (running < shardCount)
-            yield return $"Only {running} of {shardCount} shards are known to be running, {Outdated} Run: analytics cluster status";
-        if (status.ReadConditions().BrokersAwayFor is not null)
-            yield return $"Kafka is unreachable, {Outdated} Run: analytics cluster status";
-        var sources = node.Pipeline.DeviceWindows.Values.Where(protocol => protocol.HasReliability).Select(protocol => protocol.SourceName);
-        foreach (var topic in sources.Intersect(node.Observer.Metrics.StoppedPartitions.Keys.Select(partition => partition.Topic)))
-            yield return $"A partition of topic {topic} is not being consumed, {Outdated} Run: analytics sources";
-        if (shards.Select(shard => ClusterMerge.Number(shard["lag"])).DefaultIfEmpty().Max() is > BacklogRecords and var lag)
-            yield return string.Create(
-                CultureInfo.InvariantCulture, $"A shard has a lag of {lag:N0} records, {Outdated} Run: analytics sources");
+        return (fleet, FleetJson.Summary(fleet, [.. SourceSilences.Warnings(node.Pipeline, freshness.Silences), .. freshness.Delays]));
     }
 }

@@ -95,7 +95,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (!isStarting && !node.IsStopping && !isExplained && conditions.MembershipProblem is { } membership)
             minor.Add($"The node is not a cluster member: {membership}");
         if (!isExplained && conditions.ConfigurationProblem is { } configuration) minor.Add(configuration);
-        if (!isExplained && !node.IsStopping) minor.AddRange(conditions.HistoryProblems);
+        if (!isExplained && !node.IsStopping) minor.AddRange([.. conditions.HistoryProblems, .. node.Observer.Metrics.Notifications.Problems]);
         var status = critical.Count > 0 ? "unhealthy"
             : node.IsStopping ? "stopping"
             : isStarting ? "starting"
