@@ -8,7 +8,7 @@ internal sealed class OcppLogFormat(ChargerPattern? pattern) : EntryFormat
 {
     private const int FramesMax = 1_000;
 
-    public ChargerPattern? Pattern => pattern;
+    public ChargerPattern? Pattern { get; } = pattern;
 
     public override string Rule { get; } = $"log {pattern?.Text}";
 
@@ -24,13 +24,13 @@ internal sealed class OcppLogFormat(ChargerPattern? pattern) : EntryFormat
             return ("too-large", $"The value has more than {FramesMax} frames. Send one log entry per record.");
         foreach (var entry in entries)
         {
-            var usesKey = pattern is null || !entry.HasContext;
-            var id = !usesKey ? pattern!.Read(entry) : IdWithoutPattern(entry, key);
+            var usesKey = Pattern is null || !entry.HasContext;
+            var id = !usesKey ? Pattern!.Read(entry) : IdWithoutPattern(entry, key);
             if (id is null && (key.IsEmpty || !usesKey))
             {
                 return ("no-id", usesKey
                     ? "Neither the log entry nor the record key names the charger. Set \"chargerPattern\", or key the topic by charger."
-                    : $"The \"chargerPattern\" {pattern!.Text} finds no charger id in the log entry.");
+                    : $"The \"chargerPattern\" {Pattern!.Text} finds no charger id in the log entry.");
             }
 
             frames.Add((id is null ? key : Encoding.UTF8.GetBytes(id), Encoding.UTF8.GetBytes(entry.Frame)));
