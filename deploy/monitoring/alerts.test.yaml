@@ -192,7 +192,7 @@ tests:
               summary: "The result history keeps failing in the operation store"
               command: analytics cluster status
 
-  - name: more than 3% of the guns of all nodes are down
+  - name: more than 3% of the connectors of all nodes are down
     interval: 1m
     input_series:
       - { series: 'data_analysis_guns{job="analytics", instance="a", state="available"}', values: 8x120 }
@@ -209,7 +209,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: analytics, severity: ticket }
             exp_annotations:
-              summary: 5% of the guns are down
+              summary: 5% of the connectors are down
               command: analytics stations --state down
       - alertname: AnalyticsGunsUnknown
         eval_time: 95m
@@ -230,5 +230,5 @@ tests:
         exp_alerts:
           - exp_labels: { job: analytics, severity: ticket }
             exp_annotations:
-              summary: The state of 98% of the guns is unknown. The OCPP backend may be down, or a new installation has no statuses yet and needs a warm start
+              summary: The state of 98% of the connectors is unknown. The OCPP backend may be down, or a new installation has no statuses yet and needs a warm start
               command: analytics cluster status

@@ -106,7 +106,7 @@ groups:
           summary: "The result history keeps failing in the operation {{ $labels.operation }}"
           command: analytics cluster status
 
-      # This rule watches the fleet as a whole. While most guns are unknown, the others are not representative, and the next alert fires.
+      # This rule watches the fleet as a whole. While most connectors are unknown, the others are not representative, and the next alert fires.
       - alert: AnalyticsGunsDown
         expr: >-
           sum by (job) (data_analysis_guns{job="analytics", state=~"faulted|unavailable|offline"})
@@ -115,7 +115,7 @@ groups:
         for: 30m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the guns are down"
+          summary: "{{ $value | humanizePercentage }} of the connectors are down"
           command: analytics stations --state down
 
       - alert: AnalyticsGunsUnknown
@@ -124,7 +124,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: >-
-            The state of {{ $value | humanizePercentage }} of the guns is unknown.
+            The state of {{ $value | humanizePercentage }} of the connectors is unknown.
             The OCPP backend may be down, or a new installation has no statuses yet and needs a warm start
           command: analytics cluster status
 

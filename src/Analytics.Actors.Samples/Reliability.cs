@@ -22,7 +22,8 @@ public sealed class Reliability(ReliabilitySettings settings) : SynchronousModul
     public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
     {
         if (AvailabilityInput.Read(input) is not { } view)
-            return ModuleResult.NoResult("the input has no guns in availability; the module needs a topic with \"ocpp\": \"availability\"");
+            return ModuleResult.NoResult(
+                "the input has no connectors in availability; the module needs a topic with \"ocpp\": \"availability\"");
         var ports = portGroups.Of(input.Station, view.Guns);
         var state = AlertState.Read(input);
         var changes = state.TakeAlerts([.. ports.SelectMany(port => port.Select(gun => PortGroups.ForAlerts(gun, port)))], view.AsOfMs);
@@ -40,6 +41,6 @@ public sealed class Reliability(ReliabilitySettings settings) : SynchronousModul
 
     private static ModuleResult NothingToReport(AvailabilityInput view, AlertState state) =>
         ModuleResult.NoResult(view.Guns.FirstOrDefault(gun => state.IsFlapping(gun.Name)) is { } flapping
-            ? $"gun {flapping.Name} is flapping, so its alerts are withheld until it has been stable for an hour"
-            : "no gun went down or came back, and no day has ended");
+            ? $"connector {flapping.Name} is flapping, so its alerts are withheld until it has been stable for an hour"
+            : "no connector went down or came back, and no day has ended");
 }

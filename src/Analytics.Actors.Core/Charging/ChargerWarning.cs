@@ -37,7 +37,7 @@ internal sealed record ChargerWarning(ChargerWarningKind Kind, string Gun, long 
     /// <summary>The text with its place and its energy.</summary>
     public string Describe(string charger)
     {
-        var gun = Gun.Length == 0 ? "" : $", gun {Gun}";
+        var gun = Gun.Length == 0 ? "" : $", connector {Gun}";
         var energy = double.IsNaN(Kwh) ? "" : FormattableString.Invariant($" This concerns {Kwh:0.###} kWh.");
         return $"Charger {charger}{gun}, {Records.Timestamps.RecordTimestamp.Format(TimeMs)}: {Text}{energy}";
     }

@@ -10,8 +10,8 @@ internal sealed class GunMetrics
     private readonly ConcurrentDictionary<ShardId, IReadOnlyList<KeyValuePair<string, long>>> byShard = [];
 
     public GunMetrics(Meter meter) => meter.CreateObservableGauge("data_analysis_guns", Measure, null,
-        "Number of guns in the shards that this node owns, including passivated stations, by state: available, occupied, faulted, unavailable, "
-        + "offline and unknown. It requires the OCPP view availability.");
+        "Number of connectors in the shards that this node owns, including passivated stations, by state: available, occupied, faulted, "
+        + "unavailable, offline and unknown. It requires the OCPP view availability.");
 
     public void Set(ShardId shard, IReadOnlyList<KeyValuePair<string, long>> countByState) => byShard[shard] = countByState;
 

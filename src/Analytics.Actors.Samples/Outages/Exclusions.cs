@@ -27,7 +27,7 @@ internal sealed class Exclusions(IReadOnlyList<ExcludedPeriod> settings)
         var toMs = period.To is null ? long.MaxValue : ParseTime(period.To, $"{place}.to");
         if (toMs <= fromMs) throw new ArgumentException($"{place}.to: must be after \"from\" ({period.From}), but is {period.To}");
         if (period is { Gun: { } gun, Station: null, Charger: null } && !gun.Contains('/', StringComparison.Ordinal))
-            throw new ArgumentException($"{place}.gun: \"{gun}\" would match a gun of every charger. Add \"charger\" or \"station\"");
+            throw new ArgumentException($"{place}.gun: \"{gun}\" would match a connector of every charger. Add \"charger\" or \"station\"");
         return (period, fromMs, toMs);
     }
 

@@ -163,8 +163,8 @@ internal static class CommandRoot
         var bootstrap = BootstrapOption.Create("DEMO_BOOTSTRAP", "an embedded broker");
         var ocpp = new Option<bool>("--ocpp")
         {
-            Description = "Simulate OCPP chargers with pipeline.ocpp.json. Verify the energy of every hour and gun, the outages and the failed attempts. "
-                + $"--stations defaults to {OcppDemo.DefaultChargers}.",
+            Description = "Simulate OCPP chargers with pipeline.ocpp.json. Verify the energy of every hour and connector, "
+                + $"the outages and the failed attempts. --stations defaults to {OcppDemo.DefaultChargers}.",
         };
         var port = new Option<int?>("--port")
         {

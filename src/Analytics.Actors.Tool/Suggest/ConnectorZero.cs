@@ -25,16 +25,19 @@ internal static class ConnectorZero
             && !$"{time.Path}{station.Path}".Contains('.', StringComparison.Ordinal))
         {
             var total = JmesText.Object((station.Path, JmesText.Name(station.Path)), (time.Path, JmesText.Name(time.Path)), (TotalField, JmesText.Path(from)));
-            return (selection.Then($"{isZero} && {total} || @", $"{gun.Path} 0 is the sum of the other guns, so it becomes the station's own series."), true);
+            return (selection.Then($"{isZero} && {total} || @",
+                $"{gun.Path} 0 is the sum of the other connectors, so it becomes the station's own series."), true);
         }
 
         var isOcppName = FieldNameHints.Words(gun.Path).Exists(word => word is "connector" or "evse");
         if (!isSum && (sums.Count > 0 || !isOcppName))
             return (selection.Then("@",
-                $"Uncertain: {gun.Path} 0 is kept as a gun. If it is the whole charger, replace the last @ with !({isZero}) && @."), false);
+                $"Uncertain: {gun.Path} 0 is kept as a connector. If it is the whole charger, replace the last @ with !({isZero}) && @."),
+                false);
         return (selection.Then($"!({isZero}) && @", isSum
-            ? $"Skips {gun.Path} 0, which is the sum of the other guns."
-            : $"Skips {gun.Path} 0, which is the whole charger in OCPP. Uncertain: remove the condition if guns are numbered from 0."), false);
+            ? $"Skips {gun.Path} 0, which is the sum of the other connectors."
+            : $"Skips {gun.Path} 0, which is the whole charger in OCPP. "
+                + "Uncertain: remove the condition if connectors are numbered from 0."), false);
 
         double Size(List<SampleItem> track) => isCounter
             ? Readings.Steps([track], number!).Sum(step => Math.Max(0, step.To - step.From))

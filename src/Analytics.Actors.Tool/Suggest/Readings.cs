@@ -174,7 +174,7 @@ internal sealed class Readings
         Declaration declaration, (string Times, string Keys) names, List<FieldEntry> series, string why,
         FieldEntry? stationSeries = null) =>
         DeclareGrid(declaration, names, Keys.ConvertAll(key => key.Path), series,
-            why + (Keys.Count > 0 && !HasGun ? $" Uncertain: each {Keys[0].Path} is treated as a gun." : ""), stationSeries);
+            why + (Keys.Count > 0 && !HasGun ? $" Uncertain: each {Keys[0].Path} is treated as a connector." : ""), stationSeries);
 
     /// <summary>Declares a grid of one week of hours, whose guns are identified by the fields with these paths.</summary>
     public static void DeclareGrid(

@@ -72,7 +72,7 @@ internal sealed class GridReader : SynchronousModule
     public override ModuleResult Call(ModuleInput input, CancellationToken cancellation)
     {
         if (!input.TryGetSeries("outputPowerPerGunAvg", out var power) || power.Rows != 168 || power.Columns != 8)
-            throw new InvalidOperationException("The input does not contain a grid of 168 hours and 8 guns.");
+            throw new InvalidOperationException("The input does not contain a grid of 168 hours and 8 connectors.");
         return ModuleResult.Write(writer => writer.WriteNumber("newest", power[power.Rows - 1, 0]));
     }
 }

@@ -84,7 +84,7 @@ internal sealed class OcppScenario : IBenchScenario
             var expected = OcppWorkload.AverageKw(0, gun);
             if (actual is not { } kw || Math.Abs(kw - expected) > OcppWorkload.NoiseWh / 1_000.0)
                 throw new BenchFailedException(
-                    $"Gun {gun + 1} of charger {id} charged {expected} kW, but its grid has {hour?[gun]?.ToString() ?? "no value"}.");
+                    $"Connector {gun + 1} of charger {id} charged {expected} kW, but its grid has {hour?[gun]?.ToString() ?? "no value"}.");
         }
     }
 }

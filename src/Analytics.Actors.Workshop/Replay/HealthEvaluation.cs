@@ -100,10 +100,10 @@ internal static class HealthEvaluation
         return new StudyTable(
             ModuleName, $"""
                 Wear injected into real sessions of {stations.Sum(station => station.Guns.Count)} guns, {gunDays / 30:0} gun-months in total.
-                alarms: false alarms per 100 guns per month.
-                lost: detection rate for guns that lose this share of their power over one week, within {DaysToFind} days after that week.
+                alarms: false alarms per 100 connectors per month.
+                lost: detection rate for connectors that lose this share of their power in a week, within {DaysToFind} days after that week.
                 For a loss of {Losses[1]:0%}, the median time to detection is {daysToFind[1]:0.0} days from the start of the week.
-                fail: detection rate within {DaysToFind} days for guns with errors in this share of their sessions.
+                fail: detection rate within {DaysToFind} days for connectors with errors in this share of their sessions.
                 """,
             ["alarms", .. Losses.Select(loss => $"{loss:0%} lost"), .. Failures.Select(share => $"{share:0%} fail")],
             [.. Methods.Select((method, index) => new StudyRow(method, [alarms[index] / gunDays * 3000, .. found[index]]))], []);

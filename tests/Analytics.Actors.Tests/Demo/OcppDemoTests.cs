@@ -26,7 +26,8 @@ public sealed class OcppDemoTests
     [InlineData(10.0, null, 0.0, "01:00 charged 5.000 kWh, but the input has no value")]
     [InlineData(10.0, 5.0, null, "02:00 charged 0.000 kWh, but the input has no value")]
     public void The_ledger_reports_a_wrong_or_missing_value(double? first, double? second, double? third, string expected) =>
-        Ledger().Compare(Inputs(first, second, third)).Differences.ShouldHaveSingleItem().ToString().ShouldBe($"CP1 gun 1 at 2025-11-04 {expected}");
+        Ledger().Compare(Inputs(first, second, third)).Differences.ShouldHaveSingleItem().ToString()
+            .ShouldBe($"CP1 connector 1 at 2025-11-04 {expected}");
 
     [Fact]
     public void An_outage_excuses_a_missing_value_only_for_an_hour_without_energy()

@@ -61,7 +61,7 @@ public sealed class ReliabilityAlertTests
     {
         calls.Call(10, "0 available, 10 faulted").ShouldNotBeNull();
         calls.Call(20, "0 available, 10 faulted").ShouldBeNull();
-        calls.Last.Reason.ShouldBe("no gun went down or came back, and no day has ended");
+        calls.Last.Reason.ShouldBe("no connector went down or came back, and no day has ended");
         calls.Last.State.IsEmpty.ShouldBeTrue();
         var module = new Actors.Samples.Reliability(new ReliabilitySettings());
         module.Call(JsonInput.Of("{}"), CancellationToken.None).Reason!.ShouldContain("\"ocpp\": \"availability\"");
@@ -77,7 +77,7 @@ public sealed class ReliabilityAlertTests
         calls.Alerts(50, FourChanges + ", 50 faulted", "0 available").ShouldBe("1 flapping 50");
         var timeline = FourChanges + ", 50 faulted, 60 available" + rest;
         calls.Call(70, timeline, "0 available").ShouldBeNull();
-        calls.Last.Reason!.ShouldStartWith("gun 1 is flapping");
+        calls.Last.Reason!.ShouldStartWith("connector 1 is flapping");
         var other = calls.Call(100, timeline, "0 available, 100 faulted")!;
         other["changes"]!.AsArray().Select(change => (string)change!["gunNo"]!).ShouldBe(["2"]);
         ((bool)other["guns"]![0]!["flapping"]!).ShouldBeTrue();

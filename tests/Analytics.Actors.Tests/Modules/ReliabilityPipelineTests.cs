@@ -48,7 +48,7 @@ public sealed class ReliabilityPipelineTests : IDisposable
     [InlineData("""{ "rules": "uk" }""", "settings.rules: unknown setting")]
     [InlineData("""{ "excluded": [{ "from": "2025-11-04 08:00" }] }""", "settings.excluded[0].from: must be a time with a UTC offset")]
     [InlineData("""{ "excluded": [{ "from": "2025-11-04T08:00Z", "to": "2025-11-04T09:00:00+01:00" }] }""", "settings.excluded[0].to: must be after")]
-    [InlineData("""{ "excluded": [{ "from": "2025-11-04T08:00Z", "gun": "1" }] }""", "would match a gun of every charger")]
+    [InlineData("""{ "excluded": [{ "from": "2025-11-04T08:00Z", "gun": "1" }] }""", "would match a connector of every charger")]
     [InlineData("""{ "excluded": [{ "from": "2025-11-04T08:00Z", "until": "x" }] }""", "settings.excluded[0].until")]
     [InlineData("""{ "excluded": [null] }""", "settings.excluded[0]: must be an object")]
     [InlineData("""{ "ports": [{ "guns": ["1", "1"] }] }""", "settings.ports[0].guns: must list at least two connectors")]

@@ -120,7 +120,7 @@ public class SuggestedTelemetryTests
         With(36).Hours("outputPowerPerGunAvg").ShouldBe(Expected);
         With(36).Hours("outputPowerPerStationAvg").ShouldBe([36, 36, 36]);
         With(7).Hours("outputPowerPerGunAvg", 1).ShouldBe([7, 12, 24], ignoreOrder: true);
-        With(7).Text.ShouldContain("Uncertain: connectorId 0 is kept as a gun");
+        With(7).Text.ShouldContain("Uncertain: connectorId 0 is kept as a connector");
     }
 
     [Fact]

@@ -23,7 +23,7 @@ internal readonly struct ChargerMetering(Charger charger)
         if ((NamedGun ?? charger.UseOnlyGun()) is not { } gun)
         {
             charger.Warn(
-                ChargerWarningKind.UnusedReading, "", "A start names connector 0 of a charger with several guns, and was ignored.");
+                ChargerWarningKind.UnusedReading, "", "A start names connector 0 of a charger with several connectors, and was ignored.");
             return;
         }
 
@@ -76,7 +76,7 @@ internal readonly struct ChargerMetering(Charger charger)
             {
                 if (!charger.State.Guns.All(charger.IsIdle))
                     charger.Warn(ChargerWarningKind.UnusedReading, "",
-                        "Only connector 0 has readings, and they cannot be divided between the guns.");
+                        "Only connector 0 has readings, and they cannot be divided between the charger's connectors.");
                 return true;
             }
         }

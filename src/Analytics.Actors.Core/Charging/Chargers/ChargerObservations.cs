@@ -312,8 +312,8 @@ internal sealed class ChargerObservations(Charger charger, ChargerReliability vi
     }
 
     private void WarnOfDelivery(string gun, long timeMs, Availability state) => views.Warn(ChargerWarningKind.ChargingWhileDown, gun, timeMs,
-        $"The gun delivered energy while it was {ReliabilityJson.NameOf(state)}. That state has ended. "
-        + "The gun counts as occupied, and afterwards as unknown until it reports a status.");
+        $"The connector delivered energy while it was {ReliabilityJson.NameOf(state)}. That state has ended. "
+        + "The connector counts as occupied, and afterwards as unknown until it reports a status.");
 
     // Returns false for a repeat, and for an event that is too old to change anything.
     private bool Add(ChargerEvent added)

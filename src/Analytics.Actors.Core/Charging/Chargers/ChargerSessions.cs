@@ -55,9 +55,11 @@ internal readonly struct ChargerSessions(Charger charger)
         EndedSession session, List<TransactionState> entries, string id, double kwh)
     {
         if (session.Stop is null && entries.Count > 0)
-            yield return (ChargerWarningKind.MissingStop, "The transaction has no stop. Its session ends at the gun's next status or start.");
+            yield return (ChargerWarningKind.MissingStop,
+                "The transaction has no stop. Its session ends at the connector's next status or start.");
         if (entries.Find(known => known.Id.Length > 0 && known.Id != id) is { } foreign)
-            yield return (ChargerWarningKind.ForeignId, $"Messages with the unknown id \"{foreign.Id}\" were assigned to the gun's transaction \"{id}\".");
+            yield return (ChargerWarningKind.ForeignId,
+                $"Messages with the unknown id \"{foreign.Id}\" were assigned to the connector's transaction \"{id}\".");
         if (double.IsNaN(kwh)) yield return (ChargerWarningKind.UnknownEnergy, "No usable reading gives the energy of the session.");
     }
 

@@ -120,8 +120,9 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     private void RejectFurtherGun(int number, ReadOnlyMemory<byte> frame, in ItemOrigin origin) => charger.Output.Reject(
         Topic.Views[0].Name,
         new Rejection(
-            "too-many-guns", FormattableString.Invariant($"The message names gun {number}, but charger \"{charger.Output.Device}\" ")
-            + $"already has {Charger.GunsMax} guns. Only the data of those guns was used. Check that the record key names one charger."),
+            "too-many-guns", FormattableString.Invariant($"The message names connector {number}, but charger \"{charger.Output.Device}\" ")
+            + $"already has {Charger.GunsMax} connectors. Only the data of those connectors was used. "
+            + "Check that the record key names one charger."),
         frame, origin);
 
     private void CountCallsAndResults()
@@ -308,7 +309,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         if (!isProcessed && !isFinal && (held.IsStop || Message.Readings.Count > 0))
         {
             charger.Warn(held.IsStop ? ChargerWarningKind.UnmatchedStop : ChargerWarningKind.UnusedReading, "",
-                $"A message of transaction \"{held.Transaction}\" fits no gun. The message is held, and its energy is not counted so far.");
+                $"A message of transaction \"{held.Transaction}\" fits no connector. "
+                + "The message is held, and its energy is not counted so far.");
         }
 
         if (isProcessed || !isFinal) return;

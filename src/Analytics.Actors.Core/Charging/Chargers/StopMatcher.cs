@@ -70,7 +70,8 @@ internal readonly struct StopMatcher(Charger charger)
         if (candidates is [{ Session.HasReadings: false } best, var second, ..] && best.Doubts == second.Doubts
             && second.DistanceKwh < Plausibility.BatteryKwh)
             charger.Warn(
-                ChargerWarningKind.AmbiguousGun, best.Gun, $"A message without a known id also fits gun {second.Gun}.", best.DistanceKwh);
+                ChargerWarningKind.AmbiguousGun, best.Gun,
+                $"A message without a known id also fits connector {second.Gun}.", best.DistanceKwh);
         return candidates.FirstOrDefault()?.Gun;
     }
 

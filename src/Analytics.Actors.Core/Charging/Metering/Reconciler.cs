@@ -138,7 +138,7 @@ internal sealed class Reconciler(MeteringLimits limits)
                 break;
             case PointKind.Stop when point.StartMs == 0 && IsContinuedLater():
                 Warn(ChargerWarningKind.UnmatchedStop,
-                    $"The gun's transaction continued after a stop with another id. The stop was ignored.");
+                    $"The connector's transaction continued after a stop with another id. The stop was ignored.");
                 break;
             case PointKind.Reading or PointKind.Stop:
                 Read(point);
@@ -218,11 +218,11 @@ internal sealed class Reconciler(MeteringLimits limits)
         {
             Result.Add(new GridSample(point.TimeMs, SamplePhase.None));
             if (isStop) Warn(
-                ChargerWarningKind.UnmatchedStop, $"A stop arrived while the gun had no transaction. The stop gives no session.");
+                ChargerWarningKind.UnmatchedStop, $"A stop arrived while the connector had no transaction. The stop gives no session.");
             if (point.HasKwh) NoteIdleRegister(point.Kwh, point.TimeMs);
             else if (point.Kw >= 1 && point.TimeMs - (Gun.Ended?.EndMs ?? 0) > StatusSkewMs)
                 Warn(ChargerWarningKind.UnusedReading,
-                    $"The gun reported {point.Kw:0.###} kW without a transaction or a status. The sample was ignored.");
+                    $"The connector reported {point.Kw:0.###} kW without a transaction or a status. The sample was ignored.");
         }
         else if (Session.IsAvailable && !isStop && !Flows(point))
         {
@@ -275,7 +275,7 @@ internal sealed class Reconciler(MeteringLimits limits)
         var reachMs = Gun.HasTransactions ? limits.LatenessMs / 4 : limits.ReachMs;
         Begin(Math.Max(beginMs, Math.Max(point.TimeMs - reachMs, Gun.Ended?.EndMs + 1 ?? 0)), hasStart: false);
         Warn(ChargerWarningKind.MissingStart,
-            $"The gun is charging, but no start has arrived. The session's start time and first energy are estimates.",
+            $"The connector is charging, but no start has arrived. The session's start time and first energy are estimates.",
             growthKwh > 0 ? growthKwh : double.NaN);
     }
 

@@ -247,7 +247,7 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         if (!isAllowed || growthKwh > returnKwh - Evidence.LastKwh + RoundingKwh) return false;
         if (EnergyKwh > 0 || offsetKwh >= 0 || point is { Kind: PointKind.Reading, IdHash: 0 }) WarnMixed(kwh);
         else run.Warn(StartRegister,
-            $"The start has {Evidence.LastKwh:0.###} kWh, which is below the gun's last register. It was ignored.", offsetKwh);
+            $"The start has {Evidence.LastKwh:0.###} kWh, which is below the connector's last register. It was ignored.", offsetKwh);
         Switch(offsetKwh, kwh, point.TimeMs);
         return true;
     }

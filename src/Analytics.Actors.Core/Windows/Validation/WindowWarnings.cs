@@ -146,7 +146,8 @@ internal record struct WindowWarnings
                 $"with fewer fields than the previous record were applied without {LostFields} ({station}). Set \"mode\": \"merge\" to keep those fields",
                 Partial);
         if (MissingSeries is not null) yield return (MissingSeriesKind, $"had no {MissingSeries} ({station}; reported once)", 1);
-        if (NullKey > 0) yield return ("null-key", $"had null in the list of guns ({station}). Only that gun was dropped", NullKey);
+        if (NullKey > 0)
+            yield return ("null-key", $"had null in the list of connectors ({station}). Only that connector was dropped", NullKey);
         if (OtherPositions is not null) yield return ("tariff-positions", $"{OtherPositions} ({station})", 1);
         if (Erased is not null)
             yield return (ErasedKind, $"erased {Erased} from earlier records ({station}; reported once). Set \"mode\": \"merge\" to keep such data", 1);

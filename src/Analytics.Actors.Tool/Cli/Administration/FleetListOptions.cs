@@ -10,7 +10,7 @@ internal sealed class FleetListOptions
 {
     private readonly Option<string?> state = new("--state")
     {
-        Description = "List only stations with a gun in this state. \"down\" means faulted, offline or unavailable.",
+        Description = "List only stations with a connector in this state. \"down\" means faulted, offline or unavailable.",
     };
 
     private readonly Option<string?> uptimeBelow = new("--uptime-below")

@@ -34,7 +34,7 @@ internal static class FleetText
     public static IEnumerable<string> Summary(JsonNode fleet)
     {
         if (fleet["guns"] is JsonObject guns)
-            yield return $"guns: {string.Join(", ", guns.Select(state => $"{Count(state.Value)} {state.Key}"))}";
+            yield return $"connectors: {string.Join(", ", guns.Select(state => $"{Count(state.Value)} {state.Key}"))}";
         var attempts = fleet["attempts"] is null
             ? null : $"{Count(fleet["failed_attempts"])} of {Count(fleet["attempts"])} attempts failed";
         var uptime = fleet["guns"] is null ? null : $"uptime {Uptime(fleet)}";
@@ -56,7 +56,7 @@ internal static class FleetText
     {
         var guns = station["guns"]!.AsArray();
         var width = Screen.Width - 2;
-        yield return ($"guns (uptime and attempts of the last {station["period_days"]} days)", Render(
+        yield return ($"connectors (uptime and attempts of the last {station["period_days"]} days)", Render(
             ["gun", "state", ">for", ">uptime", ">attempts", ">failed", "error codes"],
             guns.Select(gun => (IReadOnlyList<string>)
             [

@@ -16,7 +16,7 @@ internal readonly record struct GunHour(string Charger, string Gun, long StartMs
 internal sealed record EnergyDifference(string Charger, string Gun, string Hour, double? ChargedKwh, double? InputKwh)
 {
     public override string ToString() =>
-        $"{Charger} gun {Gun} at {Hour} charged {Text(ChargedKwh, "nothing")}, but the input has {Text(InputKwh, "no value")}";
+        $"{Charger} connector {Gun} at {Hour} charged {Text(ChargedKwh, "nothing")}, but the input has {Text(InputKwh, "no value")}";
 
     private static string Text(double? kwh, string otherwise) => kwh?.ToString("0.000 'kWh'", CultureInfo.InvariantCulture) ?? otherwise;
 }

@@ -5,7 +5,7 @@ namespace Analytics.Actors.Tool.Demo.Ocpp;
 /// <summary>Identifies a gun of the fleet.</summary>
 internal readonly record struct GunKey(string Charger, string Gun)
 {
-    public override string ToString() => $"{Charger} gun {Gun}";
+    public override string ToString() => $"{Charger} connector {Gun}";
 }
 
 /// <summary>An attempt of a simulated driver.</summary>

@@ -177,12 +177,12 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
             Checks =
             [
                 Check(FormattableString.Invariant(
-                    $"the energy of every hour and gun is within {EnergyLedger.ToleranceKwh} kWh of what was charged"),
+                    $"the energy of every hour and connector is within {EnergyLedger.ToleranceKwh} kWh of what was charged"),
                     energy.Differences.Select(difference => difference.ToString())),
                 Check($"every planted outage was reported within one heartbeat interval ({ReliabilityComparison.ToleranceMs / MinuteMs} min)",
                     reliability.WrongOutages),
                 Check("no false outage was reported", reliability.FalseOutages),
-                Check("every gun has the planted number of attempts and of failed attempts", reliability.WrongAttempts),
+                Check("every connector has the planted number of attempts and of failed attempts", reliability.WrongAttempts),
                 Check($"all {withoutResult.Count} modules uploaded a result for every charger",
                     withoutResult.Where(module => module.Chargers.Count > 0)
                     .Select(module => $"{module.Name} has no result for {module.Chargers.Count} chargers, such as {module.Chargers[0]}")),

@@ -41,7 +41,7 @@ internal sealed record OcppReport
         foreach (var model in Models) Line($"              {model.Chargers:N0} x {model.Model}");
         Line($"records       {RecordsIn:N0} in {Seconds:N1} s, including {Frames:N0} OCPP frames");
         Line($"energy        {Energy.ChargedKwh:N2} kWh charged, {Energy.InputKwh:N2} kWh in module inputs");
-        Line($"              {Energy.GunHours:N0} gun-hours compared, largest error {Energy.LargestErrorKwh:0.0000} kWh");
+        Line($"              {Energy.GunHours:N0} connector-hours compared, largest error {Energy.LargestErrorKwh:0.0000} kWh");
         var outages = Reliability.PlantedOutages;
         var failures = Reliability.PlantedFailures;
         Line($"outages       {outages.Values.Sum():N0} planted: {Counts(outages)}");

@@ -54,7 +54,8 @@ internal sealed class PlaceFinder
         groupings.RemoveAll(column => column == station);
         var keys = choices.Gun is SessionChoices.None ? [] : KeysOf(station, gun);
         if (choices.Station is null) CheckStation(station, named);
-        foreach (var key in keys.Where(key => key != gun && !key.Has(Hint.Gun) && ChargerTypes.AreIn(key))) DoubtTypes(key, "gun", "--gun");
+        foreach (var key in keys.Where(key => key != gun && !key.Has(Hint.Gun) && ChargerTypes.AreIn(key)))
+            DoubtTypes(key, "connector", "--gun");
         return new SessionPlace(station, keys) { Others = choices.Station is null ? [.. named.Where(column => column != station).Except(keys)] : [] };
     }
 

@@ -42,7 +42,8 @@ internal static class SessionChecks
         foreach (var (fault, rows) in sessions.Faults) yield return $"Rows {Describe(fault)}: {rows}. {EffectOf(fault)}";
         foreach (var (_, text) in sessions.Warnings) yield return text;
         if (replacing.Count > 0)
-            yield return $"Intervals with the station, gun and start of another row: {replacing}. They replace that row. If they are other guns, pass --gun.";
+            yield return $"Intervals with the station, connector and start of another row: {replacing}. They replace that row. "
+                + "If they are other connectors, pass --gun.";
     }
 
     /// <summary>Returns sentences about times that may mean something else than they seem to.</summary>

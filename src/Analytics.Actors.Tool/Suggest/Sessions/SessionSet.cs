@@ -31,7 +31,7 @@ internal sealed class SessionSet(SessionLayout layout)
             {
                 var effect = $"They count, because {(layout.Id is null ? "another column" : $"their {layout.Id.Label}")} differs. "
                     + "If they are repeats, as in overlapping exports with row numbers, remove that column from the files.";
-                yield return ("similar-session", $"Rows with the station, gun, times and energy of another row: {similar}. {effect}");
+                yield return ("similar-session", $"Rows with the station, connector, times and energy of another row: {similar}. {effect}");
             }
 
             if (spellings.Warning is { } alike) yield return (StationSpellings.Kind, alike);

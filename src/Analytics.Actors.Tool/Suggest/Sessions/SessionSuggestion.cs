@@ -110,7 +110,7 @@ internal sealed class SessionSuggestion
         if (!layout.AreIntervals)
         {
             if (PathOf("id") is not { } id)
-                grid.Remark("Uncertain: no field identifies a session, so sessions with the same gun and start count once.");
+                grid.Remark("Uncertain: no field identifies a session, so sessions with the same connector and start count once.");
             else if (layout.Id is null) grid.Set("id", id, "Rows that are equal in all columns count once.");
             else grid.Set("id", id, "A session that is sent again replaces its earlier version.");
             var longestMs = layout.Lengths.Where(ms => ms <= SessionLayout.PlausibleMs).DefaultIfEmpty().Max();
