@@ -38,14 +38,14 @@ def read_ports(path: Path) -> Ports:
         if not all(port) or len(row["port_id"]) > ID_LENGTH_MAX:
             sys.exit(f"{path}:{line}: Fill in {', '.join(PORT_COLUMNS)}. A port id has at most {ID_LENGTH_MAX} characters.")
         if (row["station"], row["gun"]) in ports or port in ports.values():
-            sys.exit(f"{path}:{line}: The gun or the port appears twice. Map each gun to a port of its own.")
+            sys.exit(f"{path}:{line}: The connector or the port appears twice. Map each connector to a port of its own.")
         ports[row["station"], row["gun"]] = port
     return ports
 
 
 def read_report(path: Path, ports: Ports) -> list[tuple[Port, Row]]:
     rows = [((row["station"], row["gun"]), row) for row in read(path, ["station", "gun"])]
-    warn(f"Guns of {path} without a port were omitted", sorted({"/".join(gun) for gun, _ in rows if gun not in ports}))
+    warn(f"Connectors of {path} without a port were omitted", sorted({"/".join(gun) for gun, _ in rows if gun not in ports}))
     return [(ports[gun], row) for gun, row in rows if gun in ports]
 
 
@@ -139,7 +139,7 @@ def main() -> None:
     ports = read_ports(options.ports)
     guns = read_report(options.quarter / "guns.csv", ports)
     if not guns:
-        sys.exit(f"{options.ports} names no gun of the report. Copy station and gun from guns.csv, and create the report without --spreadsheet.")
+        sys.exit(f"{options.ports} names no connector of the report. Copy station and gun from a guns.csv written without --spreadsheet.")
     warn("Ports that the report of the quarter lacks were omitted", sorted(port[1] for port in set(ports.values()) - {port for port, _ in guns}))
     sessions = read_report(options.quarter / "sessions.csv", ports)
     outages = read_report(options.quarter / "outages.csv", ports)

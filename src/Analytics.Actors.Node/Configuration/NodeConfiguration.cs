@@ -9,6 +9,9 @@ internal sealed record NodeOptionsResult(NodeOptions? Options, string File, IRea
 {
     /// <summary>Whether an argument or an environment variable specified the file. False for the default file.</summary>
     public bool IsChosen { get; init; }
+
+    /// <exception cref="BadArgumentsException">The configuration has problems.</exception>
+    public NodeOptions Require() => Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, Problems));
 }
 
 /// <summary>

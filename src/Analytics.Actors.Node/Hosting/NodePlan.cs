@@ -14,7 +14,7 @@ internal sealed record NodePlan(NodeOptions Options, PipelineConfiguration Pipel
     /// <exception cref="BadArgumentsException">The options or the pipeline are invalid. The message lists all problems, one per line.</exception>
     public static NodePlan Of(NodeOptionsResult reading)
     {
-        if (reading.Options is not { } options) throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
+        var options = reading.Require();
         var pipeline = InputFiles.Pipeline(options.Pipeline);
         var problems = PipelineCheck.Compare(options.Pipeline, pipeline, options);
         return problems.Count == 0 ? new NodePlan(options, pipeline) : throw new BadArgumentsException(string.Join(Environment.NewLine, problems));

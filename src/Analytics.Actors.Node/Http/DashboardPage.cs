@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Text;
 using Analytics.Actors.Node.Http.Access;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -18,6 +19,9 @@ internal static class DashboardPage
             + "frame-ancestors 'none'";
 
     private const string Folder = "Dashboard/";
+
+    /// <summary>The style sheet with the colors of the states, which the report also uses.</summary>
+    public static string StateColors => Encoding.UTF8.GetString(Read($"{Folder}states.css"));
 
     public static void Map(IEndpointRouteBuilder routes)
     {

@@ -13,7 +13,7 @@ internal sealed record NotifierContext(
 
 /// <summary>
 /// Keeps one target informed. It stores the reported outages only after the target has accepted the message, so a crash can repeat a
-/// message but cannot lose one.
+/// message, and a takeover sends the changes that are still unreported.
 /// </summary>
 internal sealed class TargetNotifier(NotificationOptions target, NotifierContext context)
 {

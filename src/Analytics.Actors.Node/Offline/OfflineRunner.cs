@@ -8,6 +8,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Windows.Devices;
 using Analytics.Actors.Core.Windows.Grids;
 using Analytics.Actors.Kafka;
 
@@ -113,6 +114,10 @@ internal sealed class OfflineRunner
         core.Find(shard)?.Stations.GetValueOrDefault(station)?.Windows.Find(forecast.Topic) is { HasInput: true } window
             ? window.FindMeasured(forecast.Of)
             : null;
+
+    /// <summary>Returns the entries that a device has now in the lookups that read a topic.</summary>
+    public IReadOnlyList<DeviceEntry> EntriesOf(ShardId shard, string device) =>
+        core.Find(shard)?.Stations.GetValueOrDefault(device)?.Device?.EntriesOf(device) ?? [];
 
     /// <summary>
     /// Returns the station whose <see cref="Measured"/> series the event may have changed, or null if it changes no window.

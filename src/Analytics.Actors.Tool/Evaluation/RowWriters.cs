@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Tool.Export;
 using CsvHelper;
 
@@ -19,7 +20,7 @@ internal interface IRowWriter : IDisposable
 
 internal sealed class CsvRows(string path) : IRowWriter
 {
-    private readonly CsvWriter csv = new(new StreamWriter(path), SpreadsheetText.Format);
+    private readonly CsvWriter csv = new(new StreamWriter(path), CsvDialect.Format);
     private string[] header = [];
     private bool hasGrown;
 
@@ -48,8 +49,8 @@ internal sealed class CsvRows(string path) : IRowWriter
         File.Move(path, narrow);
         using var reader = new StreamReader(
             new FileStream(narrow, FileMode.Open, FileAccess.Read, FileShare.None, 4096, FileOptions.DeleteOnClose));
-        using var parser = new CsvParser(reader, SpreadsheetText.Format);
-        using var wide = new CsvWriter(new StreamWriter(path), SpreadsheetText.Format);
+        using var parser = new CsvParser(reader, CsvDialect.Format);
+        using var wide = new CsvWriter(new StreamWriter(path), CsvDialect.Format);
         for (var isHeader = true; parser.Read(); isHeader = false)
         {
             cancellation.ThrowIfCancellationRequested();

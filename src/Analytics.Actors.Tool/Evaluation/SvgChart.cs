@@ -9,18 +9,22 @@ namespace Analytics.Actors.Tool.Evaluation;
 /// <param name="Values">One value per position of the chart. NaN is a gap.</param>
 internal sealed record ChartSeries(string Name, string Style, IReadOnlyList<double> Values);
 
+/// <summary>The vertical axis of a chart.</summary>
+internal sealed record ChartAxis(int Height = 250, bool IncludesZero = true);
+
 /// <summary>Draws line and bar charts as inline SVG, which needs neither scripts nor a network. All text is escaped.</summary>
 internal static class SvgChart
 {
-    private const int Width = 560, Height = 250, Left = 56, Right = 34, Top = 10, Bottom = 26, LabelsMax = 5;
+    private const int Width = 560, Left = 56, Right = 34, Top = 10, Bottom = 26, LabelsMax = 5;
     private const int BarLeft = 130, BarRow = 22, BarLabelMax = 18, MarkersMax = 48, ColumnWidthMax = 48;
 
     /// <param name="positions">The ascending positions on the horizontal axis.</param>
     /// <param name="step">The usual distance between positions. A line is interrupted where the distance is clearly larger.</param>
     public static string Lines(
-        string title, IReadOnlyList<long> positions, long step, Func<long, string> label, IReadOnlyList<ChartSeries> series)
+        string title, IReadOnlyList<long> positions, long step, Func<long, string> label, IReadOnlyList<ChartSeries> series,
+        ChartAxis? axis = null)
     {
-        var scale = Scale.Of(series);
+        var scale = Scale.Of(series, axis ?? new());
         var svg = Axes(scale, positions, X, label);
         foreach (var line in series.Reverse())
         {
@@ -41,7 +45,7 @@ internal static class SvgChart
             svg.Append("</g>");
         }
 
-        return Figure(title, series, Height, svg);
+        return Figure(title, series, scale.Height, svg);
 
         double X(long position) =>
             Left + (Width - Left - Right) * (positions[^1] == positions[0]
@@ -56,9 +60,10 @@ internal static class SvgChart
 
     /// <summary>Draws one vertical bar per position. The values must not be negative.</summary>
     /// <param name="step">The smallest distance between positions.</param>
-    public static string Columns(string title, IReadOnlyList<long> positions, long step, Func<long, string> label, ChartSeries series)
+    public static string Columns(
+        string title, IReadOnlyList<long> positions, long step, Func<long, string> label, ChartSeries series, ChartAxis? axis = null)
     {
-        var scale = Scale.Of([series]);
+        var scale = Scale.Of([series], axis ?? new());
         var slot = (Width - Left - Right) * (double)step / (positions[^1] - positions[0] + step);
         var width = Math.Clamp(slot * 0.8, 0.5, ColumnWidthMax);
         var svg = Axes(scale, positions, X, label);
@@ -67,10 +72,10 @@ internal static class SvgChart
             var (x, y) = (X(positions[index]) - width / 2, YOf(scale, value));
             svg.Append(CultureInfo.InvariantCulture, $"<rect class=\"{series.Style}\" x=\"{x:0.#}\" y=\"{y:0.#}\" width=\"{width:0.#}\" ")
                 .Append(CultureInfo.InvariantCulture,
-                    $"height=\"{Height - Bottom - y:0.#}\">{Tooltip(series, label(positions[index]), index)}</rect>");
+                    $"height=\"{scale.Height - Bottom - y:0.#}\">{Tooltip(series, label(positions[index]), index)}</rect>");
         }
 
-        return Figure(title, [series], Height, svg);
+        return Figure(title, [series], scale.Height, svg);
 
         double X(long position) => Left + slot * (0.5 + (double)(position - positions[0]) / step);
     }
@@ -79,7 +84,7 @@ internal static class SvgChart
     public static string Bars(string title, IReadOnlyList<string> labels, IReadOnlyList<ChartSeries> series)
     {
         var svg = new StringBuilder();
-        var scale = Scale.Of(series);
+        var scale = Scale.Of(series, new());
         var height = Top + labels.Count * BarRow + Bottom;
         var thickness = (BarRow - 6.0) / series.Count;
         foreach (var tick in scale.Ticks)
@@ -116,11 +121,11 @@ internal static class SvgChart
 
         var labelledX = double.MinValue;
         foreach (var position in positions.Where(position => xOf(position) - labelledX >= (Width - Left - Right) / (double)LabelsMax))
-            Text(svg, labelledX = xOf(position), Height - 8, "middle", label(position));
+            Text(svg, labelledX = xOf(position), scale.Height - 8, "middle", label(position));
         return svg;
     }
 
-    private static double YOf(Scale scale, double value) => Height - Bottom - (Height - Top - Bottom) * scale.Fraction(value);
+    private static double YOf(Scale scale, double value) => scale.Height - Bottom - (scale.Height - Top - Bottom) * scale.Fraction(value);
 
     private static string Figure(string title, IReadOnlyList<ChartSeries> series, int height, StringBuilder svg)
     {
@@ -142,22 +147,24 @@ internal static class SvgChart
 
     private static string Tick(double value) => value.ToString("G6", CultureInfo.InvariantCulture);
 
-    /// <summary>A value axis that includes 0 and ends at round numbers.</summary>
-    private readonly record struct Scale(double Step, int First, int Last)
+    /// <summary>A value axis that ends at round numbers.</summary>
+    private readonly record struct Scale(double Step, int First, int Last, int Height)
     {
         // Larger values are drawn at the edge, so that the arithmetic of the axis cannot overflow.
         private const double Limit = 1e200;
 
         public IEnumerable<double> Ticks => Enumerable.Range(First, Last - First + 1).Select(Times);
 
-        public static Scale Of(IReadOnlyList<ChartSeries> series)
+        public static Scale Of(IReadOnlyList<ChartSeries> series, ChartAxis axis)
         {
-            var values = series.SelectMany(one => one.Values).Where(value => !double.IsNaN(value)).Append(0).ToList();
+            var values = series.SelectMany(one => one.Values).Where(value => !double.IsNaN(value)).ToList();
+            // Without 0, the axis covers at least 1, so that equal values have a scale too.
+            values.Add(axis.IncludesZero || values.Count == 0 ? 0 : values.Max() - 1);
             var (low, high) = (Math.Max(values.Min(), -Limit), Math.Min(values.Max(), Limit));
-            if (high - low < 1 / Limit) return new Scale(1, 0, 1);
+            if (high - low < 1 / Limit) return new Scale(1, 0, 1, axis.Height);
             var magnitude = Math.Pow(10, Math.Floor(Math.Log10((high - low) / 5)));
             var step = magnitude * ((high - low) / 5 / magnitude) switch { <= 1 => 1, <= 2 => 2, <= 5 => 5, _ => 10 };
-            return new Scale(step, (int)Math.Floor(low / step), (int)Math.Ceiling(high / step));
+            return new Scale(step, (int)Math.Floor(low / step), (int)Math.Ceiling(high / step), axis.Height);
         }
 
         public double Fraction(double value) => Math.Clamp((value / Step - First) / (Last - First), 0, 1);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Node.Texts;
 using CsvHelper;
 
 namespace Analytics.Actors.Tool.Export;
@@ -37,7 +38,7 @@ internal static class HistoryCsv
         List<string> names = [.. Leading];
         root!.Number("result", names);
         using var line = new StringWriter();
-        using var csv = new CsvWriter(line, SpreadsheetText.Format);
+        using var csv = new CsvWriter(line, CsvDialect.Format);
         await WriteRowAsync(names.Select(SpreadsheetText.AsText)).ConfigureAwait(false);
         foreach (var entry in entries)
         {

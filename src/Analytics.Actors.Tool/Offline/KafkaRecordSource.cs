@@ -100,6 +100,14 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
             pipeline, target.Code, lines) { Progress = () => total == 0 ? null : (double)next.Sum() / total }, keptFromMs);
     }
 
+    /// <summary>Returns all records of a lookup's topic, or none if the topic does not exist. Compaction is normal for such a topic.</summary>
+    public async Task<IEnumerable<RecordedLine>> ReadEntriesAsync(PipelineConfiguration pipeline, string topic, CancellationToken cancellation)
+    {
+        using var log = new KafkaLog(target);
+        var ranges = (await log.RangesAsync([topic], cancellation).ConfigureAwait(false)).Where(range => range.From < range.End).ToList();
+        return ranges.Count == 0 ? [] : Lines(pipeline, ranges, null, new long[ranges.Count], cancellation);
+    }
+
     // If a log is empty or its oldest record has no timestamp, retention may have removed records of any age.
     private List<long> OldestTimes(List<OffsetRange> logs, CancellationToken cancellation)
     {

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Node.Http.Fleet;
 
 namespace Analytics.Actors.Tool.Reporting;
 
@@ -20,16 +21,23 @@ internal sealed record FleetReport(
 
     public Totals Fleet { get; } = Totals.Of(Guns.Select(gun => gun.Totals));
 
-    /// <summary>
-    /// The chargers with the lowest uptime come first, then those with the most failed attempts. Without statuses, the energy decides.
-    /// </summary>
-    public IReadOnlyList<ChargerReport> Chargers { get; } =
-    [
-        .. Guns.GroupBy(
-            gun => gun.Station, (station, guns) => new ChargerReport(station, [.. guns], Totals.Of(guns.Select(gun => gun.Totals))))
-            .OrderBy(charger => charger.Totals.Uptime ?? 1).ThenByDescending(charger => charger.Totals.FailedAttempts)
-            .ThenByDescending(charger => charger.Guns[0].HasStatuses ? 0 : charger.Totals.EnergyKwh),
-    ];
+    /// <summary>The uptime that each gun should reach, from 0 to 1.</summary>
+    public double Target { get; init; } = UptimeTarget.Default;
+
+    /// <summary>The column that the revenue comes from, for messages. Null if the report has no revenue.</summary>
+    public string? CostColumn { get; init; }
+
+    /// <summary>In the order of <see cref="WorstFirst"/>.</summary>
+    public IReadOnlyList<ChargerReport> Chargers => field ??= WorstFirst(
+        Guns.GroupBy(
+            gun => gun.Station, (station, guns) => new ChargerReport(station, [.. guns], Totals.Of(guns.Select(gun => gun.Totals)))),
+        charger => charger.Totals);
+
+    /// <summary>In the order of <see cref="WorstFirst"/>. Empty if no charger has a site.</summary>
+    public IReadOnlyList<SiteReport> Sites { get; init; } = [];
+
+    /// <summary>The number of guns that have an uptime.</summary>
+    public int RatedGunCount => Guns.Count(gun => gun.Totals.Uptime is not null);
 
     /// <summary>All outages, sorted by start.</summary>
     public IEnumerable<(GunReport Gun, Outage Outage)> Outages =>
@@ -37,6 +45,26 @@ internal sealed record FleetReport(
 
     /// <summary>Returns the kinds of the warnings that affect a charger's uptime in the reported time.</summary>
     public IEnumerable<string> WarningsOf(ChargerReport charger) => charger.Basis.WarningsSince(FromMs).Select(warning => warning.Kind);
+
+    public bool IsBelowTarget(Totals totals) => totals.Uptime < Target;
+
+    public int CountBelowTarget(IEnumerable<GunReport> guns) => guns.Count(gun => IsBelowTarget(gun.Totals));
+
+    /// <summary>Sorts by the lowest uptime, and then by the most failed attempts. Without statuses, the most energy comes first.</summary>
+    public IReadOnlyList<T> WorstFirst<T>(IEnumerable<T> parts, Func<T, Totals> totalsOf) => HasStatuses
+        ? [.. parts.OrderBy(part => totalsOf(part).Uptime ?? 1).ThenByDescending(part => totalsOf(part).FailedAttempts)]
+        : [.. parts.OrderByDescending(part => totalsOf(part).EnergyKwh)];
+}
+
+/// <param name="Name">Null for the chargers without a site.</param>
+internal sealed record SiteReport(string? Name, IReadOnlyList<ChargerReport> Chargers, Totals Totals)
+{
+    public string Label => Name ?? "(no site)";
+
+    public IEnumerable<GunReport> Guns => Chargers.SelectMany(charger => charger.Guns);
+
+    public static SiteReport Of(string? name, IEnumerable<ChargerReport> chargers) =>
+        new(name, [.. chargers], Totals.Of(chargers.Select(charger => charger.Totals)));
 }
 
 internal sealed record ChargerReport(string Station, IReadOnlyList<GunReport> Guns, Totals Totals)
@@ -57,57 +85,3 @@ internal sealed record GunReport(string Station, string? Gun, Totals Totals, Gun
 
 /// <param name="Count">How often a charger began to report the code.</param>
 internal sealed record ErrorCount(string Code, long Count, int Chargers, int Outages, long FailedAttempts);
-
-/// <summary>The sums for a gun, a charger, a period or the fleet.</summary>
-internal sealed class Totals
-{
-    /// <summary>The states in the order in which all outputs list them.</summary>
-    public static readonly Availability[] States =
-        [Availability.Available, Availability.Occupied, Availability.Faulted, Availability.Unavailable, Availability.Offline, Availability.Unknown];
-
-    public static readonly AttemptFailure[] Failures =
-        [.. Enum.GetValues<AttemptFailure>().Where(failure => failure != AttemptFailure.None)];
-
-    private readonly long[] stateMs = new long[States.Length];
-    private readonly long[] outcomes = new long[Failures.Length + 1];
-
-    public double EnergyKwh { get; set; }
-    public long Sessions { get; set; }
-
-    public long Attempts => outcomes.Sum();
-    public long FailedAttempts => Attempts - outcomes[(int)AttemptFailure.None];
-    public long ObservedMs => stateMs.Sum();
-    public long DownMs => States.Where(state => state.IsDown()).Sum(MsOf);
-
-    /// <summary>Null if no state is known.</summary>
-    public double? Uptime => ShareOfKnown(MsOf(Availability.Available) + MsOf(Availability.Occupied));
-
-    public bool IsMostlyUnknown => UptimeDoubts.IsMostlyUnknown(ObservedMs - MsOf(Availability.Unknown), MsOf(Availability.Unknown));
-
-    /// <summary>The share of the time with a known state in which the guns were occupied. Null if no state is known.</summary>
-    public double? Utilization => ShareOfKnown(MsOf(Availability.Occupied));
-
-    public static Totals Of(IEnumerable<Totals> parts)
-    {
-        var sum = new Totals();
-        foreach (var part in parts)
-        {
-            sum.EnergyKwh += part.EnergyKwh;
-            sum.Sessions += part.Sessions;
-            foreach (var (index, ms) in part.stateMs.Index()) sum.stateMs[index] += ms;
-            foreach (var (index, count) in part.outcomes.Index()) sum.outcomes[index] += count;
-        }
-
-        return sum;
-    }
-
-    public long MsOf(Availability state) => stateMs[(int)state];
-
-    public long CountOf(AttemptFailure failure) => outcomes[(int)failure];
-
-    public void Add(Availability state, long ms) => stateMs[(int)state] += ms;
-
-    public void Add(AttemptFailure outcome, int count) => outcomes[(int)outcome] += count;
-
-    private double? ShareOfKnown(long ms) => ObservedMs - MsOf(Availability.Unknown) is > 0 and var knownMs ? (double)ms / knownMs : null;
-}

@@ -27,7 +27,7 @@ internal sealed class ReportCollector : IOfflineObserver
     private const long LongGapMs = 30 * DayMs;
 
     private readonly ReportInput input;
-    private readonly Action<ReportedSession>? takeSession;
+    private readonly ReportCsv? tables;
     private readonly TopicConfiguration power;
     private readonly EventTimeValidator times;
     private readonly SampleReader samples;
@@ -43,10 +43,10 @@ internal sealed class ReportCollector : IOfflineObserver
     // After the last record, time passes only to release waiting sessions. It must not make chargers offline.
     private bool isFrozen;
 
-    private ReportCollector(ReportInput input, Action<ReportedSession>? takeSession)
+    private ReportCollector(ReportInput input, ReportCsv? tables)
     {
         this.input = input;
-        this.takeSession = takeSession;
+        this.tables = tables;
         power = input.Records.Pipeline.Topics.Values.Single(topic => topic.Ocpp == OcppView.Power);
         times = new EventTimeValidator(input.Zone, null, power.AheadMaxMs ?? HourMs);
         samples = new SampleReader(power, times);
@@ -57,11 +57,11 @@ internal sealed class ReportCollector : IOfflineObserver
 
     private DataWarnings Warnings => input.Warnings;
 
-    /// <param name="takeSession">Receives each session of the report when it has ended.</param>
+    /// <param name="tables">Receives each session and each attempt of the report.</param>
     /// <exception cref="BadArgumentsException">The records show no charger in the requested time.</exception>
-    public static FleetReport Run(ReportInput input, Action<ReportedSession>? takeSession, TextWriter error, CancellationToken cancellation)
+    public static FleetReport Run(ReportInput input, ReportCsv? tables, TextWriter error, CancellationToken cancellation)
     {
-        var collector = new ReportCollector(input, takeSession);
+        var collector = new ReportCollector(input, tables);
         var records = input.Records with { Lines = collector.UntilFlushed(input.Records.Lines), DivertsViewItems = true };
         return collector.Finish(OfflineRun.Run(records, collector, error, cancellation, TextWriter.Null));
     }
@@ -82,7 +82,7 @@ internal sealed class ReportCollector : IOfflineObserver
                 TakeIntervals(ReliabilityJson.ReadAvailability(item.Item), item.FinalUntilMs);
                 break;
             case ViewItemDiverted { Topic.Ocpp: OcppView.Attempts } item:
-                TakeAttempt(ReliabilityJson.ReadAttempt(item.Item));
+                TakeAttempt(item.Item);
                 break;
             case ViewItemDiverted { Topic.Ocpp: OcppView.Errors } item:
                 errors.Take(item.Device, item.Item, isCounted: item.RecordMs >= sinceMs);
@@ -110,9 +110,11 @@ internal sealed class ReportCollector : IOfflineObserver
         foreach (var line in lines)
         {
             if (!line.IsRecord) continue;
+            var isEntry = line.Topic == input.Lookup?.Topic;
+            if (isEntry) input.Lookup?.Add(line);
             if (line.Topic != power.SourceName)
             {
-                WarnOfOtherTopic(line.Topic);
+                if (!isEntry) WarnOfOtherTopic(line.Topic);
                 continue;
             }
 
@@ -202,7 +204,7 @@ internal sealed class ReportCollector : IOfflineObserver
         if (session.EndMs < sinceMs) return;
         gun.Totals.Sessions++;
         hours.At(session.EndMs).Sessions++;
-        takeSession?.Invoke(session);
+        tables?.Add(session);
     }
 
     private void TakeIntervals(AvailabilityItem item, long finalUntilMs)
@@ -225,8 +227,9 @@ internal sealed class ReportCollector : IOfflineObserver
         if (item.Gun != ChargerIds.WholeCharger) gun.Timeline.Settle(finalUntilMs);
     }
 
-    private void TakeAttempt(AttemptItem item)
+    private void TakeAttempt(ReadOnlyMemory<byte> json)
     {
+        var item = ReliabilityJson.ReadAttempt(json);
         if (item.Attempt is not { } attempt || attempt.StartMs < sinceMs) return;
         if (item.IsWithdrawn && undecided.Remove((item.Charger, attempt))) return;
         // The driver may have plugged in after the last record.
@@ -241,6 +244,7 @@ internal sealed class ReportCollector : IOfflineObserver
         GunOf(item.Charger, item.Gun).Totals.Add(attempt.Failure, step);
         hours.At(attempt.StartMs).Add(attempt.Failure, step);
         errors.Take(attempt, step);
+        tables?.Attempts.Add(json, attempt.StartMs);
     }
 
     private FleetReport Finish(OfflineSummary summary)
@@ -270,10 +274,8 @@ internal sealed class ReportCollector : IOfflineObserver
             Warnings.Add("no-sessions", () => "No session has ended. If the input lacks the transactions, its attempts only seem to fail.");
         if (reports.Count == 0)
             throw new BadArgumentsException(string.Join('\n', rejected.Prepend($"{input.Name} has no valid OCPP message of a charger.")));
-        return new FleetReport(Math.Max(firstMs, sinceMs), lastMs, input.Zone, reports, hours.All, errors.Finish(reports), [.. Warnings.Lines, .. rejected])
-        {
-            Assumptions = input.Assumptions,
-        };
+        return new FleetReport(
+            Math.Max(firstMs, sinceMs), lastMs, input.Zone, reports, hours.All, errors.Finish(reports), [.. Warnings.Lines, .. rejected]);
     }
 
     private void Check(string charger, string name, Gun gun)
@@ -283,14 +285,16 @@ internal sealed class ReportCollector : IOfflineObserver
         {
             var percent = 100.0 * unknownMs / gun.Totals.ObservedMs;
             Warnings.Add(
-                "unknown-state", () => Invariant($"Charger {charger}, gun {name}: The state is unknown for {percent:0}% of the time, ")
+                "unknown-state",
+                () => Invariant($"Charger {charger}, connector {name}: The state is unknown for {percent:0}% of the time, ")
                 + "and the uptime covers only the rest. Chargers report only changes, so earlier records may have the status.", charger);
         }
 
         if (gun.Energy is { IsStale: true })
         {
             Warnings.Add("stale-counter",
-                () => $"Charger {charger}, gun {name}: The register is updated less often than it is reported, so its energy counts in later hours.", charger);
+                () => $"Charger {charger}, connector {name}: The register is updated less often than it is reported, "
+                    + "so its energy counts in later hours.", charger);
         }
 
         var kwh = gun.Energy?.Kwh ?? 0;
@@ -298,7 +302,7 @@ internal sealed class ReportCollector : IOfflineObserver
         if (Math.Abs(excessKwh) <= MismatchKwh || (excessKwh > 0 && gun.Energy!.IsCharging)) return;
         Warnings.Add("energy-mismatch",
             () => Invariant(
-                $"Charger {charger}, gun {name}: The readings give {kwh:0.###} kWh, but the sessions add up to {gun.SessionsKwh:0.###} kWh."),
+                $"Charger {charger}, connector {name}: The readings give {kwh:0.###} kWh, but the sessions add up to {gun.SessionsKwh:0.###} kWh."),
             charger, excessKwh);
     }
 

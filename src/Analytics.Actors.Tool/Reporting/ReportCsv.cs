@@ -1,19 +1,21 @@
 using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Tool.Export;
 using CsvHelper;
 
 namespace Analytics.Actors.Tool.Reporting;
 
 /// <summary>
-/// Writes a report as three CSV files. Sessions are written as they end. Existing files are replaced only when all three are complete.
+/// Writes a report as four CSV files. Sessions are written as they end. Existing files are replaced only when all four are complete.
 /// </summary>
 internal sealed class ReportCsv : IDisposable
 {
-    private static readonly string[] Names = ["guns.csv", "outages.csv", "sessions.csv"];
+    private static readonly string[] Names = ["guns.csv", "outages.csv", "sessions.csv", "attempts.csv"];
 
     private readonly bool isForSpreadsheet;
     private readonly List<PendingFile> files = [];
@@ -50,6 +52,8 @@ internal sealed class ReportCsv : IDisposable
             files[2], ["station", "gun", "session_id", "start", "end", "energy_kwh", "peak_kw", "stop_reason", "error_codes", "warnings"]);
     }
 
+    public AttemptLog Attempts { get; } = new();
+
     public static string[] PathsIn(string folder) => Array.ConvertAll(Names, name => Path.Combine(folder, name));
 
     public void Add(ReportedSession session) => WriteRow(sessions,
@@ -64,6 +68,7 @@ internal sealed class ReportCsv : IDisposable
         sessions.Dispose();
         WriteGuns(report);
         WriteOutages(report);
+        WriteAttempts();
         files.ForEach(file => file.Commit());
         emptyFolder = null;
         if (!isForSpreadsheet && report.Guns.FirstOrDefault(gun => SpreadsheetText.IsChangedAsNumber(gun.Station)) is { } changed)
@@ -78,6 +83,7 @@ internal sealed class ReportCsv : IDisposable
         }
         finally
         {
+            Attempts.Dispose();
             files.ForEach(file => file.Dispose());
             if (emptyFolder is not null && !Directory.EnumerateFileSystemEntries(emptyFolder).Any()) Directory.Delete(emptyFolder);
         }
@@ -122,11 +128,25 @@ internal sealed class ReportCsv : IDisposable
         }
     }
 
+    private void WriteAttempts()
+    {
+        using var csv = Begin(files[3], ["station", "gun", "start", "end", "outcome", "reason", "energy_kwh", "error_codes"]);
+        foreach (var (charger, attempt) in Attempts.Read())
+        {
+            var hasFailed = attempt.Failure != AttemptFailure.None;
+            WriteRow(csv,
+            [
+                charger, attempt.Gun, Time(attempt.StartMs), Time(attempt.EndMs), hasFailed ? "failed" : "succeeded",
+                hasFailed ? ReliabilityJson.NameOf(attempt.Failure) : null, attempt.HasKwh ? attempt.Kwh : null, attempt.ErrorCodes,
+            ]);
+        }
+    }
+
     private CsvWriter Begin(PendingFile file, string[] columns)
     {
         // Without a byte order mark, Excel does not read a file as UTF-8.
         var csv = new CsvWriter(
-            new StreamWriter(file.TemporaryPath, append: false, new UTF8Encoding(isForSpreadsheet)), SpreadsheetText.Format);
+            new StreamWriter(file.TemporaryPath, append: false, new UTF8Encoding(isForSpreadsheet)), CsvDialect.Format);
         foreach (var column in columns) csv.WriteField(column);
         csv.NextRecord();
         return csv;

@@ -35,6 +35,12 @@ internal static class ReportFormat
         ? uptime.ToString("0.00%", CultureInfo.InvariantCulture) + (totals.IsMostlyUnknown ? MostlyUnknown : "")
         : "-";
 
+    public static string Target(FleetReport report) => report.Target.ToString("0.###%", CultureInfo.InvariantCulture);
+
+    /// <summary>The difference between the two uptimes as they are shown, in percentage points.</summary>
+    public static string UptimeChange(ReportHalves halves) =>
+        FormattableString.Invariant($"{100 * (Uptime(halves.Second, 4) - Uptime(halves.First, 4)):+0.00;-0.00;0.00} points");
+
     public static string Percent(double? share) => share?.ToString("0.0%", CultureInfo.InvariantCulture) ?? "-";
 
     public static string Count(long count) => count.ToString("N0", CultureInfo.InvariantCulture);
@@ -42,6 +48,10 @@ internal static class ReportFormat
     public static string Count(long count, string noun) => $"{Count(count)} {noun}{(count == 1 ? "" : "s")}";
 
     public static string Kwh(double kwh) => kwh.ToString("N1", CultureInfo.InvariantCulture);
+
+    public static string Money(double amount) => amount.ToString("N2", CultureInfo.InvariantCulture);
+
+    public static string Hours(long ms) => ((double)ms / Milliseconds.HourMs).ToString("N1", CultureInfo.InvariantCulture);
 
     public static string Duration(long ms) => ms == 0 ? "-" : Tables.Span(ms / 1_000.0);
 

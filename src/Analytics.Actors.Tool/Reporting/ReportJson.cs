@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Tool.Reporting;
 
@@ -17,7 +18,14 @@ internal static class ReportJson
         json.WriteStartObject();
         json.WriteString("from", ReportFormat.Utc(report.FromMs));
         json.WriteString("to", ReportFormat.Utc(report.ToMs));
-        WriteList("guns", report.Guns, gun => WriteGun(json, gun));
+        json.WriteString("timeZone", report.Zone.Text);
+        WriteNumber(json, "target", report.HasStatuses ? report.Target : null);
+        WriteNumber(json, "gunsBelowTarget", report.HasStatuses ? report.CountBelowTarget(report.Guns) : null);
+        WriteList("halves", report.Halves() is { } halves ? [(report.FromMs, halves.First), (halves.MiddleMs, halves.Second)] : [],
+            ((long FromMs, Totals Totals) half) => WriteSums("from", ReportFormat.Utc(half.FromMs), half.Totals));
+        WriteList("days", report.ByDay(), day => WriteSums("date", ReportFormat.Local(day.Key, LocalClock.Utc, "yyyy-MM-dd"), day.Value));
+        WriteList("sites", report.Sites, site => WriteSite(json, report, site));
+        WriteList("guns", report.Guns, gun => WriteGun(json, report, gun));
         WriteList("chargers",
             report.Chargers.Where(charger => charger.Basis is not null).OrderBy(charger => charger.Station, StringComparer.Ordinal),
             charger => WriteCharger(json, charger, report.WarningsOf(charger)));
@@ -26,6 +34,14 @@ internal static class ReportJson
         json.WriteEndObject();
         Flush();
         output.WriteLine();
+
+        void WriteSums(string name, string value, Totals totals)
+        {
+            json.WriteStartObject();
+            json.WriteString(name, value);
+            WriteTotals(json, report, totals);
+            json.WriteEndObject();
+        }
 
         void WriteList<T>(string name, IEnumerable<T> entries, Action<T> write)
         {
@@ -47,18 +63,36 @@ internal static class ReportJson
         }
     }
 
-    private static void WriteGun(Utf8JsonWriter json, GunReport gun)
+    private static void WriteTotals(Utf8JsonWriter json, FleetReport report, Totals totals)
+    {
+        json.WriteNumber("energyKwh", Math.Round(totals.EnergyKwh, 3));
+        json.WriteNumber("sessions", totals.Sessions);
+        WriteNumber(json, "attempts", report.HasStatuses ? totals.Attempts : null);
+        WriteNumber(json, "failedAttempts", report.HasStatuses ? totals.FailedAttempts : null);
+        WriteNumber(json, "uptime", ReportFormat.Uptime(totals));
+        json.WriteBoolean("mostlyUnknown", totals.IsMostlyUnknown);
+        if (report.HasStatuses) return;
+        json.WriteNumber("sessionMinutes", (double)ReportFormat.Minutes(totals.SessionMs));
+        WriteNumber(json, "revenue", report.CostColumn is null ? null : Math.Round(totals.Revenue, 4));
+    }
+
+    private static void WriteSite(Utf8JsonWriter json, FleetReport report, SiteReport site)
+    {
+        json.WriteStartObject();
+        json.WriteString("site", site.Name);
+        WriteTexts(json, "stations", site.Chargers.Select(charger => charger.Station));
+        WriteNumber(json, "gunsBelowTarget", report.HasStatuses ? report.CountBelowTarget(site.Guns) : null);
+        WriteTotals(json, report, site.Totals);
+        json.WriteEndObject();
+    }
+
+    private static void WriteGun(Utf8JsonWriter json, FleetReport report, GunReport gun)
     {
         var totals = gun.Totals;
         json.WriteStartObject();
         json.WriteString("station", gun.Station);
         json.WriteString("gun", gun.Gun);
-        json.WriteNumber("energyKwh", Math.Round(totals.EnergyKwh, 3));
-        json.WriteNumber("sessions", totals.Sessions);
-        WriteNumber(json, "attempts", gun.HasStatuses ? totals.Attempts : null);
-        WriteNumber(json, "failedAttempts", gun.HasStatuses ? totals.FailedAttempts : null);
-        WriteNumber(json, "uptime", ReportFormat.Uptime(totals));
-        json.WriteBoolean("mostlyUnknown", totals.IsMostlyUnknown);
+        WriteTotals(json, report, totals);
         if (gun.HasStatuses)
         {
             json.WriteStartObject("minutes");

@@ -7,31 +7,34 @@ namespace Analytics.Actors.Tool.Reporting;
 /// <summary>Writes the most important figures of a report for a terminal.</summary>
 internal static class ReportSummary
 {
-    private const int ChargersMax = 10, OutagesMax = 5, ErrorsMax = 5;
+    private const int RowsMax = 10, OutagesMax = 5, ErrorsMax = 5;
 
     public static string Headline(FleetReport report) => !report.HasStatuses
         ? $"{Count(report.Chargers.Count, "station")}, {Kwh(report.Fleet.EnergyKwh)} kWh in {Count(report.Fleet.Sessions, "session")}."
+            + (report.CostColumn is null ? "" : $" The revenue is {Money(report.Fleet.Revenue)}.")
         : $"{Count(report.Chargers.Count, "charger")}, uptime {UptimeText(report.Fleet)}, {Count(report.Guns.Sum(gun => gun.Outages.Count()), "outage")}, "
         + $"{Count(report.Fleet.FailedAttempts)} of {Count(report.Fleet.Attempts, "attempt")} failed, "
         + $"{Kwh(report.Fleet.EnergyKwh)} kWh in {Count(report.Fleet.Sessions, "session")}.";
 
     public static void Write(FleetReport report, TextWriter output)
     {
-        output.WriteLine($"{Period(report)}\n{Headline(report)}\n");
+        output.WriteLine($"{Period(report)}\n{Headline(report)}");
         if (!report.HasStatuses)
         {
             WriteStations(report, output);
             return;
         }
 
-        output.WriteLine(Tables.Render(["CHARGER", ">UPTIME", ">DOWNTIME", ">ATTEMPTS", ">FAILED", ">SESSIONS", ">KWH"],
-            report.Chargers.Take(ChargersMax).Select(charger => (string[])
-            [
-                charger.Station, UptimeText(charger.Totals), Duration(charger.Totals.DownMs), Count(charger.Totals.Attempts),
-                Count(charger.Totals.FailedAttempts), Count(charger.Totals.Sessions), Kwh(charger.Totals.EnergyKwh),
-            ])));
-        if (report.Chargers.Count > ChargersMax)
-            output.WriteLine($"These are the {ChargersMax} worst chargers. Pass --out report.html for all of them.");
+        output.WriteLine($"Connectors below the target of {Target(report)}: "
+            + $"{Count(report.CountBelowTarget(report.Guns))} of {Count(report.RatedGunCount)}.");
+        if (report.Halves() is { } halves)
+        {
+            output.WriteLine($"From the first half to the second: uptime {UptimeText(halves.First)} to {UptimeText(halves.Second)}, "
+                + $"failed attempts {Percent(halves.First.FailedShare)} to {Percent(halves.Second.FailedShare)}.");
+        }
+
+        WriteTable("SITE", report.Sites.Select(site => (site.Label, site.Totals)), "worst sites");
+        WriteTable("CHARGER", report.Chargers.Select(charger => (charger.Station, charger.Totals)), "worst chargers");
 
         var limits = report.Chargers.Where(charger => charger.Basis is not null).Select(charger => (
             charger.Station, charger.Basis!.OfflineAfterMs, ReliabilityJson.NameOf(charger.Basis.Source),
@@ -45,7 +48,8 @@ internal static class ReportSummary
             string.Join(' ', entry.Outage.ErrorCodes.Prepend(string.Join(", ", entry.Outage.Causes))),
         ]).ToList();
         if (longest.Count > 0)
-            output.WriteLine($"\nLongest outages\n{Tables.Render(["CHARGER", "GUN", "START", ">DURATION", "ENDED", "CAUSE"], longest)}");
+            output.WriteLine(
+                $"\nLongest outages\n{Tables.Render(["CHARGER", "CONNECTOR", "START", ">DURATION", "ENDED", "CAUSE"], longest)}");
 
         List<string> lines = [];
         var failures = Totals.Failures.Where(failure => report.Fleet.CountOf(failure) > 0).OrderByDescending(report.Fleet.CountOf)
@@ -56,6 +60,13 @@ internal static class ReportSummary
         if (lines.Count + report.Warnings.Count > 0) output.WriteLine();
         lines.ForEach(output.WriteLine);
         WriteWarnings(report, output);
+
+        void WriteTable(string name, IEnumerable<(string Name, Totals Totals)> rows, string what) => WriteFirst(
+            output, [name, ">UPTIME", ">DOWNTIME", ">ATTEMPTS", ">FAILED", ">SESSIONS", ">KWH"], what, rows.Select(row => (string[])
+            [
+                row.Name, UptimeText(row.Totals), Duration(row.Totals.DownMs), Count(row.Totals.Attempts), Count(row.Totals.FailedAttempts),
+                Count(row.Totals.Sessions), Kwh(row.Totals.EnergyKwh),
+            ]));
     }
 
     public static void WriteWarnings(FleetReport report, TextWriter output)
@@ -65,11 +76,26 @@ internal static class ReportSummary
 
     private static void WriteStations(FleetReport report, TextWriter output)
     {
-        output.WriteLine(Tables.Render(["STATION", ">GUNS", ">SESSIONS", ">KWH"], report.Chargers.Take(ChargersMax).Select(station => (string[])
-            [station.Station, station.Guns[0].Gun is null ? "-" : Count(station.Guns.Count), Count(station.Totals.Sessions), Kwh(station.Totals.EnergyKwh)])));
-        if (report.Chargers.Count > ChargersMax)
-            output.WriteLine($"These are the {ChargersMax} stations with the most energy. Pass --out report.html for all of them.");
+        string[] columns = [">SESSIONS", ">KWH", ">HOURS", ">MEAN DURATION", .. report.CostColumn is null ? [] : (string[])[">REVENUE"]];
+        WriteFirst(output, ["SITE", ">STATIONS", .. columns], "sites with the most energy",
+            report.Sites.Select(site => Row(site.Label, Count(site.Chargers.Count), site.Totals)));
+        WriteFirst(output, ["STATION", ">CONNECTORS", .. columns], "stations with the most energy",
+            report.Chargers.Select(
+                station => Row(station.Station, station.Guns[0].Gun is null ? "-" : Count(station.Guns.Count), station.Totals)));
         if (report.Warnings.Count > 0) output.WriteLine();
         WriteWarnings(report, output);
+
+        string[] Row(string name, string parts, Totals totals) =>
+        [
+            name, parts, Count(totals.Sessions), Kwh(totals.EnergyKwh), Hours(totals.SessionMs), Duration(totals.MeanSessionMs),
+            .. report.CostColumn is null ? [] : (string[])[Money(totals.Revenue)],
+        ];
+    }
+
+    private static void WriteFirst(TextWriter output, string[] columns, string what, IEnumerable<string[]> rows)
+    {
+        var first = rows.Take(RowsMax + 1).ToList();
+        if (first.Count > 0) output.WriteLine($"\n{Tables.Render(columns, first.Take(RowsMax))}");
+        if (first.Count > RowsMax) output.WriteLine($"These are the {RowsMax} {what}. Pass --out report.html for all of them.");
     }
 }

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Suggest;
 using Analytics.Actors.Tool.Suggest.Ocpp;
@@ -14,7 +15,7 @@ using Analytics.Actors.Tool.Suggest.Ocpp;
 namespace Analytics.Actors.Tool.Reporting;
 
 /// <summary>
-/// How the OCPP messages of one topic are read. A report declares its own views with these settings, so it needs no module and no lookup.
+/// How the OCPP messages of one topic are read. A report declares its own views with these settings, so it needs no module.
 /// </summary>
 /// <param name="Declared">The user's or the suggested declarations of the topic's views.</param>
 /// <param name="Evidence">Sentences that say where the settings come from.</param>
@@ -31,7 +32,12 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
     /// <summary>The time zone that the pipeline or the sample gives, or null.</summary>
     public PipelineZone? Zone { get; private init; }
 
-    private IdCase IdCase { get; init; }
+    public IdCase IdCase { get; private init; }
+
+    public double Target { get; private init; } = UptimeTarget.Default;
+
+    /// <summary>The lookup of the user's views, with its declaration. Null if each charger is a station.</summary>
+    private (TopicConfiguration Window, JsonElement Declaration)? Lookup { get; init; }
 
     /// <summary>
     /// Returns the views that a pipeline declares for a topic, or for its only OCPP topic. Returns null if there are none.
@@ -56,9 +62,13 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
         // One view may name a format whose transform another view spells out.
         if (declared.Exists(keys => keys.ContainsKey("transform"))) declared.ForEach(keys => keys.Remove(OcppFormats.Key));
         var evidence = $"The messages of {chosen.SourceName} are read as the pipeline's view {chosen.Views[0].Name} declares.";
+        var lookup = chosen.Views.Where(view => view.Lookup is not null).MaxBy(view => view.Ocpp == OcppView.Availability)?.Lookup;
         return new ReportViews(chosen.SourceName, declared, [evidence])
         {
             Zone = new PipelineZone(chosen.TimeZone ?? pipeline.TimeZone, "the zone of the pipeline"), IdCase = pipeline.IdCase,
+            Target = UptimeTarget.Of(pipeline),
+            Lookup = lookup is null
+                ? null : (pipeline.DeviceWindows[lookup.WindowName], file.GetProperty("lookups").GetProperty(lookup.Name)),
         };
     }
 
@@ -74,9 +84,20 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
         return new ReportViews(topic, [declared], evidence) { Zone = PipelineZone.OfOffsets(sample) };
     }
 
+    /// <summary>Returns the sites of the pipeline's lookup, or null if the views have no lookup.</summary>
+    public ChargerSites? Sites()
+    {
+        if (Lookup is not ({ Lookup: { } lookup } window, var declaration)) return null;
+        var origin = $"the lookup {lookup.Name}";
+        if (lookup.Entries is { } entries) return new ChargerSites(origin, entries.GetValueOrDefault);
+        var lookups = new JsonObject { [lookup.Name] = JsonObject.Create(declaration) };
+        var fromTopic = new TopicLookup(Pipeline(Zone!.Zone, null, lookups), window.SourceName);
+        return new ChargerSites(origin, fromTopic.SiteOf) { Lookup = fromTopic };
+    }
+
     /// <summary>Returns a pipeline with the views of a report.</summary>
     /// <param name="offlineAfterMs">Replaces the declared <c>offlineAfter</c>.</param>
-    public PipelineConfiguration Pipeline(LocalClock zone, long? offlineAfterMs)
+    public PipelineConfiguration Pipeline(LocalClock zone, long? offlineAfterMs, JsonObject? lookups = null)
     {
         var topics = new JsonObject();
         foreach (var (view, keys) in Views)
@@ -91,7 +112,7 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
         var root = new JsonObject
         {
             ["timeZone"] = zone.Text, ["stationIdCase"] = JsonNamingPolicy.CamelCase.ConvertName(IdCase.ToString()), ["topics"] = topics,
-            ["modules"] = new JsonObject(),
+            ["lookups"] = lookups ?? [], ["modules"] = new JsonObject(),
         };
         var reading = PipelineReader.Read(Encoding.UTF8.GetBytes(root.ToJsonString()), "the views of the report");
         return reading.Configuration ?? throw new BadArgumentsException(string.Join('\n', reading.Problems));

@@ -8,12 +8,15 @@ using static System.FormattableString;
 namespace Analytics.Actors.Tool.Reporting;
 
 /// <summary>
-/// Builds a <see cref="FleetReport"/> from tables of sessions. Such tables have no statuses, so the report has only sessions and energy.
+/// Builds a <see cref="FleetReport"/> from tables of sessions. Such tables have no statuses, so the report has no uptime.
 /// </summary>
 /// <param name="zone">The zone of the report's days and hours.</param>
 /// <param name="rowZone">The zone of times without an offset.</param>
-internal sealed class SessionReport(SessionLayout layout, LocalClock zone, LocalClock rowZone)
+/// <param name="costs">Null if the report has no revenue.</param>
+internal sealed class SessionReport(SessionLayout layout, LocalClock zone, LocalClock rowZone, SessionCosts? costs)
 {
+    private const int CurrenciesShown = 5;
+
     private readonly SessionSet sessions = new(layout);
 
     /// <summary>Takes the rows of a file. A session that is already known counts once, as it does in a pipeline.</summary>
@@ -31,18 +34,16 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
         {
             cancellation.ThrowIfCancellationRequested();
             var row = file.RowOf(record);
-            var session = SessionCells.Of(layout, row, record.Line).In(rowZone);
+            var session = SessionCells.Of(layout, row, record.Line).In(rowZone) with { Cost = costs?.Read(row) };
             var place = () => Invariant($"at {file.Name}:{record.Line}");
             if (sessions.Check(session, place)) sessions.Add(session, layout.Identity.HashOf(row), place);
         }
     }
 
     /// <param name="fileWarnings">The warnings from reading the files.</param>
-    /// <param name="takeSession">Receives each session of the report, in the order of their ends.</param>
+    /// <param name="tables">Receives each session of the report, in the order of their ends.</param>
     /// <exception cref="BadArgumentsException">No session is in the requested time.</exception>
-    public FleetReport Finish(
-        long? sinceMs, long? untilMs, IReadOnlyList<string> assumptions, IEnumerable<string> fileWarnings,
-        Action<ReportedSession>? takeSession)
+    public FleetReport Finish(long? sinceMs, long? untilMs, IEnumerable<string> fileWarnings, ReportCsv? tables)
     {
         var hours = new FleetHours(zone);
         var (fromMs, toMs) = (sinceMs is { } ms ? hours.Periods.Floor(ms) : long.MinValue, untilMs ?? long.MaxValue);
@@ -58,10 +59,10 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
             var totals = CollectionsMarshal.GetValueRefOrAddDefault(guns, (session.Station!, session.Gun), out _) ??= new Totals();
             totals.EnergyKwh += Spread(session, fromMs, toMs, hours);
             if (session.PlausibleEndMs >= toMs) continue;
-            totals.Sessions++;
-            hours.At(session.PlausibleEndMs).Sessions++;
+            Count(session, totals);
+            Count(session, hours.At(session.PlausibleEndMs));
             string[] warnings = session.Fault == SessionFault.None ? [] : [KindOf(session.Fault)];
-            takeSession?.Invoke(new ReportedSession(
+            tables?.Add(new ReportedSession(
                 session.Station!, session.Gun, session.Id ?? "", session.StartMs!.Value, session.PlausibleEndMs, session.Kwh, null, null,
                 [], warnings));
         }
@@ -73,10 +74,21 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
                 .Select(gun => new GunReport(gun.Key.Station, gun.Key.Gun, gun.Value, null) { HasStatuses = false }),
         ];
         var firstMs = Math.Max(fromMs, covered.Min(session => session.StartMs!.Value));
-        return new FleetReport(firstMs, Math.Min(toMs, covered[^1].PlausibleEndMs), zone, reports, hours.All, [], [.. fileWarnings, .. Warnings()])
+        var withoutCost = covered.Count(session => session.PlausibleEndMs < toMs && session.Cost is null);
+        return new FleetReport(firstMs, Math.Min(toMs, covered[^1].PlausibleEndMs), zone, reports, hours.All, [],
+            [.. fileWarnings, .. CostWarnings(withoutCost), .. Warnings()])
         {
-            Assumptions = assumptions,
+            CostColumn = costs is { MixedCurrencies: null } ? costs.Column.Label : null,
         };
+    }
+
+    private static void Count(TableSession session, Totals totals)
+    {
+        totals.Sessions++;
+        totals.Revenue += session.Cost ?? 0;
+        if (session.DurationMs is not { } durationMs) return;
+        totals.TimedSessions++;
+        totals.SessionMs += durationMs;
     }
 
     // Returns the energy within the range.
@@ -99,6 +111,14 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
     }
 
     private static string KindOf(SessionFault fault) => JsonNamingPolicy.KebabCaseLower.ConvertName(fault.ToString());
+
+    private IEnumerable<string> CostWarnings(int withoutCost)
+    {
+        if (costs?.MixedCurrencies is { } currencies)
+            yield return $"mixed-currencies: The amounts are in {string.Join(", ", currencies.Take(CurrenciesShown))}, so the report has no revenue.";
+        else if (costs is not null && withoutCost > 0)
+            yield return Invariant($"no-cost: Sessions without an amount in {costs.Column.Label}: {withoutCost:N0}. They add no revenue.");
+    }
 
     private IEnumerable<string> Warnings()
     {

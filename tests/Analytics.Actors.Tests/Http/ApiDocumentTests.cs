@@ -52,8 +52,8 @@ public sealed class ApiDocumentTests(LiveNodeFixture fixture) : IClassFixture<Li
         // Run the commands after the queries, and the commands that stop the node last.
         foreach (var (method, path, _) in api.Operations.OrderBy(operation => operation.Method == "GET" ? 0 : operation.Path.Contains("/cluster/") ? 2 : 1))
         {
-            // This node keeps no history. HistoryCommandTests validates that response.
-            if (path.EndsWith("/history", StringComparison.Ordinal)) continue;
+            // This node keeps no history. HistoryCommandTests validates that response, and FleetTests the CSV file.
+            if (path.EndsWith("/history", StringComparison.Ordinal) || path.EndsWith(".csv", StringComparison.Ordinal)) continue;
             using var response = method == "GET"
                 ? await node.Http.GetAsync(
                     new Uri(node.Server.Address!, api.RequestPath(path, path.Contains("letters") ? deadLetterId : LiveNodeFixture.Plain)))

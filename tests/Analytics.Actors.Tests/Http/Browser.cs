@@ -40,7 +40,8 @@ public sealed class Browser : IAsyncLifetime
         if (browser is not null) await browser.DisposeAsync();
     }
 
-    internal async Task<BrowserPage> OpenAsync(Uri address, string page, int width = 1_400, string scheme = "light")
+    /// <param name="page">A page of the dashboard, or null if the address is a file.</param>
+    internal async Task<BrowserPage> OpenAsync(Uri address, string? page, int width = 1_400, string scheme = "light")
     {
         // A separate browser context isolates the storage of each test.
         var context = await browser.CreateBrowserContextAsync();
@@ -50,8 +51,8 @@ public sealed class Browser : IAsyncLifetime
         await shown.EmulateMediaFeaturesAsync(
             [new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = scheme }]);
         var opened = new BrowserPage(shown, address);
-        await shown.GoToAsync($"{address}#/{page}");
-        await opened.WaitAsync("document.querySelector('main').children.length > 0");
+        await shown.GoToAsync(page is null ? $"{address}" : $"{address}#/{page}");
+        if (page is not null) await opened.WaitAsync("document.querySelector('main').children.length > 0");
         return opened;
     }
 }

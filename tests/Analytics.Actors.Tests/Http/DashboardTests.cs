@@ -45,7 +45,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
         await shown.WaitAsync("document.querySelector('.plot')");
         await shown.Page.FocusAsync(".plot");
         await shown.Page.Keyboard.PressAsync("ArrowLeft");
-        await shown.WaitAsync("/ · Gun 2: [0-9]/.test(document.querySelector('.reading').textContent)");
+        await shown.WaitAsync("/ · Connector 2: [0-9]/.test(document.querySelector('.reading').textContent)");
         shown.Errors.ShouldBeEmpty();
     }
 
@@ -192,7 +192,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
         await using var shown = await browser.OpenAsync(own.Node.Server.Address!, "station/S1");
         await shown.WaitAsync("document.querySelector('.legend')");
         (await shown.Page.EvaluateExpressionAsync<string[]>("[...document.querySelectorAll('.legend .key')].map(key => key.innerText)"))
-            .ShouldBe(["Gun 1", "Gun without id", "Gun without id", "Series 1", "total"]);
+            .ShouldBe(["Connector 1", "Connector without id", "Connector without id", "Series 1", "total"]);
 
         var periods = await shown.Page.EvaluateFunctionAsync<string[]>("""
             async () => {

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
@@ -56,6 +58,30 @@ public sealed class FleetGunTests
     }
 
     [Fact]
+    public void The_trend_divides_timelines_at_local_midnights()
+    {
+        LocalClock.TryParse("Europe/Berlin", out var berlin).ShouldBeTrue();
+        var views = Views with { Clock = berlin };
+        var nowMs = MsOf("2025-10-27T12:00+01:00");
+        (string Start, Availability State)[] intervals =
+        [
+            ("2025-01-01T00:00Z", Availability.Up), ("2025-10-25T18:00+02:00", Availability.Faulted),
+            ("2025-10-27T03:00+01:00", Availability.Unknown), ("2025-10-27T04:00+01:00", Availability.Available),
+        ];
+        var timeline = new GunAvailability { Intervals = { intervals.Select(one => new GunInterval { StartMs = MsOf(one.Start), State = one.State }) } };
+        var days = FleetTrend.Of(FleetGun.Of(views, views.PeriodAt(nowMs), [timeline], []), views, nowMs);
+        days.Select(day => (day.Date.Day, day.Figures.UpMs / HourMs, day.Figures.DownMs / HourMs, day.Figures.UnknownMs / HourMs))
+            .Where((_, index) => index is 0 or > 26).ShouldBe([(28, 24, 0, 0), (25, 18, 6, 0), (26, 0, 25, 0), (27, 8, 3, 1)]);
+
+        static long MsOf(string time) => DateTimeOffset.Parse(time, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
+    }
+
+    [Fact]
+    public void The_csv_file_keeps_ids_as_text() => Encoding.UTF8.GetString(
+            FleetCsv.Write([new FleetStation("=1+1", 0, [new FleetGun("a\"b", "@c", null, null, new FleetFigures(0, 0, 2, 1))])]))
+        .ShouldEndWith("\n\"'=1+1\",\"'@c\",\"a\"\"b\",,,,,,false,,2,1\n");
+
+    [Fact]
     public void The_figures_of_a_stored_timeline_equal_a_count_of_its_hours()
     {
         var random = new Random(52);
@@ -78,7 +104,9 @@ public sealed class FleetGunTests
             var read = FleetGun.Of(Views, Period, StoredGuns.ReadTimelines(row, Period), []).ShouldHaveSingleItem();
             read.Figures.ShouldBe(
                 new FleetFigures(up * HourMs, down * HourMs, 0, 0, hours.Count(state => state == Availability.Unknown) * HourMs));
-            read.ShouldBe(FleetGun.Of(Views, Period, [gun], []).Single());
+            var whole = FleetGun.Of(Views, Period, [gun], []).Single();
+            (read with { Timeline = whole.Timeline }).ShouldBe(whole);
+            FleetFigures.Sum(FleetTrend.Of([read], Views, Period.UntilMs).Select(day => day.Figures)).Uptime.ShouldBe(read.Figures.Uptime);
         }
     }
 

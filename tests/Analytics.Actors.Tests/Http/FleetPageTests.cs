@@ -1,3 +1,6 @@
+using System.Text.RegularExpressions;
+using Analytics.Actors.Core.Charging;
+
 namespace Analytics.Actors.Tests.Http;
 
 /// <summary>Tests the fleet's page, the state timeline and the charts in a real browser.</summary>
@@ -16,9 +19,11 @@ public sealed class FleetPageTests(Browser browser, FleetFixture fixture) : ICla
     {
         (string Page, string[] Texts)[] pages =
         [
-            ("stations", ["6 guns at 5 stations", "2 guns are down", "3 d 0 h", "GroundFailure", "4 of 4", Markup, "<script>alert(2)</script>"]),
-            ("stations?list=all", ["5 in total"]),
-            ("station/faulted", ["Gun 2 has been faulted since", "3 d 0 h so far", "12 h 0 min", "the setting offlineAfter"]),
+            ("", ["6 connectors at 5 stations", "Cluster: healthy", "Uptime by day", "2 connectors below the target of 97 %", "Times in Europe/Berlin"]),
+            ("overview", ["Recent problems"]),
+            ("stations", ["2 connectors are down", "Connector 2 has been down for 3 d 0 h", "4 of 4", Markup, "<script>alert(2)</script>"]),
+            ("stations?list=all", ["5 in total", "GroundFailure"]),
+            ("station/faulted", ["Connector 2 has been faulted since", "3 d 0 h so far", "12 h 0 min", "the setting offlineAfter"]),
             ("station/flaky", ["no-transaction", "100.00 %", "No outages."]),
             ($"station/{Uri.EscapeDataString(Markup)}", ["<script>alert(2)</script>"]),
         ];
@@ -56,6 +61,78 @@ public sealed class FleetPageTests(Browser browser, FleetFixture fixture) : ICla
         shown.Errors.ShouldBeEmpty();
 
         Task ShouldListAsync(string stations) => shown.WaitAsync($"{Listed} === '{stations}'");
+    }
+
+    [BrowserFact]
+    public async Task A_stations_page_begins_with_its_fault_in_the_stations_time_zone()
+    {
+        await using var shown = await OpenAsync("station/faulted");
+        await shown.Page.EmulateTimezoneAsync("Asia/Tokyo");
+        await shown.Page.ReloadAsync();
+        await shown.WaitForTextAsync("Times in Europe/Berlin");
+        var start = TimeZoneInfo.ConvertTimeBySystemTimeZoneId(fixture.Cluster.Now.AddHours(-50), "Europe/Berlin");
+        (await shown.Page.EvaluateExpressionAsync<string>("document.querySelector('.diagnosis').innerText"))
+            .ShouldStartWith(FormattableString.Invariant($"Connector 2 has been faulted since {start:yyyy-MM-dd HH:mm:ss}, in an outage"));
+        (await shown.TextAsync()).ShouldNotMatch(@"\d\dZ");
+    }
+
+    [BrowserFact]
+    public async Task The_download_has_the_stations_that_match_the_filters()
+    {
+        await using var shown = await OpenAsync("stations?prefix=fl");
+        await shown.Page.EvaluateExpressionAsync("""
+            URL.createObjectURL = file => { file.text().then(text => { window.saved = text; }); return location.href; };
+            HTMLAnchorElement.prototype.click = function () { window.savedName = this.download; };
+            """);
+        await shown.PressAsync("Download CSV");
+        await shown.WaitAsync("""window.savedName === "fleet.csv" && /^station,[^\n]*\n"flaky",[^\n]*,3,3\n$/.test(window.saved)""");
+    }
+
+    [BrowserFact]
+    public async Task Outages_precede_the_data_warnings_and_each_warning_has_a_meaning()
+    {
+        var source = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "src/Analytics.Actors.Core/Windows/Validation/WindowWarnings.cs"));
+        string[] kinds =
+        [
+            .. Enum.GetValues<ChargerWarningKind>().Select(ChargerWarning.NameOf),
+            .. Regex.Matches(source, @"(?:yield return \(|Kind = )""([a-z-]+)""").Select(match => match.Groups[1].Value),
+        ];
+        kinds.ShouldContain("other-unit");
+        await using var shown = await OpenAsync("modules");
+        (await shown.Page.EvaluateFunctionAsync<string[]>("""
+            async kinds => {
+              const { meaningOf } = await import("./warnings.js");
+              return kinds.filter(kind => meaningOf(kind) === meaningOf("a kind of a later release"));
+            }
+            """, [kinds])).ShouldBeEmpty("add them to warnings.js");
+        (await shown.Page.EvaluateFunctionAsync<string[]>("""
+            async () => {
+              const [{ attention }, { zoneOf }] = await Promise.all([import("./attention.js"), import("./zones.js")]);
+              const { fleet } = await (await fetch("api/v1/fleet")).json();
+              const troubles = [{ station: "a", of: "UP", kind: "boot-loop", text: 'At 2025-01-01 23:00:00Z: "2025-01-01 23:00:00Z"' }];
+              const rows = attention({ fleet, troubles, letters: [], prefix: "" }, zoneOf("+02:00")).querySelectorAll("tbody tr");
+              return [rows[0].cells[0], ...rows[2].cells].map(cell => cell.textContent);
+            }
+            """)).ShouldBe([
+                "faulted", "a", "The charger keeps restarting. It may not work although it counts as up.",
+                "boot-loop in UP: At 2025-01-02 01:00:00: \"2025-01-01 23:00:00Z\"",
+            ]);
+    }
+
+    [BrowserTheory]
+    [InlineData("""
+        {"changes":[{"gunNo":"2","change":"down","at":"2025-11-03T08:00:00Z","state":"faulted","errorCodes":["GroundFailure"]}],
+         "last30Days":{"uptime":0.96999}}
+        """, "Connector 2 went down at 2025-11-03 09:00 (faulted, GroundFailure) · uptime 96.99 % in 30 days")]
+    [InlineData("""{"changes":[],"date":"2025-11-03","dayCompleted":true,"day":{"uptime":1},"last30Days":{"uptime":0.5}}""",
+        "No connector changed · uptime 100.00 % on 2025-11-03 · uptime 50.00 % in 30 days")]
+    [InlineData("""{"changes":[1,2]}""", null)]
+    public async Task The_preview_of_a_reliability_result_has_the_change_and_the_uptime(string result, string? preview)
+    {
+        await using var shown = await OpenAsync("modules");
+        (await shown.Page.EvaluateFunctionAsync<string?>("""
+            async result => (await import("./guns.js")).reliabilityPreview(JSON.parse(result), (await import("./zones.js")).zoneOf("+01:00"))
+            """, result)).ShouldBe(preview);
     }
 
     [BrowserFact]

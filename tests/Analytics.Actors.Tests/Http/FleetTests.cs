@@ -83,10 +83,29 @@ public sealed class FleetTests(FleetFixture fixture) : IClassFixture<FleetFixtur
     }
 
     [Fact]
+    public async Task The_summary_has_the_target_and_the_stations_with_the_lowest_uptime()
+    {
+        var fleet = (await node.ReadAsync("/api/v1/fleet"))["fleet"]!;
+        ((double)fleet["target"]!, (int)fleet["guns_below_target"]!, (string)fleet["time_zone"]!).ShouldBe((0.97, 2, "Europe/Berlin"));
+        fleet["lowest_uptime"]!.AsArray().Select(station => (string?)station!["station"]).ShouldBe(["faulted", "quiet", Markup, "flaky", "good"]);
+    }
+
+    [Fact]
+    public async Task The_csv_file_has_every_connector_of_the_matching_stations()
+    {
+        var csv = await node.Http.GetStringAsync(new Uri(node.Server.Address!, "/api/v1/fleet.csv?state=down&limit=1"));
+        var lines = csv.TrimEnd().Split('\n');
+        lines[0].ShouldBe("station,charger,gun,state,since,down_since,error_codes,uptime,mostly_unknown,outage_minutes,attempts,failed_attempts");
+        lines.Length.ShouldBe(4);
+        var since = FormattableString.Invariant($"{fixture.Cluster.Now.AddHours(-72):yyyy-MM-dd'T'HH:mm:ss}.000Z");
+        lines[2].ShouldMatch($@"^""faulted"",""faulted"",""2"",faulted,\S+Z,{since},""GroundFailure"",0\.2[78]\d*,false,43\d\d(\.\d+)?,0,0$");
+    }
+
+    [Fact]
     public async Task The_commands_show_states_uptime_and_failed_attempts()
     {
         var all = await CommandRun.AtAsync(node, "stations");
-        all.Lines[1].ShouldBe("guns: 2 faulted, 0 offline, 0 unavailable, 3 available, 1 occupied, 0 unknown");
+        all.Lines[1].ShouldBe("connectors: 2 faulted, 0 offline, 0 unavailable, 3 available, 1 occupied, 0 unknown");
         all.Output.ShouldMatch(@"\nfaulted +1 available, 1 faulted +3d00h +6[34]\.\d\d% +0 +node-1 ");
 
         var low = await CommandRun.AtAsync(node, "stations", "--uptime-below", "97", "--sort", "uptime", "--limit", "1");
@@ -99,7 +118,7 @@ public sealed class FleetTests(FleetFixture fixture) : IClassFixture<FleetFixtur
         station.ShouldMatch(@"Z +2 +unavailable +22h00m\n");
         station.ShouldMatch(@"\n  12h00m +setting +- +faulted\n");
         var why = (await CommandRun.AtAsync(node, "station", "faulted", "why")).Lines[0];
-        why.ShouldStartWith("No modules are enabled. Gun 2 has been faulted since ");
+        why.ShouldStartWith("Connector 2 has been faulted since ");
         why.ShouldContain($", in an outage that began at {RecordTimestamp.Format(fixture.Cluster.MsAgo(72))}.");
         (await CommandRun.AtAsync(node, "station", "good", "why")).Lines[0].ShouldStartWith("OK.");
     }

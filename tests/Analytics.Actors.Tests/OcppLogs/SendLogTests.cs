@@ -103,7 +103,7 @@ public sealed class SendLogTests(BrokerFixture fixture) : IClassFixture<BrokerFi
         var received = records.Select(
             (record, index) => record with { Offset = index, ClockMs = records.Take(index + 1).Max(earlier => earlier.TimestampMs) });
         var past = new PastRecords(pipeline, new CodeOptions(), [.. received]);
-        var report = ReportCollector.Run(new ReportInput("", past, LocalClock.Utc, null, [], new DataWarnings()), null, TextWriter.Null, default);
+        var report = ReportCollector.Run(new ReportInput("", past, LocalClock.Utc, null, new DataWarnings()), null, TextWriter.Null, default);
         using var json = new StringWriter();
         ReportJson.Write(report, json);
         var figures = JsonNode.Parse(json.ToString())!;

@@ -44,7 +44,7 @@ public sealed class FleetPerformanceTests(Browser browser, ITestOutputHelper out
             })
             """);
         output.WriteLine($"{database}: {tookMs:0} ms, with {(Environment.CpuUsage.TotalTime - cpuBefore).TotalMilliseconds:0} ms of CPU time in the node");
-        (await shown.TextAsync()).ShouldContain("20,000 guns at 10,000 stations");
+        (await shown.TextAsync()).ShouldContain("20,000 connectors at 10,000 stations");
         (await FleetTests.InMemoryAsync(node)).ShouldBe(0);
         tookMs.ShouldBeLessThan(1_000);
     }

@@ -46,7 +46,7 @@ public sealed class EvChartTests : IDisposable
     [Theory]
     [InlineData("A,1,S,a,n|A,2,S,a,n", "appears twice")]
     [InlineData("A,1,S,,n", "Fill in")]
-    [InlineData("X,1,S,a,n", "names no gun of the report")]
+    [InlineData("X,1,S,a,n", "names no connector of the report")]
     [Trait("Tier", "Full")]
     public async Task A_wrong_list_of_ports_is_refused(string ports, string message)
     {

@@ -19,7 +19,7 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
         var run = await CommandRun.RunAsync("report", "--sample");
         run.Code.ShouldBe(0, run.Error);
         run.Output.ShouldContain("1,058.0 kWh in 35 sessions");
-        (await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "report.md"))).ShouldContain($"\n{run.Output}```");
+        (await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "report.md"))).ShouldContain($"\n{run.Output}...\n```");
         run.Error.ShouldContain("Days and hours are in +00:00");
     }
 
@@ -90,7 +90,7 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
     {
         string[] arguments = ["report", "--records", files.Write("a.log", Day("007", errorCode: "=1+1").Lines), "--out", files.PathOf("new/")];
         (await CommandRun.RunAsync(arguments)).Error.ShouldContain("would change the id 007");
-        Directory.GetFiles(files.PathOf("new")).Length.ShouldBe(3);
+        Directory.GetFiles(files.PathOf("new")).Length.ShouldBe(4);
         (await File.ReadAllLinesAsync(files.PathOf("new/guns.csv"))).ShouldBe([
             "station,gun,from,to,energy_kwh,sessions,attempts,failed_attempts,uptime,outage_minutes,available_minutes,occupied_minutes,faulted_minutes,"
             + "unavailable_minutes,offline_minutes,unknown_minutes",
@@ -140,6 +140,8 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
     [InlineData("--out r.pdf", "must end with .html")]
     [InlineData("--out @", "is also the input")]
     [InlineData("--spreadsheet", "applies only to CSV files")]
+    [InlineData("--target 0.97", "must be a percentage")]
+    [InlineData("--cost price", "is an OCPP log")]
     [InlineData("--offline-after 15", "must be a duration")]
     [InlineData("--since 2025-12-01", "which is before --since")]
     [InlineData("--until 2025-01-01", "in the requested time")]

@@ -138,7 +138,7 @@ public sealed class ReportFigureTests : IDisposable
         var report = await ReportAsync(log);
         Guns(report).Select(gun => ((int)gun["sessions"]!, (int)gun["attempts"]!, (double)gun["energyKwh"]!)).ShouldBe([(1, 1, 5), (0, 0, 0)]);
         Outages(report).ShouldBeEmpty();
-        Warnings(report).ShouldHaveSingleItem().ShouldStartWith("missing-stop: Charger A, gun 1");
+        Warnings(report).ShouldHaveSingleItem().ShouldStartWith("missing-stop: Charger A, connector 1");
     }
 
     [Fact]
@@ -149,7 +149,7 @@ public sealed class ReportFigureTests : IDisposable
         var report = await ReportAsync(log);
         Guns(report).Select(gun => ((string)gun["gun"]!, (int)gun["failedAttempts"]!, (double?)gun["uptime"], Minutes(gun, "unknown"), Observed(gun)))
             .ShouldBe([("0", 1, null, 0, 0), ("1", 0, 1, 0, 6_000), ("2", 0, 1, 4_500, 6_000)]);
-        Warnings(report).ShouldHaveSingleItem().ShouldStartWith("unknown-state: Charger A, gun 2: The state is unknown for 75%");
+        Warnings(report).ShouldHaveSingleItem().ShouldStartWith("unknown-state: Charger A, connector 2: The state is unknown for 75%");
     }
 
     [Fact]
@@ -223,7 +223,7 @@ public sealed class ReportFigureTests : IDisposable
     {
         var log = new ReportLog().Boot("A").Start("A", 0, 1, 1_000);
         for (var minute = 5; minute <= 300; minute += 5) log.Reading("A", minute, 1, 1_000 + minute / 60 * (7_000 + minute / 60 * 100));
-        Warnings(await ReportAsync(log)).ShouldHaveSingleItem().ShouldStartWith("stale-counter: Charger A, gun 1");
+        Warnings(await ReportAsync(log)).ShouldHaveSingleItem().ShouldStartWith("stale-counter: Charger A, connector 1");
     }
 
     // docs/reference/reliability.md compares these figures with those of the SQL models of kwwhat, which publishes the log.

@@ -45,7 +45,7 @@ public sealed class UptimeBasisTests : IDisposable
         var path = files.Write("a.log", new ReportLog().Heartbeats("A", 0, 600).Status("A", 400, "Available").Lines);
         var gun = (await ReportLog.JsonAsync("--records", path, "--out", files.PathOf("r.html")))["guns"]![0]!;
         ((double)gun["uptime"]!, (bool)gun["mostlyUnknown"]!).ShouldBe((1, true));
-        (await File.ReadAllTextAsync(files.PathOf("r.html"))).ShouldContain("<td>1</td><td>100.00% (mostly unknown)</td>");
+        (await File.ReadAllTextAsync(files.PathOf("r.html"))).ShouldContain(">1</td><td class=\"uptime\">100.00% (mostly unknown)</td>");
         (await CommandRun.RunAsync("report", "--records", path)).Output.ShouldMatch(@"\nA +100\.00% \(mostly unknown\) ");
     }
 

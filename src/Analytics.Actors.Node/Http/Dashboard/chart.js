@@ -61,7 +61,8 @@ const steps = run => run.flatMap((point, index) => index === 0 ? [point] : [[poi
 
 // series: { name, points: [[ms, value], ...], stacked, expected, stepped }; bands: { from, to, kind, name }, a strip below the courses.
 // range: [from, to] fixes the time axis, which is then drawn even without values.
-export function timeChart({ name, unit = "", series, now = null, bands = [], low = 0, wide = false, range = null, format = number }) {
+// high fixes the top of the value axis. isDaily marks each value, and omits the time of day. A series may name its CSS class in tone.
+export function timeChart({ name, unit = "", series, now = null, bands = [], low = 0, high = null, isDaily = false, wide = false, range = null, format = number }) {
   const drawn = series.map((one, index) => ({ ...one, name: labelOr(one.name, `Series ${index + 1}`) })).filter(one => one.points.some(point => point[1] != null));
   if (drawn.length === 0 && !range) return h("p", { class: "dim" }, `${name}: no data`);
   const base = new Map();
@@ -84,11 +85,11 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
   const usual = [...values].sort((one, other) => one - other)[Math.floor(values.length * 0.95)];
   const isCut = usual > 0 && highest > 20 * usual;
   const most = isCut ? 1.5 * usual : highest;
-  const [floor, ceiling] = least === most ? [least === low ? least : least - 1, most + 1] : [least, most + (most - least) * 0.06];
+  const [floor, ceiling] = high != null ? [least, high] : least === most ? [least === low ? least : least - 1, most + 1] : [least, most + (most - least) * 0.06];
   const x = at => ((at - from) / (to - from) * 1000).toFixed(1);
   const y = value => ((ceiling - value) / (ceiling - floor) * 100).toFixed(2);
   const place = ([at, value]) => `${x(at)},${y(value)}`;
-  const tone = line => `tone tone${line.index % 8}${line.expected ? " expected" : ""}`;
+  const tone = line => `tone ${line.tone ?? `tone${line.index % 8}`}${line.expected ? " expected" : ""}`;
   const outline = (line, run) => {
     const columns = run.map(([at, value]) => [+x(at), y(value), y(line.below.get(at) || 0)]);
     // A single value has no width of its own.
@@ -103,6 +104,8 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
       : runs(line.shown).map(run => run.length === 1
         ? svg("line", { class: tone(line), x1: Math.max(0, x(run[0][0]) - 2), x2: +x(run[0][0]) + 2, y1: y(run[0][1]), y2: y(run[0][1]) })
         : svg("polyline", { class: tone(line), points: (line.stepped ? steps(run) : run).map(place).join(" ") }))),
+    isDaily && lines.filter(line => !line.expected).map(line => runs(line.shown).flat().map(([at, value]) =>
+      svg("line", { class: `${tone(line)} dot`, x1: x(at), x2: x(at), y1: y(value), y2: y(value) }))),
     now > from && now < to && svg("line", { class: "now", x1: x(now), x2: x(now), y1: 0, y2: 100 }));
   const strip = bands.length > 0 && svg("svg", { class: "strip", viewBox: "0 0 1000 10", preserveAspectRatio: "none", "aria-hidden": "true" },
     bands.filter(band => band.to > from && band.from < to).map(band => {
@@ -110,6 +113,7 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
       return svg("rect", { class: `band ${band.kind}`, x: left, y: 0, width: Math.max(0, right - left), height: 10 }, svg("title", null, band.name));
     }));
 
+  const placeText = isDaily ? at => timeText(at, DAY) : momentText;
   const cursor = h("span", { class: "cursor", hidden: true });
   const reading = h("span", { class: "reading", "aria-live": "polite" });
   const all = [...new Set(times)].sort((one, other) => one - other);
@@ -121,12 +125,12 @@ export function timeChart({ name, unit = "", series, now = null, bands = [], low
     cursor.hidden = false;
     cursor.style.left = `${x(at) / 10}%`;
     const band = bands.find(one => one.from <= at && at < one.to);
-    reading.textContent = [momentText(at), ...drawn.map(line => [line.name, line.points.find(point => point[0] === at)?.[1]])
+    reading.textContent = [placeText(at), ...drawn.map(line => [line.name, line.points.find(point => point[0] === at)?.[1]])
       .filter(([, value]) => value != null).map(([label, value]) => `${label}: ${format(value)}`), band?.name].filter(Boolean).join(" · ");
   };
   const area = h("div", {
     class: "plot", tabindex: 0, role: "img",
-    "aria-label": `${name}${unit && `, ${unit}`}: ${drawn.map(line => { const last = line.points.findLast(point => point[1] != null); return `${line.name}: ${format(last[1])} at ${momentText(last[0])}`; }).join("; ") || "no data"}. Use the arrow keys to read values.`,
+    "aria-label": `${name}${unit && `, ${unit}`}: ${drawn.map(line => { const last = line.points.findLast(point => point[1] != null); return `${line.name}: ${format(last[1])} at ${placeText(last[0])}`; }).join("; ") || "no data"}. Use the arrow keys to read values.`,
     onpointermove: event => {
       const box = area.getBoundingClientRect();
       const at = from + (event.clientX - box.left) / box.width * (to - from);

@@ -32,7 +32,7 @@ export function coursesOf(members) {
       const isByGun = /gun/i.test(keysName ?? name);
       const label = key => {
         const id = keys ? labelOr(keys[key], "") : `${key + 1}`;
-        return isByGun ? id ? `Gun ${id}` : "Gun without id" : keys && id || `Series ${key + 1}`;
+        return isByGun ? id ? `Connector ${id}` : "Connector without id" : keys && id || `Series ${key + 1}`;
       };
       for (let key = 0; key < width; key++)
         found.push({ name: label(key), group: name, unit, stacked: true, points: times.map((at, index) => [at, value[index][key] ?? null]) });

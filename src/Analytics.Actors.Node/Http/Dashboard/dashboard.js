@@ -5,13 +5,15 @@ import { letters } from "./letters.js";
 import { module, modules } from "./modules.js";
 import { overview } from "./overview.js";
 import { station } from "./station.js";
-import { stations } from "./stations.js";
+import { fleetStart, stations } from "./stations.js";
+import { browserZone } from "./zones.js";
 
-const PAGES = { "": overview, stations, station, modules, module, "dead-letters": letters, configuration };
+const start = async (rest, query) => await fleetStart(query) ?? overview();
+const PAGES = { "": start, overview, stations, station, modules, module, "dead-letters": letters, configuration };
 const REFRESH_MS = 3000;
 const $ = id => document.getElementById(id);
 
-let shown = "";
+let shown = null;
 let shownView;
 let timer;
 let round = 0;
@@ -31,12 +33,15 @@ async function refresh() {
   let again = true;
   // A page that only changes its order or its range keeps the scroll position.
   let view;
+  let section = name;
   try {
-    const made = page ? await page(rest, query) : { title: "Page not found", content: [h("h1", null, "Page not found"), link("", "Overview")] };
+    const made = page ? await page(rest, query) : { title: "Page not found", content: [h("h1", null, "Page not found"), link("overview", "Overview")] };
     // Somebody has gone on meanwhile.
     if (mine !== round) return;
     $("access").hidden = true;
     view = made.view;
+    section = made.section ?? name;
+    $("zone").textContent = `Times in ${(made.zone ?? browserZone).name}`;
     if (isNew && !(view && view === shownView)) $("page").replaceChildren();
     show($("page"), made.content);
     document.title = `${made.title} · Analytics.Actors`;
@@ -51,7 +56,7 @@ async function refresh() {
     if (isNew || failure instanceof TokenWanted) show($("page"), h("p", { class: "card bad break" }, failure.message));
   }
 
-  if (isNew && !(view && view === shownView)) arrive(name);
+  if (isNew && !(view && view === shownView)) arrive(section);
   shownView = view;
   shown = location.hash;
   showHealth();
@@ -60,7 +65,7 @@ async function refresh() {
 
 function arrive(name) {
   scrollTo(0, 0);
-  const section = { station: "stations", module: "modules" }[name] ?? name;
+  const section = { "": "overview", station: "stations", module: "modules" }[name] ?? name;
   for (const entry of document.querySelectorAll("nav a")) {
     if (entry.getAttribute("href") === `#/${section}`) entry.setAttribute("aria-current", "page");
     else entry.removeAttribute("aria-current");
@@ -72,12 +77,12 @@ async function showHealth() {
   try {
     const health = await get("health");
     $("status").textContent = health.status;
-    $("status").className = `pill ${{ healthy: "good", starting: "warn", degraded: "warn", stopping: "warn" }[health.status] || "bad"}`;
-    $("status").title = health.problems.join("\n");
+    $("badge").className = `pill ${{ healthy: "good", starting: "warn", degraded: "warn", stopping: "warn" }[health.status] || "bad"}`;
+    $("badge").title = ["The health of the nodes, Kafka and the database. It does not describe the chargers.", ...health.problems].join("\n");
     $("identity").textContent = `${health.group} / ${health.node} · version ${health.version} ·`;
   } catch (failure) {
     $("status").textContent = failure instanceof TokenWanted ? access.token ? "token rejected" : "token required" : "unreachable";
-    $("status").className = `pill ${failure instanceof TokenWanted ? "warn" : "bad"}`;
+    $("badge").className = `pill ${failure instanceof TokenWanted ? "warn" : "bad"}`;
   }
 }
 

@@ -1,62 +1,76 @@
-// The fleet's page: the guns by state, the longest outages, and the stations, which can be sorted and filtered.
-import { card, count, h, link, plural, sentence, stationLink, sum, table } from "./parts.js";
+// The fleet's page: the connectors by state, the uptime, the current problems, and the stations, which can be sorted and filtered.
+import { card, count, download, h, link, plural, sentence, stationLink, sum, table } from "./parts.js";
+import { attention } from "./attention.js";
 import { DOWN_STATES, duration, failedText, STATES, stateMark, uptimeText } from "./guns.js";
+import { uptimeCharts } from "./trend.js";
+import { zoneOf } from "./zones.js";
 
 const PAGE = 50;
 const FILTERS = ["prefix", "state", "uptime", "failed"];
 const SORTS = { state: "Longest outage", uptime: "Lowest uptime", failed: "Most failed attempts", id: "Station id" };
 
 // The page's address has the uptime in percent, and the API takes a fraction.
-export function fleetPath(query) {
+export function fleetPath(query, route = "fleet") {
   const uptime = query.get("uptime");
   const given = {
     limit: PAGE, prefix: query.get("prefix"), state: query.get("state"), min_failed: query.get("failed"),
     uptime_below: uptime && (Number.isFinite(+uptime) ? (uptime / 100).toFixed(10) : uptime),
     sort: query.get("sort"), reverse: query.get("reverse"), offset: query.get("offset"),
   };
-  return `api/v1/fleet?${withValues(given)}`;
+  return `api/v1/${route}?${withValues(given)}`;
 }
 
 const withValues = parameters => new URLSearchParams(Object.entries(parameters).filter(([, value]) => value));
 const address = (query, changes) => `stations?${withValues({ ...Object.fromEntries(query), offset: null, ...changes })}`;
 
-export function fleetPage(response, query, attention) {
+export function fleetPage(response, query, issues) {
   const { fleet } = response;
-  const guns = fleet.guns && `${plural(sum(STATES, state => fleet.guns[state]), "gun")} at `;
-  // A filtered list moves up, where the user sees it after a click on a tile.
-  const hasOutages = fleet.longest_outages.length > 0 && !isFiltered(query);
+  const guns = fleet.guns && `${plural(sum(STATES, state => fleet.guns[state]), "connector")} at `;
+  const zone = zoneOf(fleet.time_zone);
+  const problems = attention({ ...issues, fleet }, zone);
+  // A filtered or sorted list moves up, where the user sees it after a click on a tile.
+  const isListFirst = String(query).length > 0;
   return {
     title: "Fleet",
-    view: `fleet ${query.get("offset") ?? 0}`,
+    section: "stations",
+    zone,
+    view: `fleet ${isListFirst} ${query.get("offset") ?? 0}`,
     content: [
       h("div", { class: "head" }, h("h1", null, "Fleet"), h("span", { class: "quiet" }, guns, plural(fleet.station_count, "station")),
-        h("span", { class: "buttons" }, link("stations?list=all", "All stations and their shards"))),
-      h("section", { class: "card caution", hidden: fleet.warnings.length === 0 }, fleet.warnings.map(text => h("p", { class: "break" }, sentence(text)))),
+        h("span", { class: "buttons" }, link("stations?list=all", "All stations and their shards"), csvButton(query))),
+      h("section", { class: "card caution", hidden: fleet.warnings.length === 0 },
+        fleet.warnings.map(text => h("p", { class: "break" }, sentence(zone.inMessage(text))))),
       h("div", { class: "tiles eight" }, tiles(fleet, query)),
-      h("div", { hidden: !hasOutages }, hasOutages && outages(fleet)),
+      h("div", { class: "stack", hidden: isListFirst }, !isListFirst && [fleet.guns && uptimeCharts(fleet), problems]),
       card("Stations", `uptime and attempts of the last ${fleet.period_days} days`, filters(fleet, query), list(response, query), pager(response, query)),
-      attention,
+      isListFirst && problems,
     ],
   };
 }
+
+const uptimeKind = ({ uptime }, { target }) => uptime != null && uptime < target && "bad";
 
 function tiles(fleet, query) {
   const tile = (name, value, kind, changes) => h("a", { class: "tile", href: `#/${address(withValues({ prefix: query.get("prefix") }), changes)}` },
     h("span", { class: "quiet" }, name), h("b", { class: kind }, value));
   const ofState = state => tile(stateMark(state), count(fleet.guns[state]), DOWN_STATES.includes(state) && fleet.guns[state] > 0 && "bad", { state });
   return [
-    fleet.guns && [STATES.map(ofState), tile(`uptime, ${fleet.period_days} days`, uptimeText(fleet), null, { sort: "uptime" })],
+    fleet.guns && [STATES.map(ofState), tile(`uptime, ${fleet.period_days} days`, uptimeText(fleet), uptimeKind(fleet, fleet), { sort: "uptime" })],
     fleet.attempts != null && tile("failed attempts", [count(fleet.failed_attempts), h("small", null, ` of ${count(fleet.attempts)}`)], null, { sort: "failed" }),
   ];
 }
 
-function outages(fleet) {
-  const down = fleet.open_outages;
-  const shown = fleet.longest_outages;
-  const rows = shown.map(gun =>
-    [stationLink(gun.station), [gun.gun, "wrap"], stateMark(gun.state), duration(fleet.time - gun.down_since), [gun.error_codes.join(", "), "break"]]);
-  return card(`${plural(down, "gun")} ${down === 1 ? "is" : "are"} down`, down > shown.length && `the ${shown.length} longest outages`,
-    table([["Station"], ["Gun"], ["State"], ["Down for", "word"], ["Error codes"]], rows));
+function csvButton(query) {
+  const onclick = async ({ target }) => {
+    target.setCustomValidity("");
+    try {
+      await download(fleetPath(query, "fleet.csv"), "fleet.csv");
+    } catch (failure) {
+      target.setCustomValidity(`The download failed. ${failure.message}`);
+      target.reportValidity();
+    }
+  };
+  return h("button", { onclick, title: "One row per connector of the stations that match the filters" }, "Download CSV");
 }
 
 function filters(fleet, query) {
@@ -72,7 +86,7 @@ function filters(fleet, query) {
   };
   return h("form", { class: "filters", role: "search", "data-key": String(query), onsubmit },
     field("Station id prefix", input("prefix", { type: "search" })),
-    fleet.guns && field("Has a gun that is", select("state", [["", "in any state"], ...["down", ...STATES].map(state => [state, state])])),
+    fleet.guns && field("Has a connector that is", select("state", [["", "in any state"], ...["down", ...STATES].map(state => [state, state])])),
     fleet.guns && field("Uptime below (%)", input("uptime", { type: "number", min: 0, max: 100, step: "any" })),
     fleet.attempts != null && field("Min. failed attempts", input("failed", { type: "number", min: 0, step: 1 })),
     field("Sort by", select("sort", fleet.guns ? sorts : sorts.reverse())),
@@ -92,12 +106,12 @@ function list({ fleet, stations }, query) {
   };
   const columns = [
     [sortable("Station", null, "id"), station => stationLink(station.station)],
-    fleet.guns && [["Guns"], gunStates],
+    fleet.guns && [["Connectors"], gunStates],
     fleet.guns && [sortable("Down for", "n", "state"), station => station.down_since == null ? "" : [duration(fleet.time - station.down_since), "bad"]],
-    fleet.guns && [sortable("Uptime", "n", "uptime"), station => uptimeText(station)],
+    fleet.guns && [sortable("Uptime", "n", "uptime"), station => [uptimeText(station), uptimeKind(station, fleet)]],
     fleet.attempts != null && [sortable("Failed attempts", "n", "failed"), station => [failedText(station), station.failed_attempts > 0 ? "" : "dim"]],
   ].filter(Boolean);
-  const empty = fleet.station_count === 0 ? "No guns yet. A gun appears when its charger sends a message." : "No station matches.";
+  const empty = fleet.station_count === 0 ? "No connectors yet. A connector appears when its charger sends a message." : "No station matches.";
   return table(columns.map(([column]) => column), stations.map(station => columns.map(([, cell]) => cell(station))), empty);
 }
 

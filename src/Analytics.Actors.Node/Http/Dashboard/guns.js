@@ -1,18 +1,38 @@
 // The texts and marks that the fleet's page and a station's page share.
-import { count, h } from "./parts.js";
+import { count, h, plural } from "./parts.js";
 
 export const DOWN_STATES = ["faulted", "offline", "unavailable"];
 export const STATES = ["available", "occupied", ...DOWN_STATES, "unknown"];
 
 export const stateName = state => state === "up" ? "available or occupied" : state;
 export const stateMark = (state, text = stateName(state)) => h("span", { class: `key state ${state}` }, text);
-export const gunName = gun => `Gun ${gun}`;
+export const gunName = gun => `Connector ${gun}`;
 
 // The value is rounded down, so that an uptime just below a target is not shown as the target.
+export const percentText = share => `${(Math.floor(share * 10000 + 1e-9) / 100).toFixed(2)} %`;
+
 export function uptimeText({ uptime, mostly_unknown: isMostlyUnknown }) {
   if (uptime == null) return "–";
-  const percent = `${(Math.floor(uptime * 10000 + 1e-9) / 100).toFixed(2)} %`;
+  const percent = percentText(uptime);
   return isMostlyUnknown ? h("span", { class: "dim" }, percent, h("small", null, " (mostly unknown)")) : percent;
+}
+
+const CHANGES_SHOWN = 3;
+const CHANGES = { down: "went down", up: "came back", flapping: "began to flap", removed: "was removed" };
+
+// Returns the preview of a result of the module reliability, or null for any other result.
+export function reliabilityPreview({ changes, last30Days: month, day, date, dayCompleted: isDayCompleted }, zone) {
+  if (!Array.isArray(changes) || changes.includes(null) || month?.uptime === undefined) return null;
+  const describe = ({ gunNo, change, at, state, errorCodes = [] }) =>
+    `${gunName(gunNo)} ${CHANGES[change] ?? change} at ${zone.minute(Date.parse(at) || null)}`
+    + (change === "down" ? ` (${[state, errorCodes].flat().join(", ")})` : "");
+  return [
+    ...changes.slice(-CHANGES_SHOWN).reverse().map(describe),
+    changes.length > CHANGES_SHOWN && plural(changes.length - CHANGES_SHOWN, "earlier change"),
+    changes.length === 0 && "No connector changed",
+    isDayCompleted && day?.uptime != null && `uptime ${percentText(day.uptime)} on ${date}`,
+    month.uptime != null && `uptime ${percentText(month.uptime)} in 30 days`,
+  ].filter(Boolean).join(" · ");
 }
 
 export const failedText = figures => figures.attempts == null ? "–" : `${count(figures.failed_attempts)} of ${count(figures.attempts)}`;

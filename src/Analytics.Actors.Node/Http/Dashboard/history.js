@@ -1,5 +1,5 @@
 // Shows a station's past results: forecasts against the measured values, and the latest results of the other modules that keep a history.
-import { card, count, get, h, moduleLink, moment, show, table } from "./parts.js";
+import { card, count, get, h, moduleLink, show, table } from "./parts.js";
 import { timeChart } from "./chart.js";
 import { timeOf } from "./courses.js";
 
@@ -74,9 +74,9 @@ function comparison(module, page, offsetMs) {
   ];
 }
 
-function listing(results, describe) {
+function listing(results, describe, zone) {
   return table([["Time"], ["Module"], ["Revision", "n"], ["Result"]], results.slice(-LISTED).reverse().map(entry => [
-    [moment(entry.time), "word"], moduleLink(entry.module), `${entry.revision}${entry.recomputed ? " (recomputed)" : ""}`,
+    [zone.second(entry.time), "word"], moduleLink(entry.module), `${entry.revision}${entry.recomputed ? " (recomputed)" : ""}`,
     describe(entry.result, JSON.stringify([entry.module, entry.time, entry.batch_id])),
   ]), "No results are stored yet.");
 }
@@ -84,17 +84,18 @@ function listing(results, describe) {
 const status = error => h("p", { class: error ? "warn break" : "dim" }, error ? error.message : "Loading the history…");
 
 // `shown` is the station, or null if it has no state. `describe(result, key)` renders one result.
-export async function stationHistory(id, shown, describe) {
+export async function stationHistory(id, shown, describe, zone) {
   if (!shown) {
     const { page } = await load(id, "", LISTED);
-    return page?.results.length > 0 && card("Past results", null, listing(page.results, describe));
+    return page?.results.length > 0 && card("Past results", null, listing(page.results, describe, zone));
   }
   // Charts are in the station's local time. All UTC offsets are multiples of 15 minutes.
   const offsetMs = Math.round((timeOf(shown.local_time) - Date.now()) / (15 * MINUTE)) * 15 * MINUTE;
   return Promise.all(shown.modules.filter(module => module.history_seconds).map(async module => {
     const isDrawn = module.forecast?.measured.length > 0;
     const { page, error } = await load(id, module.module, isDrawn ? FORECASTS_MAX : LISTED);
-    const content = !page ? status(error) : isDrawn ? h("div", { class: "past" }, comparison(module, page, offsetMs)) : listing(page.results, describe);
+    const content = !page ? status(error)
+      : isDrawn ? h("div", { class: "past" }, comparison(module, page, offsetMs)) : listing(page.results, describe, zone);
     return card(isDrawn ? "Past forecasts" : "Past results", isDrawn ? `of ${module.module}, against the measured values` : `of ${module.module}`, content);
   }));
 }

@@ -1,5 +1,6 @@
 import { alarm, callTime, card, clock, count, get, h, link, moduleLink, number, plural, sentence, since, span, stationLink, sum, table } from "./parts.js";
 import { timeChart } from "./chart.js";
+import { browserZone } from "./zones.js";
 
 const STEP = 15;
 const SHORTEST_RANGE_MS = 300000;
@@ -20,7 +21,7 @@ export async function overview() {
       card("Modules", "totals since the nodes started", modulesTable(modules)),
       card("Sources", "records read and consumer lag", sourcesTable(sources, counters.records_fetched, now)),
       card("Recent problems", null, table([["Time"], ["Kind"], ["Station"], ["Count", "n"], ["Message"]], alike(problems.problems).map(problem => [
-        [clock(Date.parse(problem.time)), "word"], [problem.kind, "word"], problem.station ? stationLink(problem.station) : "", problem.times > 1 ? `× ${count(problem.times)}` : "", [problem.text, "break"]]), "No problems since the nodes started.")),
+        [clock(Date.parse(problem.time)), "word"], [problem.kind, "word"], problem.station ? stationLink(problem.station) : "", problem.times > 1 ? `× ${count(problem.times)}` : "", [browserZone.inMessage(problem.text), "break"]]), "No problems since the nodes started.")),
       card("Nodes", "the oldest node allocates the shards", nodesTable(nodes)),
       h("details", { class: "card" }, h("summary", null, h("h2", null, "Shards and batches")),
         h("div", { class: "shards" }, shards.map(shard)),
@@ -33,7 +34,7 @@ export async function overview() {
 
 // In the node's own words, the cause first, each with where to look.
 function wrong({ problems, notes }) {
-  const line = kind => text => h("li", { class: `${kind} break` }, sentence(text));
+  const line = kind => text => h("li", { class: `${kind} break` }, sentence(browserZone.inMessage(text)));
   const shown = notes.slice(0, 5);
   return h("section", { class: `card ${problems.length > 0 ? "alarm" : ""}` },
     h("h1", null, problems.length > 0 ? "Problems detected" : notes.length > 0 ? "OK, with warnings" : "OK"),

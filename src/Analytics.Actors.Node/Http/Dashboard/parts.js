@@ -68,7 +68,7 @@ export const moduleLink = name => link(`module/${encodeURIComponent(name)}`, nam
 // A command that shows something leads to the page that shows the same.
 export function way(command) {
   const pages = [[/^analytics dead-letters show (\S+)$/, letter => `dead-letters/${letter}`], [/^analytics modules list$/, () => "modules"], [/^analytics stations$/, () => "stations"],
-    [/^analytics station '?([^' ]+)'? why$/, id => `station/${encodeURIComponent(id)}`], [/^analytics dead-letters list$/, () => "dead-letters"], [/^analytics (cluster status|sources)$/, () => ""]];
+    [/^analytics station '?([^' ]+)'? why$/, id => `station/${encodeURIComponent(id)}`], [/^analytics dead-letters list$/, () => "dead-letters"], [/^analytics (cluster status|sources)$/, () => "overview"]];
   const [pattern, page] = pages.find(([pattern]) => pattern.test(command)) || [];
   return pattern ? link(page(pattern.exec(command)[1]), command) : command;
 }
@@ -97,9 +97,10 @@ export const alarm = value => [count(value), value > 0 ? "bad" : "dim"];
 export const access = { get token() { return sessionStorage.getItem("token"); }, set token(value) { sessionStorage.setItem("token", value); } };
 export class TokenWanted extends Error {}
 
-async function ask(path, options) {
+async function ask(path, options, isFile = false) {
   const answer = await fetch(path, { cache: "no-store", ...options, headers: { ...options?.headers, ...access.token ? { Authorization: `Bearer ${access.token}` } : {} } });
   if (answer.status === 401) throw new TokenWanted("This node requires an API token.");
+  if (isFile && answer.ok) return answer.blob();
   const said = await answer.json().catch(() => ({ error: `The node responded with HTTP ${answer.status}.` }));
   // Health says what is wrong with 503, and says it as JSON.
   if (!answer.ok && said.error) throw Object.assign(new Error(said.error), { status: answer.status });
@@ -107,6 +108,14 @@ async function ask(path, options) {
 }
 
 export const get = path => ask(path);
+
+// A plain link could not send the token.
+export async function download(path, name) {
+  const href = URL.createObjectURL(await ask(path, {}, true));
+  h("a", { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}
+
 const order = (path, body) => ask(path, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
 
 export const plan = text => order("api/v1/config/plan", { text });

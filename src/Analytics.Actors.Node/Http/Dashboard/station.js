@@ -1,9 +1,11 @@
-import { card, count, get, h, link, moduleLink, moment, number, outcomeText, plural, since, span, steerButton, table, took, way } from "./parts.js";
+import { card, count, get, h, link, moduleLink, number, outcomeText, plural, since, span, steerButton, table, took, way } from "./parts.js";
 import { labelOr, timeChart } from "./chart.js";
 import { bandsOf, chartsOf, coursesOf, forecastOf, tariffOf, timeOf } from "./courses.js";
+import { reliabilityPreview } from "./guns.js";
 import { stationHistory } from "./history.js";
 import { stationScores } from "./scores.js";
 import { stationGuns } from "./timeline.js";
+import { zoneOf } from "./zones.js";
 
 const path = id => `api/v1/station?id=${encodeURIComponent(id)}`;
 
@@ -13,9 +15,10 @@ export async function station([id], query) {
     get(`api/v1/station/why?id=${encodeURIComponent(id)}`).catch(failure => failure.status === 404 ? {} : Promise.reject(failure)),
     get(`api/v1/dead-letters?limit=10&station=${encodeURIComponent(id)}`).catch(() => []),
   ]);
-  const past = await stationHistory(id, shown, (result, key) => h("details", { "data-key": key }, h("summary", null, gist(result)), members(result)));
+  const zone = zoneOf(shown?.time_zone ?? shown?.reliability?.time_zone);
+  const past = await stationHistory(id, shown, (result, key) => h("details", { "data-key": key }, h("summary", null, gist(result, zone)), members(result)), zone);
   const now = Date.now();
-  if (!shown) return { title: id, content: [h("h1", { class: "break" }, id), reasons(why), past, dead(letters)] };
+  if (!shown) return { title: id, zone, content: [h("h1", { class: "break" }, id), reasons(why, zone), past, dead(letters, zone)] };
 
   const outputs = resultsOf(shown);
   const at = timeOf(shown.local_time);
@@ -23,6 +26,7 @@ export async function station([id], query) {
   const { charts, plans } = draw(shown, outputs, tariff, at);
   return {
     title: id,
+    zone,
     view: `station ${id}`,
     content: [
       h("div", { class: "head" },
@@ -32,18 +36,18 @@ export async function station([id], query) {
         shown.stale && h("span", { class: "pill warn" }, `Stored state${shown.age_seconds == null ? "" : ` from ${span(shown.age_seconds)} ago`}: ${shown.node ? `${shown.node} is unreachable` : "the shard has no owner"}`),
         h("span", { class: "quiet" }, `Latest record: ${since(shown.newest, now)} · Shard ${shown.shard} on ${shown.node ?? "no node"} · ${plural(shown.calls_owed, "pending call")}`),
         orders(shown)),
-      reasons(why),
-      stationGuns(shown.reliability, query),
+      reasons(why, zone),
+      stationGuns(shown.reliability, query, zone),
       h("div", { class: "charts" }, charts),
-      card("Results", "the latest outcome of each module", results(shown, outputs, now)),
+      card("Results", "the latest outcome of each module", results(shown, outputs, now, zone)),
       stationScores(shown.modules),
       past,
-      card("Module calls for the latest record", null, wave(shown)),
+      card("Module calls for the latest record", null, wave(shown, zone)),
       plans.length > 0 && card("Forecasts and plans", null, h("div", { class: "charts" }, plans)),
-      dead(letters),
+      dead(letters, zone),
       card("Windows", `the current module input, in the station's local time (now ${shown.local_time})`, Object.entries(shown.windows).filter(([topic]) => !isOutput(shown, topic)).map(([topic, window]) =>
         h("details", { "data-key": topic }, h("summary", null, topic, " ", h("small", null, window.failed ? h("span", { class: "bad" }, window.failed)
-          : window.empty ? "empty" : `${span(window.age_seconds)} old, ${count(window.bytes)} bytes${window.first_period_end ? `; no input until the first period ends at ${moment(window.first_period_end)}` : ""}`)), members(window.input)))),
+          : window.empty ? "empty" : `${span(window.age_seconds)} old, ${count(window.bytes)} bytes${window.first_period_end ? `; no input until the first period ends at ${zone.second(window.first_period_end)}` : ""}`)), members(window.input)))),
     ],
   };
 }
@@ -100,15 +104,16 @@ function goesOn(forecast, series, unit, last) {
 
 const title = topic => topic.replace(/^SCHEDULE-/, "").replaceAll("-", " ").toLowerCase().replace(/^./, first => first.toUpperCase());
 
-function results(shown, outputs, now) {
+function results(shown, outputs, now, zone) {
   return table([["Module"], ["Completed"], ["Duration", "n"], ["Outcome"]], shown.modules.map(module => {
     const answer = shown.answers.find(one => one.module === module.module);
     const result = outputs.get(module.module);
     const missing = [...module.missing_topics, ...module.failed_topics];
-    const isOlder = result && answer && answer.outcome !== "result";
+    // Most calls of reliability have no result, and its preview has its own times.
+    const isOlder = result && answer && answer.outcome !== "result" && !reliabilityPreview(result, zone);
     const what = answer && answer.outcome === "error" ? h("span", { class: "bad" }, answer.reason)
-      : isOlder ? h("details", { "data-key": module.module }, h("summary", { class: "dim" }, `${noResult(answer)} · Previous result: ${gist(result)}`), members(result))
-      : result ? h("details", { "data-key": module.module }, h("summary", null, gist(result)), members(result))
+      : isOlder ? h("details", { "data-key": module.module }, h("summary", { class: "dim" }, `${noResult(answer)} · Previous result: ${gist(result, zone)}`), members(result))
+      : result ? h("details", { "data-key": module.module }, h("summary", null, gist(result, zone)), members(result))
       : answer ? h("span", { class: "dim" }, noResult(answer))
       : h("span", { class: "dim" }, !module.ready ? `Waiting for ${missing.join(", ") || "its input topics"}`
         : shown.calls.some(call => call.module === module.module) ? "Call in progress" : "Not called yet");
@@ -120,18 +125,18 @@ function results(shown, outputs, now) {
 const noResult = answer => answer.reason ? answer.reason.replace(/^the /, "The ") : "No result";
 
 // The first plain values of a result, in a line.
-const gist = result => Object.entries(result).filter(([name, value]) => name !== "station_id" && (typeof value === "number" || (typeof value === "string" && value.length < 40)))
+const gist = (result, zone) => reliabilityPreview(result, zone) || Object.entries(result).filter(([name, value]) => name !== "station_id" && (typeof value === "number" || (typeof value === "string" && value.length < 40)))
   .slice(0, 4).map(([name, value]) => `${name} ${typeof value === "number" ? number(value) : value}`).join(" · ") || Object.keys(result).slice(0, 4).join(", ");
 
 // The calls that the newest record has caused, one behind the other, on one scale.
-function wave(shown) {
+function wave(shown, zone) {
   const newest = shown.answers.find(answer => answer.began != null && answer.batch_id);
   if (!newest) return h("p", { class: "dim" }, "No recent module calls are recorded on this node.");
   const calls = shown.answers.filter(answer => answer.batch_id === newest.batch_id).reverse();
   const begin = Math.min(...calls.map(call => call.began ?? call.time));
   const tookMs = call => call.took_us == null ? call.took_ms ?? 0 : call.took_us / 1000;
   const length = Math.max(0.001, ...calls.map(call => Math.max(call.time, (call.began ?? call.time) + tookMs(call)) - begin));
-  return [h("p", { class: "quiet break" }, `${newest.batch_id} · ${moment(begin)} · ${span(length / 1000)}`),
+  return [h("p", { class: "quiet break" }, `${newest.batch_id} · ${zone.second(begin)} · ${span(length / 1000)}`),
     h("ol", { class: "wave" }, calls.map(call => {
       const bar = h("i", { class: call.outcome });
       const from = ((call.began ?? call.time) - begin) / length * 100;
@@ -142,17 +147,17 @@ function wave(shown) {
     }))];
 }
 
-const dead = letters => letters.length > 0 && card("Dead letters", "records of this station that could not be processed", table([["Id"], ["Created"], ["Topic"], ["Reason"]],
-  letters.map(letter => [link(`dead-letters/${letter.id}`, letter.id), [moment(letter.timestamp), "word"], [letter.topic, "break"], `${letter.reason}: ${letter.detail}`])));
+const dead = (letters, zone) => letters.length > 0 && card("Dead letters", "records of this station that could not be processed", table([["Id"], ["Created"], ["Topic"], ["Reason"]],
+  letters.map(letter => [link(`dead-letters/${letter.id}`, letter.id), [zone.second(letter.timestamp), "word"], [letter.topic, "break"], `${letter.reason}: ${letter.detail}`])));
 
 // Problems are always visible. Notes describe normal activity, so they are collapsed.
-function reasons(why) {
+function reasons(why, zone) {
   const findings = why.findings || [];
   if (!why.summary && findings.length === 0) return null;
   const [problems, notes] = [findings.filter(finding => finding.severity !== "info"), findings.filter(finding => finding.severity === "info")];
   const list = items => h("ul", { class: "findings" }, items.map(finding =>
-    h("li", { class: "break" }, finding.what, finding.detail && h("div", { class: "quiet" }, finding.detail), finding.next && h("code", null, way(finding.next)))));
-  return h("section", { class: `card diagnosis${why.ok ? "" : " alarm"}` }, h("p", { class: `strong break${why.ok ? " good" : ""}` }, why.summary), problems.length > 0 && list(problems),
+    h("li", { class: "break" }, zone.inMessage(finding.what), finding.detail && h("div", { class: "quiet" }, zone.inMessage(finding.detail)), finding.next && h("code", null, way(finding.next)))));
+  return h("section", { class: `card diagnosis${why.ok ? "" : " alarm"}` }, h("p", { class: `strong break${why.ok ? " good" : ""}` }, zone.inMessage(why.summary ?? "")), problems.length > 0 && list(problems),
     notes.length > 0 && h("details", { "data-key": "notes" }, h("summary", { class: "quiet" }, plural(notes.length, "note")), list(notes)));
 }
 

@@ -1,4 +1,4 @@
-// The state timeline of each gun of a station, with its outages and its failed attempts.
+// The state timeline of each connector of a station, with its outages and its failed attempts.
 import { card, h, link, svg, table } from "./parts.js";
 import { ticksOfTime } from "./chart.js";
 import { DOWN_STATES, duration, failedText, gunName, STATES, stateMark, stateName, uptimeText } from "./guns.js";
@@ -17,10 +17,10 @@ const LIMIT_SOURCES = {
 
 const isDown = interval => DOWN_STATES.includes(interval.state);
 
-export function stationGuns(reliability, query) {
+export function stationGuns(reliability, query, zone) {
   if (!reliability) return null;
   const range = Object.hasOwn(RANGES, query.get("range")) ? query.get("range") : "7d";
-  const clock = clockOf(reliability.time_zone);
+  const clock = zone.minute;
   // The axis moves once per minute, so that a refresh leaves an open tooltip alone.
   const to = Math.ceil(reliability.time / MINUTE) * MINUTE;
   const from = Math.max(to - RANGES[range][1], reliability.period_start);
@@ -28,10 +28,10 @@ export function stationGuns(reliability, query) {
     name === range ? h("b", null, text) : link(`station/${encodeURIComponent(reliability.station)}?range=${name}`, text));
   const timed = reliability.guns.filter(gun => gun.state);
   return [
-    card("Guns", `uptime and attempts of the last ${reliability.period_days} days`,
+    card("Connectors", `uptime and attempts of the last ${reliability.period_days} days`,
       gunTable(reliability),
       timed.length > 0 && h("div", { class: "timeline" },
-        h("div", { class: "pager" }, h("span", { class: "quiet" }, `States in the time zone ${reliability.time_zone}`), choices, legend(timed, from)),
+        h("div", { class: "pager" }, h("span", { class: "quiet" }, "States of the last"), choices, legend(timed, from)),
         timed.map(gun => [h("span", { class: "break" }, gunName(gun.gun)), bar(gun, from, to, clock)]),
         axis(from, to, clock))),
     // During an upgrade, a node of an earlier release may own the station. It sends neither the outages nor the chargers.
@@ -41,20 +41,12 @@ export function stationGuns(reliability, query) {
   ];
 }
 
-// Returns a function that formats a time as the station's clock shows it. The zone is a name or an offset such as +08:00.
-function clockOf(zone) {
-  const [, sign, hours, minutes] = /^([+-])(\d\d):(\d\d)$/.exec(zone) ?? [];
-  const offset = sign ? Number(`${sign}1`) * (hours * 60 + Number(minutes)) * MINUTE : 0;
-  const format = new Intl.DateTimeFormat("sv", { timeZone: sign ? "UTC" : zone, dateStyle: "short", timeStyle: "short" });
-  return ms => format.format(ms + offset);
-}
-
 function gunTable({ guns, time }) {
   const rows = guns.map(gun => [
-    [gunName(gun.gun), "break"], gun.state ? stateMark(gun.state) : h("span", { class: "dim" }, "no timeline"), gun.state ? duration(time - gun.since) : "",
+    [gun.gun, "break"], gun.state ? stateMark(gun.state) : h("span", { class: "dim" }, "no timeline"), gun.state ? duration(time - gun.since) : "",
     [gun.error_codes.join(", "), "break"], uptimeText(gun), failedText(gun),
   ]);
-  return table([["Gun"], ["State"], ["For", "word"], ["Error codes"], ["Uptime", "n"], ["Failed attempts", "n"]], rows);
+  return table([["Connector"], ["State"], ["For", "word"], ["Error codes"], ["Uptime", "n"], ["Failed attempts", "n"]], rows);
 }
 
 function legend(guns, from) {
@@ -101,7 +93,7 @@ function outages(guns, now, clock) {
     `${duration(outage.down_ms)}${outage.end == null ? " so far" : ""}`, outage.error_codes.join(", "),
   ]);
   return card("Outages", latest(all.length),
-    table([["Start"], ["Gun"], ["Causes"], ["Duration", "word"], ["Error codes", "wrap"]], rows, "No outages."));
+    table([["Start"], ["Connector"], ["Causes"], ["Duration", "word"], ["Error codes", "wrap"]], rows, "No outages."));
 }
 
 // Chargers with equal limits and warnings share a row.
@@ -126,5 +118,5 @@ function limits(chargers, clock) {
 function failures({ recent_failures: recent, failed_attempts: total }, clock) {
   const rows = recent.slice(0, ROWS_MAX).map(attempt => [[clock(attempt.start), "word"], attempt.gun, [attempt.reason, "word"], attempt.error_codes.join(", ")]);
   return card("Failed attempts", rows.length > 0 && total > rows.length && `the latest ${rows.length} of ${total}`,
-    table([["Start"], ["Gun"], ["Reason"], ["Error codes", "wrap"]], rows, total > 0 ? "None among the latest attempts." : "No failed attempts."));
+    table([["Start"], ["Connector"], ["Reason"], ["Error codes", "wrap"]], rows, total > 0 ? "None among the latest attempts." : "No failed attempts."));
 }

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Analytics.Actors.Core;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Loop;
@@ -21,8 +20,12 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
 
     private readonly FleetReader reader = new(node.Stored, TimeProvider.System, pauseFactor: 20, maxAge: TimeSpan.FromSeconds(10));
 
-    public void Map(IEndpointRouteBuilder routes, string root) =>
+    public void Map(IEndpointRouteBuilder routes, string root)
+    {
         routes.MapGet($"{root}/fleet", async (HttpRequest request) => JsonResponses.Json(await ListAsync(request))).Needs(Right.Read);
+        routes.MapGet($"{root}/fleet.csv", async (HttpRequest request) =>
+            Results.File(FleetCsv.Write((await MatchAsync(request)).Stations), "text/csv; charset=utf-8", "fleet.csv")).Needs(Right.Read);
+    }
 
     /// <summary>
     /// Adds the fleet's summary and the figures of each station to a page of the station list, if they exist and can be read in time.
@@ -41,12 +44,17 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
         return page;
     }
 
-    private async Task<JsonObject> ListAsync(HttpRequest request)
+    private async Task<(FleetQuery Query, JsonObject? Summary, List<FleetStation> Stations)> MatchAsync(HttpRequest request)
     {
         var views = ReliabilityViews.Of(node.Pipeline);
         var query = FleetQuery.Of(node, request, views);
         var (fleet, summary) = views.Count > 0 ? await ReadAsync(views, request, Timeout.InfiniteTimeSpan) : default;
-        var matching = query.Apply(fleet?.Stations ?? []);
+        return (query, summary, query.Apply(fleet?.Stations ?? []));
+    }
+
+    private async Task<JsonObject> ListAsync(HttpRequest request)
+    {
+        var (query, summary, matching) = await MatchAsync(request);
         return new JsonObject
         {
             ["fleet"] = summary,
@@ -75,13 +83,13 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
     {
         var isForNode = ClusterRoutes.IsForNode(request);
         var shards = isForNode
-            ? await NodeApi.AskAsync(node, router => router.SelectAsync(shard => shard.Id))
-            : [.. Enumerable.Range(0, node.Options.Shards).Select(number => new ShardId(number))];
+            ? await NodeApi.AskAsync(node, router => router.SelectAsync(shard => shard.Id)) : FleetReader.AllShards(node);
         var reading = NodeApi.QueryAsync(node, () => reader.ReadAsync(views, shards).WaitAsync(wait));
         var freshness = await FleetFreshness.ReadAsync(
             node, status, isForNode ? null : peers, shards.Count, request.HttpContext.RequestAborted);
         if (!isForNode) ClusterRoutes.SetUnreachable(request.HttpContext, freshness.UnreachableNodes);
         var fleet = await reading;
-        return (fleet, FleetJson.Summary(fleet, [.. SourceSilences.Warnings(node.Pipeline, freshness.Silences), .. freshness.Delays]));
+        string[] warnings = [.. SourceSilences.Warnings(node.Pipeline, freshness.Silences), .. freshness.Delays];
+        return (fleet, FleetJson.Summary(fleet, UptimeTarget.Of(node.Pipeline), warnings));
     }
 }

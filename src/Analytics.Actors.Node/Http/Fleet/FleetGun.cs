@@ -30,6 +30,9 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
     /// <inheritdoc cref="SourceViews.Source"/>
     public string Source { get; private init; } = "";
 
+    /// <summary>The intervals that the figures come from.</summary>
+    public IReadOnlyList<GunInterval> Timeline { get; init; } = [];
+
     /// <summary>Identifies the gun in all sources.</summary>
     public (string Charger, string Name) Key => (Charger, Name);
 
@@ -49,7 +52,7 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
                 [TimesOf(timeline.Intervals, period, firstMs[timeline.Charger]), views.Attempts is null ? default : CountsOf(counts, period)]);
             yield return new FleetGun(timeline.Gun, timeline.Charger, timeline.Intervals[^1], Outage.OpenSince(timeline.Intervals), figures)
             {
-                Recency = RecencyOf(timeline.Intervals), Source = views.Source,
+                Recency = RecencyOf(timeline.Intervals), Source = views.Source, Timeline = timeline.Intervals,
             };
         }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
@@ -7,23 +8,32 @@ namespace Analytics.Actors.Node.Http.Fleet;
 /// <summary>Writes the fleet, its stations and their guns as the API returns them.</summary>
 internal static class FleetJson
 {
-    private const int LongestOutagesShown = 10;
+    private const int LongestOutagesShown = 10, LowestUptimesShown = 5;
 
-    public static JsonObject Summary(FleetSnapshot fleet, IEnumerable<string> warnings)
+    public static JsonObject Summary(FleetSnapshot fleet, double target, IEnumerable<string> warnings)
     {
         var guns = fleet.Stations.SelectMany(station => station.Guns.Select(gun => (Station: station.Id, Gun: gun))).ToList();
         var down = guns.FindAll(entry => entry.Gun.DownSinceMs is not null);
         var longest = down.OrderBy(entry => entry.Gun.DownSinceMs).Take(LongestOutagesShown);
+        var lowest = fleet.Stations.Where(station => station.Figures.Uptime is not null).OrderBy(station => station.Figures.Uptime)
+            .Take(LowestUptimesShown).Select(station => WithUptime(new JsonObject { ["station"] = station.Id }, station.Figures));
+        var days = fleet.Days.Select(day =>
+            WithUptime(new JsonObject { ["date"] = day.Date.ToString("O", CultureInfo.InvariantCulture) }, day.Figures));
         var counts = CountByState(fleet.Stations).Select(count => KeyValuePair.Create(count.Key, (JsonNode?)count.Value));
         var summary = new JsonObject
         {
             ["views"] = Texts(fleet.Views.SelectMany(source => source.Names)),
             ["time"] = fleet.AtMs,
+            ["time_zone"] = fleet.Main.Clock.Text,
             ["period_days"] = FleetPeriod.Days,
             ["period_start"] = fleet.Views.Min(source => source.PeriodAt(fleet.AtMs).FromMs),
             ["warnings"] = Texts(warnings),
             ["station_count"] = fleet.Stations.Count,
-            ["guns"] = fleet.Views.Any(source => source.Availability is not null) ? new JsonObject(counts) : null,
+            ["guns"] = fleet.Main.Availability is null ? null : new JsonObject(counts),
+            ["target"] = target,
+            ["guns_below_target"] = fleet.Main.Availability is null ? null : guns.Count(entry => entry.Gun.Figures.Uptime < target),
+            ["days"] = new JsonArray([.. days]),
+            ["lowest_uptime"] = new JsonArray([.. lowest]),
             ["open_outages"] = down.Count,
             ["longest_outages"] = new JsonArray(
                 [.. longest.Select(entry => Gun(entry.Gun, new JsonObject { ["station"] = entry.Station }))]),
@@ -64,10 +74,16 @@ internal static class FleetJson
         return With(json, gun.Figures);
     }
 
-    private static JsonObject With(JsonObject json, FleetFigures figures)
+    private static JsonObject WithUptime(JsonObject json, FleetFigures figures)
     {
         json["uptime"] = figures.Uptime;
         json["mostly_unknown"] = figures.IsMostlyUnknown;
+        return json;
+    }
+
+    private static JsonObject With(JsonObject json, FleetFigures figures)
+    {
+        WithUptime(json, figures);
         json["attempts"] = figures.Attempts;
         json["failed_attempts"] = figures.Failed;
         return json;

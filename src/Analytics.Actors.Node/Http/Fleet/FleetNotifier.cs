@@ -45,8 +45,7 @@ internal sealed class FleetNotifier : IAsyncDisposable
     {
         if (node.IsStopping || !await NodeApi.RunsAsync(node, new ShardId(0)).WaitAsync(cancellation).ConfigureAwait(false))
             return new FleetObservation.NotResponsible();
-        List<SourceViews> views = [.. ReliabilityViews.Of(node.Pipeline).Where(source => source.Availability is not null)
-            .Select(source => source with { Attempts = null })];
+        var views = ReliabilityViews.AvailabilityOf(node.Pipeline);
         if (views.Count == 0)
             return new FleetObservation.Unreliable(
                 "The pipeline has no states of connectors. Declare a topic with \"ocpp\": \"availability\".");
@@ -54,8 +53,7 @@ internal sealed class FleetNotifier : IAsyncDisposable
             .ConfigureAwait(false);
         if (freshness.Delays is [var delay, ..]) return new FleetObservation.Unreliable(delay);
 
-        var fleet = await reader.ReadAsync(views, [.. Enumerable.Range(0, node.Options.Shards).Select(number => new ShardId(number))])
-            .WaitAsync(cancellation).ConfigureAwait(false);
+        var fleet = await reader.ReadAsync(views, FleetReader.AllShards(node)).WaitAsync(cancellation).ConfigureAwait(false);
         var connectors =
             from station in fleet.Stations
             from gun in station.Guns

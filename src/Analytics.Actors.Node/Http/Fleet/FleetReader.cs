@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Administration;
 
 namespace Analytics.Actors.Node.Http.Fleet;
@@ -9,7 +10,15 @@ namespace Analytics.Actors.Node.Http.Fleet;
 /// <param name="AtMs">The time at which the figures end.</param>
 /// <param name="Stations">Sorted by id.</param>
 internal sealed record FleetSnapshot(
-    IReadOnlyList<SourceViews> Views, IReadOnlyList<ShardId> Shards, long AtMs, IReadOnlyList<FleetStation> Stations);
+    IReadOnlyList<SourceViews> Views, IReadOnlyList<ShardId> Shards, long AtMs, IReadOnlyList<FleetStation> Stations)
+{
+    /// <summary>The views whose time zone applies to the whole fleet.</summary>
+    public SourceViews Main => Views.MaxBy(source => source.Availability is not null)!;
+
+    /// <summary>Empty without the view <c>availability</c>.</summary>
+    public IReadOnlyList<(DateOnly Date, FleetFigures Figures)> Days =>
+        field ??= Main.Availability is null ? [] : FleetTrend.Of(Stations.SelectMany(station => station.Guns), Main, AtMs);
+}
 
 /// <summary>
 /// Reads the fleet from the store, so that passivated stations count and stay passivated. Nothing is read until somebody asks, and
@@ -32,6 +41,9 @@ internal sealed class FleetReader(StoredRows stored, TimeProvider time, int paus
 
     /// <summary>The result of the last successful read, of any age, views and shards. Null before the first one.</summary>
     public FleetSnapshot? LastCompleted => lastCompleted;
+
+    public static IReadOnlyList<ShardId> AllShards(INodeInfo node) =>
+        [.. Enumerable.Range(0, node.Options.Shards).Select(number => new ShardId(number))];
 
     public Task<FleetSnapshot> ReadAsync(IReadOnlyList<SourceViews> views, IReadOnlyList<ShardId> shards)
     {

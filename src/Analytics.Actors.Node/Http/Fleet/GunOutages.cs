@@ -16,9 +16,10 @@ internal static class GunOutages
         let current = gun.Intervals[^1]
         let downMs = Outage.OpenSince(gun.Intervals)
         where downMs is not null
+        orderby downMs
         group gun.Gun by (current.State, current.StartMs, DownMs: downMs.GetValueOrDefault(), Codes: string.Join(", ", current.ErrorCodes))
             into alike
-        let guns = alike.Count() == 1 ? $"Gun {alike.First()} has" : $"Guns {ProblemGroups.Listed([.. alike])} have"
+        let guns = alike.Count() == 1 ? $"Connector {alike.First()} has" : $"Connectors {ProblemGroups.Listed([.. alike])} have"
         let outage = alike.Key.DownMs < alike.Key.StartMs ? $", in an outage that began at {RecordTimestamp.Format(alike.Key.DownMs)}" : ""
         select (
             $"{guns} been {ReliabilityJson.NameOf(alike.Key.State)} since {RecordTimestamp.Format(alike.Key.StartMs)}{outage}.",

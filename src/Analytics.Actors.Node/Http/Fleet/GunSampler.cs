@@ -12,8 +12,7 @@ internal sealed class GunSampler(IShardAccess node)
 
     public async Task SampleAsync(IReadOnlySet<ShardId> owned, CancellationToken ending)
     {
-        List<SourceViews> views = [.. ReliabilityViews.Of(node.Pipeline).Where(source => source.Availability is not null)
-            .Select(source => source with { Attempts = null })];
+        var views = ReliabilityViews.AvailabilityOf(node.Pipeline);
         List<ShardId> shards = [.. owned.OrderBy(shard => shard.Value)];
         if (views.Count == 0)
         {

@@ -39,6 +39,10 @@ internal static class ReliabilityViews
     public static IReadOnlyList<SourceViews> Of(PipelineConfiguration pipeline) =>
         [.. pipeline.DeviceWindows.Values.Where(protocol => protocol.HasReliability).Select(protocol => Of(pipeline, protocol.Views))];
 
+    /// <summary>Returns only the views <c>availability</c>, for readers that need no attempts.</summary>
+    public static IReadOnlyList<SourceViews> AvailabilityOf(PipelineConfiguration pipeline) =>
+        [.. Of(pipeline).Where(source => source.Availability is not null).Select(source => source with { Attempts = null })];
+
     private static SourceViews Of(PipelineConfiguration pipeline, IReadOnlyList<TopicConfiguration> views)
     {
         var availability = views.FirstOrDefault(view => view.Ocpp == OcppView.Availability);

@@ -139,9 +139,8 @@ internal sealed class StationDiagnosis
     {
         List<Finding> found = IsDeviceOnly ? [.. OfEntries(), .. OfDevice(), .. OfCharger(), .. OfStation(), .. OfLag()] : IsUnknown ? [OfUnknown()] :
         [
-            .. OfStation(), .. OfEntries(), .. OfOpenPeriods(), .. OfNew(),
-            .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfGuns(), .. OfRecords(isLost: false),
-            .. OfCharger(),
+            .. OfStation(), .. OfGuns(), .. OfEntries(), .. OfOpenPeriods(), .. OfNew(),
+            .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfRecords(isLost: false), .. OfCharger(),
             .. OfLag(), .. OfAbsent(), .. OfModules(isProblem: false), .. OfReasons(),
         ];
         var findings = found.OrderByDescending(finding => finding.IsProblem).ToList();
@@ -207,7 +206,7 @@ internal sealed class StationDiagnosis
             : isOk && station.Windows.Any(window => window.FirstPeriod is not null) ? "The station's first period has not closed yet."
             : modules.TrueForAll(module => module.State == NotCalled) ? "No module was called recently."
             : "No module has a result.";
-        return isOk ? $"OK. {results}" : $"{results} {findings[0].What}";
+        return isOk ? $"OK. {results}" : OfGuns().Any() ? $"{findings[0].What} {results}" : $"{results} {findings[0].What}";
     }
 
     private Finding OfUnknown() => new(

@@ -239,7 +239,7 @@ internal static class StationViews
     private static JsonObject Station(INodeInfo node, CapturedStation station, long? lag)
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        var shownTime = DateTimeOffset.FromUnixTimeMilliseconds((station.Clock ?? node.Pipeline.TimeZone).ToLocalMs(now));
+        var clock = station.Clock ?? node.Pipeline.TimeZone;
         var windows = new JsonObject();
         foreach (var window in station.Windows.OrderBy(window => window.Topic, StringComparer.Ordinal))
         {
@@ -265,7 +265,8 @@ internal static class StationViews
             ["in_memory"] = station.IsInMemory,
             ["paused"] = station.IsPaused,
             ["newest"] = station.Windows.Max(window => window.NewestMs),
-            ["local_time"] = shownTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture),
+            ["local_time"] = clock.ToLocalTime(now).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture),
+            ["time_zone"] = clock.Text,
             ["lag"] = lag,
             ["calls_owed"] = station.Calls.Count,
             ["windows"] = windows,

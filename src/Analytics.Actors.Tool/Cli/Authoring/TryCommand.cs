@@ -107,7 +107,7 @@ internal sealed class TryCommand
     {
         var reading = NodeConfiguration.ReadWith(parse.GetValue(pipeline), parse.GetValue(config), NodeConfiguration.ProcessEnvironment(),
             parse.GetValue(set) ?? []);
-        return reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
+        return reading.Require();
     }
 
     private Task<int> WatchAsync(ParseResult parse, CancellationToken cancellation)

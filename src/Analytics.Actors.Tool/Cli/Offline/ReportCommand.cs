@@ -2,6 +2,8 @@ using System.CommandLine;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Tool.Export;
 using Analytics.Actors.Tool.Reporting;
+using Analytics.Actors.Tool.Reporting.Page;
+using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli.Offline;
 
@@ -12,7 +14,8 @@ internal sealed class ReportCommand
 {
     private readonly Option<string?> destination = new("--out")
     {
-        Description = "An .html file, or a folder such as reports/ for guns.csv, outages.csv and sessions.csv. [default: print a summary]",
+        Description = "An .html file, or a folder such as reports/ for CSV files of connectors, outages, sessions and attempts. "
+            + "[default: print a summary]",
         HelpName = "PATH",
     };
     private readonly Option<bool> json = new("--json") { Description = "Print the report as JSON." };
@@ -23,7 +26,8 @@ internal sealed class ReportCommand
 
     public Command Command()
     {
-        var command = new Command("report", "Report the uptime, outages, failed attempts and energy of each gun, from OCPP messages or a table of sessions.")
+        var command = new Command(
+            "report", "Report the uptime, outages, failed attempts and energy of each connector, from OCPP messages or a table of sessions.")
         {
             destination, json, spreadsheet,
         };
@@ -32,17 +36,33 @@ internal sealed class ReportCommand
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics report --sample
-              analytics report --records steve.log --out report.html
+              analytics report --records steve.log --sites sites.csv --out report.html
               analytics report --records sessions.xlsx
               analytics report --since 30d --out reports/
 
             A file needs no Kafka, no node and no pipeline. The report ends at the last record. A table of sessions gives only the
-            sessions and the energy.
+            sessions, the energy and the revenue.
             """);
         return command;
     }
 
     private async Task<int> RunAsync(ParseResult parse, ReportSource source, CancellationToken cancellation)
+    {
+        // The notes follow the figures. They also precede an error, because they may show its cause.
+        List<string> notes = [];
+        try
+        {
+            await WriteAsync(parse, source, notes, cancellation).ConfigureAwait(false);
+            return CommandRoot.Done;
+        }
+        finally
+        {
+            var text = string.Concat(notes.Select(note => $"\n{Tables.Visible(note)}"));
+            if (notes.Count > 0) await parse.InvocationConfiguration.Error.WriteLineAsync(text).ConfigureAwait(false);
+        }
+    }
+
+    private async Task WriteAsync(ParseResult parse, ReportSource source, List<string> notes, CancellationToken cancellation)
     {
         var path = parse.GetValue(destination);
         var output = parse.InvocationConfiguration.Output;
@@ -58,8 +78,7 @@ internal sealed class ReportCommand
 
         using var page = path is null || isFolder ? null : new PendingFile(path);
         using var tables = isFolder ? new ReportCsv(path!, parse.GetValue(spreadsheet)) : null;
-        Action<ReportedSession>? takeSession = tables is null ? null : tables.Add;
-        var report = await source.ReadAsync(parse, takeSession, cancellation).ConfigureAwait(false);
+        var report = await source.ReadAsync(parse, tables, notes, cancellation).ConfigureAwait(false);
         tables?.Complete(report, error);
         if (page is not null)
         {
@@ -69,12 +88,11 @@ internal sealed class ReportCommand
 
         if (parse.GetValue(json)) ReportJson.Write(report, output);
         else if (path is null) ReportSummary.Write(report, output);
-        if (path is null) return CommandRoot.Done;
+        if (path is null) return;
 
         // The CSV files have no place for warnings.
         ReportSummary.WriteWarnings(report, error);
         await error.WriteLineAsync($"{ReportSummary.Headline(report)}\nWrote {string.Join(", ", written)}.").ConfigureAwait(false);
-        return CommandRoot.Done;
     }
 
     private static bool IsFolder(string path)

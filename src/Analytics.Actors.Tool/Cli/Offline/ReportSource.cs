@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Configuration;
@@ -13,7 +15,6 @@ using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Reporting;
 using Analytics.Actors.Tool.Suggest;
 using Analytics.Actors.Tool.Suggest.Sessions;
-using Analytics.Actors.Tool.Terminal;
 using Analytics.Actors.Tool.Topics;
 using static System.FormattableString;
 
@@ -46,6 +47,22 @@ internal sealed class ReportSource
         HelpName = "TIME",
         CustomParser = argument => CommandRoot.Duration(argument),
     };
+    private readonly Option<string?> sites = new("--sites")
+    {
+        Description = "Table with the columns charger and site, as CSV, Excel or Parquet. [default: the lookup of the pipeline's OCPP views]",
+        HelpName = "FILE",
+    };
+    private readonly Option<double?> uptimeTarget = new("--target")
+    {
+        Description = "Uptime that each connector should reach, in percent. [default: 99 if the pipeline has the rule uk, else 97]",
+        HelpName = "PERCENT",
+        CustomParser = ParseTarget,
+    };
+    private readonly Option<string?> cost = new("--cost")
+    {
+        Description = "Column with the cost of a session, or none. The report adds it up to the revenue. [default: detected]",
+        HelpName = "COLUMN",
+    };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
     private readonly TimeRangeOptions times = new("Report what happened");
     private readonly SessionOptions columns = new();
@@ -53,9 +70,10 @@ internal sealed class ReportSource
 
     public ReportSource(Command command)
     {
-        foreach (var option in (Option[])[records, sample, times.Since, times.Until, offlineAfter, topic, pipeline, encoding])
+        foreach (var option in (Option[])[records, sample, times.Since, times.Until, sites, uptimeTarget, offlineAfter, topic, pipeline, encoding])
             command.Add(option);
         columns.AddTo(command);
+        command.Add(cost);
         TableOptions.AddTo(command, "Time zone of the report's days and hours, and of a file's times unless the backend's results show it. "
             + "[default: the pipeline's timeZone, else detected, else UTC]");
         kafka = new KafkaTargetOptions(command);
@@ -64,15 +82,19 @@ internal sealed class ReportSource
     private static long NowMs => TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Returns the paths of the input files.</summary>
-    public IEnumerable<string> Files(ParseResult parse) => Entries(parse).Select(entry => RecordInput.Split(entry).Path);
+    public IEnumerable<string> Files(ParseResult parse) =>
+        Entries(parse).Select(entry => RecordInput.Split(entry).Path).Append(parse.GetValue(sites) ?? "");
 
-    /// <summary>Opens the records, prints what it assumes, and builds the report.</summary>
-    /// <param name="takeSession">Receives each session of the report.</param>
-    public async Task<FleetReport> ReadAsync(ParseResult parse, Action<ReportedSession>? takeSession, CancellationToken cancellation)
+    /// <summary>Opens the records, and builds the report.</summary>
+    /// <param name="tables">Receives each session and each attempt of the report.</param>
+    /// <param name="notes">Receives sentences that say how the input is read, also if reading fails.</param>
+    public async Task<FleetReport> ReadAsync(ParseResult parse, ReportCsv? tables, List<string> notes, CancellationToken cancellation)
     {
         // An invalid option must fail before a long file is read.
         times.Read(parse, TableOptions.ReadZone(parse) ?? LocalClock.Utc, NowMs);
-        if (Entries(parse) is [_, ..] files) return ReadFiles(parse, files, takeSession, cancellation);
+        var siteTable = parse.GetValue(sites) is { } path ? SiteTable.Read(path, parse.InvocationConfiguration.Error, cancellation) : null;
+        var request = new Request(parse, tables, notes, siteTable, cancellation);
+        if (Entries(parse) is [_, ..] files) return ReadFiles(request, files);
         if (parse.GetValue(times.Since) is null)
         {
             throw new BadArgumentsException(
@@ -81,10 +103,23 @@ internal sealed class ReportSource
 
         if (parse.GetValue(encoding) is not null)
             throw new BadArgumentsException("--encoding applies only to a file. Remove it, or add --records FILE.");
-        if (columns.Read(parse).AreSessions)
+        if (NamesColumns(parse))
             throw new BadArgumentsException("The options that name columns apply only to a file. Add --records FILE.");
-        return await ReadKafkaAsync(parse, takeSession, cancellation).ConfigureAwait(false);
+        return await ReadKafkaAsync(request).ConfigureAwait(false);
     }
+
+    private static double? ParseTarget(ArgumentResult argument)
+    {
+        var text = argument.Tokens[0].Value;
+        // A value up to 1 is probably a fraction.
+        if (decimal.TryParse(text.TrimEnd('%'), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var percent)
+            && percent is > 1 and <= 100)
+            return (double)(percent / 100);
+        argument.AddError($"--target {text}: The value must be a percentage above 1 and up to 100, such as 97 or 99.5.");
+        return null;
+    }
+
+    private bool NamesColumns(ParseResult parse) => columns.Read(parse).AreSessions || parse.GetValue(cost) is not null;
 
     private string[] Entries(ParseResult parse) => (parse.GetValue(sample), parse.GetValue(records) ?? []) switch
     {
@@ -93,18 +128,20 @@ internal sealed class ReportSource
         _ => throw new BadArgumentsException("--sample cannot be combined with --records. Remove one of them."),
     };
 
-    private FleetReport ReadFiles(ParseResult parse, string[] files, Action<ReportedSession>? takeSession, CancellationToken cancellation)
+    private FleetReport ReadFiles(Request request, string[] files)
     {
+        var (parse, cancellation) = (request.Parse, request.Cancellation);
         var settings = TableOptions.Read(
             parse, parse.GetValue(encoding), RecordInput.Split(files[0]).Topic ?? parse.GetValue(topic),
             cancellation) with { SortsByTime = true };
         string[] paths = [.. RecordInput.Expand(files, settings).Select(file => file.Path)];
         using var first = InputFile.Open(paths[0], settings.Encoding);
-        var views = columns.Read(parse).AreSessions ? null
+        var views = NamesColumns(parse) ? null
             : parse.GetValue(pipeline) is null && parse.GetValue<string?>("--config") is null ? FileRecognition.Recognize(first, settings)
             : ReportViews.Of(kafka.LocalFiles(parse).Pipeline, settings.Topic) ?? throw NoViews(settings.Topic);
         if (views is null)
-            return TableWarnings.Collect(settings, collecting => ReadSessions(parse, first, collecting, takeSession, paths[1..]));
+            return TableWarnings.Collect(settings, collecting => ReadSessions(request, first, collecting, paths[1..]));
+        var chargerSites = request.Sites(views);
         var reading = views.Pipeline(settings.TimeZone ?? views.Zone?.Zone ?? LocalClock.Utc, null);
         // The declarations of the user's pipeline are not part of the report's pipeline, so the files get the name of the topic itself.
         using var input = RecordInput.Open(reading, paths, settings with { Topic = views.Topic }, first);
@@ -123,16 +160,21 @@ internal sealed class ReportSource
         var range = times.Read(parse, zone.Zone, NowMs);
         var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
         var past = new PastRecords(configured, new CodeOptions(), input.Lines) { File = input.Name, Progress = input.Progress };
-        List<string> assumptions = [.. input.Logs.SelectMany(log => log.Notes.Lines), .. Announce(parse, views, zone, configured)];
-        var report = new ReportInput(
-            input.Name ?? "The input", past, zone.Zone, range.SinceMs, assumptions, warnings) { UntilMs = range.UntilMs };
-        return ReportCollector.Run(report, takeSession, settings.Error, cancellation);
+        Describe(request, views, zone, configured);
+        var reportInput = new ReportInput(input.Name ?? "The input", past, zone.Zone, range.SinceMs, warnings)
+        {
+            UntilMs = range.UntilMs, Lookup = chargerSites?.Lookup,
+        };
+        var report = Complete(request, ReportCollector.Run(reportInput, request.Tables, settings.Error, cancellation), views, chargerSites);
+        // The reader of a log has already printed its notes.
+        return report with { Assumptions = [.. input.Logs.SelectMany(log => log.Notes.Lines), .. report.Assumptions] };
     }
 
     // All files are read with the columns of the first file, so that their stations agree.
-    private FleetReport ReadSessions(
-        ParseResult parse, InputFile first, FileSettings settings, Action<ReportedSession>? takeSession, string[] others)
+    private FleetReport ReadSessions(Request request, InputFile first, FileSettings settings, string[] others)
     {
+        var parse = request.Parse;
+        var chargerSites = request.Sites(null);
         var format = first.Format(settings.Separator);
         if (format == FileFormat.OcppLog)
             throw new BadArgumentsException($"{first.Name} is an OCPP log. Remove the options that name columns.");
@@ -141,9 +183,11 @@ internal sealed class ReportSource
         if (found.Layout.AreIntervals && found.Layout.Rows.Count > 2 && !columns.Read(parse).AreSessions)
             throw FileRecognition.NotRecognized(first, settings.Topic);
         var zone = ZoneOf(parse, found.Zone);
-        List<string> assumptions = [.. found.Layout.Describe(), $"Days and hours are in {zone.Zone.Text}, {zone.Origin}."];
-        foreach (var line in assumptions) settings.Error.WriteLine(Tables.Visible(line));
-        var report = new SessionReport(found.Layout, zone.Zone, found.Layout.NamedZone?.Zone ?? zone.Zone);
+        request.Notes.AddRange(found.Layout.Describe());
+        var costs = SessionCosts.Find(found.Layout, parse.GetValue(cost));
+        request.Notes.Add($"  --cost     {costs?.Column.Label ?? SessionChoices.None}");
+        request.Notes.Add($"Days and hours are in {zone.Zone.Text}, {zone.Origin}.");
+        var report = new SessionReport(found.Layout, zone.Zone, found.Layout.NamedZone?.Zone ?? zone.Zone, costs);
         report.Add(rows, settings.Cancellation);
         foreach (var path in others)
         {
@@ -153,11 +197,12 @@ internal sealed class ReportSource
         }
 
         var range = times.Read(parse, zone.Zone, NowMs);
-        return report.Finish(range.SinceMs, range.UntilMs, assumptions, settings.Warnings ?? [], takeSession);
+        return Complete(request, report.Finish(range.SinceMs, range.UntilMs, settings.Warnings ?? [], request.Tables), null, chargerSites);
     }
 
-    private async Task<FleetReport> ReadKafkaAsync(ParseResult parse, Action<ReportedSession>? takeSession, CancellationToken cancellation)
+    private async Task<FleetReport> ReadKafkaAsync(Request request)
     {
+        var (parse, cancellation) = (request.Parse, request.Cancellation);
         var error = parse.InvocationConfiguration.Error;
         var nowMs = NowMs;
         var named = parse.GetValue(topic);
@@ -170,17 +215,31 @@ internal sealed class ReportSource
         var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
         var source = new KafkaRecordSource(target, nowMs, error);
         var (past, keptFromMs) = await source.OpenTopicAsync(configured, views.Topic, range.UntilMs, cancellation).ConfigureAwait(false);
+        var chargerSites = request.Sites(views);
+        if (chargerSites?.Lookup is { } lookup)
+        {
+            foreach (var line in await source.ReadEntriesAsync(lookup.Pipeline, lookup.Topic, cancellation).ConfigureAwait(false))
+                lookup.Add(line);
+        }
 
         var warnings = new DataWarnings();
         foreach (var warning in source.Warnings) warnings.Add("compacted", () => warning);
         if (keptFromMs is { } keptMs && keptMs > range.SinceMs)
             warnings.Add("retention",
                 () => $"Retention has removed records from before {RecordTimestamp.Format(keptMs)}. Earlier figures are incomplete.");
-        var input = new ReportInput($"The topic {views.Topic}", past, zone.Zone, range.SinceMs, Announce(parse, views, zone, configured), warnings)
+        Describe(request, views, zone, configured);
+        var input = new ReportInput($"The topic {views.Topic}", past, zone.Zone, range.SinceMs, warnings)
         {
             ExpectedUntilMs = Math.Min(range.UntilMs ?? nowMs, nowMs),
         };
-        return ReportCollector.Run(input, takeSession, error, cancellation);
+        return Complete(request, ReportCollector.Run(input, request.Tables, error, cancellation), views, chargerSites);
+    }
+
+    private FleetReport Complete(Request request, FleetReport report, ReportViews? views, ChargerSites? chargerSites)
+    {
+        if (chargerSites is not null) request.Notes.Add(request.SiteTable?.Note ?? $"The sites are those of {chargerSites.Origin}.");
+        report = report with { Target = request.Parse.GetValue(uptimeTarget) ?? views?.Target ?? report.Target, Assumptions = request.Notes };
+        return chargerSites?.AddTo(report) ?? report;
     }
 
     private static async Task<ReportViews> RecognizeAsync(
@@ -212,16 +271,21 @@ internal sealed class ReportSource
         ? new PipelineZone(given, "as --time-zone specifies")
         : found ?? new PipelineZone(LocalClock.Utc, "because the input shows no local time zone. Pass --time-zone to use another zone");
 
-    private static List<string> Announce(ParseResult parse, ReportViews views, PipelineZone zone, PipelineConfiguration configured)
+    private static void Describe(Request request, ReportViews views, PipelineZone zone, PipelineConfiguration configured)
     {
         var silence = configured.Topics.Values.Max(view => view.OfflineAfterMs) is { } limitMs
             ? $"A charger is offline after a silence of more than {DurationText.Of(limitMs)}."
             : "A charger is offline after two missed heartbeats, or after two days if it shows no heartbeat interval. Pass --offline-after to set a time.";
-        List<string> assumptions = [.. views.Evidence, $"Days and hours are in {zone.Zone.Text}, {zone.Origin}.", silence];
-        foreach (var line in assumptions) parse.InvocationConfiguration.Error.WriteLine(Tables.Visible(line));
-        return assumptions;
+        request.Notes.AddRange([.. views.Evidence, $"Days and hours are in {zone.Zone.Text}, {zone.Origin}.", silence]);
     }
 
     private static BadArgumentsException NoViews(string? topic) => new(
         $"The pipeline has no OCPP view{(topic is null ? "" : $" of {topic}")}. Remove --pipeline and --config to detect the format, or declare a view.");
+
+    private sealed record Request(
+        ParseResult Parse, ReportCsv? Tables, List<string> Notes, SiteTable? SiteTable, CancellationToken Cancellation)
+    {
+        /// <param name="views">Null for a table of sessions.</param>
+        public ChargerSites? Sites(ReportViews? views) => SiteTable?.Index(views?.IdCase ?? default) ?? views?.Sites();
+    }
 }

@@ -41,8 +41,7 @@ internal static class NotifyCommand
     // The error omits the typed name, because a user may pass the URL instead.
     private static NotificationOptions Find(NodeOptionsResult reading, string name)
     {
-        if (reading.Options is not { Notifications: var targets })
-            throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
+        var targets = reading.Require().Notifications;
         return targets.FirstOrDefault(target => target.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             ?? throw new BadArgumentsException(targets.Count == 0
                 ? $"{reading.File} has no notification target. Add one to the section \"notifications\", or choose another file with --config."

@@ -132,7 +132,7 @@ internal static class StoreCommands
     private static NodeOptions Read(string? config, IReadOnlyList<string> settings)
     {
         var reading = NodeConfiguration.Read(config, NodeConfiguration.ProcessEnvironment(), settings);
-        return reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
+        return reading.Require();
     }
 
     private static JsonObject ToJson(StoreDescription store) => new()

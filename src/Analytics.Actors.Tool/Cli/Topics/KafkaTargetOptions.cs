@@ -59,7 +59,7 @@ internal sealed class KafkaTargetOptions
             parse.GetValue(pipeline), parse.GetValue(config), NodeConfiguration.ProcessEnvironment(), []);
         if (reading.IsChosen)
         {
-            var options = reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
+            var options = reading.Require();
             return (InputFiles.Pipeline(options.Pipeline), options.Code);
         }
 
@@ -81,7 +81,7 @@ internal sealed class KafkaTargetOptions
         var reading = NodeConfiguration.ReadWith(
             parse.GetValue(pipeline), parse.GetValue(config), environment,
             named is null ? settings : [.. settings, $"kafka.bootstrapServers={named}"]);
-        var options = reading.Options ?? throw new BadArgumentsException(string.Join(Environment.NewLine, reading.Problems));
+        var options = reading.Require();
         // An explicitly chosen configuration takes precedence over a running node. The default configuration does not.
         var isChosen = named is not null || reading.IsChosen
             || settings.Any(setting => setting.StartsWith("kafka.bootstrapServers=", StringComparison.OrdinalIgnoreCase));

@@ -9,7 +9,7 @@ using static System.FormattableString;
 namespace Analytics.Actors.Tool.RecordFiles.Logs;
 
 /// <summary>
-/// Converts the frames of logs to records of one topic, and reports what it assumes. It never merges chargers in silence.
+/// Converts the frames of logs to records of one topic, and reports what it assumes. It never merges chargers without a warning.
 /// </summary>
 internal sealed class FrameConverter
 {

@@ -61,7 +61,7 @@ internal sealed class SessionSet(SessionLayout layout)
             : (new TableSession(session.Station, session.Gun, session.Id, session.StartMs, null, null, null), UInt128.Zero);
         if (byIdentity.TryAdd(identity, session))
         {
-            if (session.Kwh > 0 && !withoutIds.Add(session with { Id = null })) similar.Add(session.Kwh, place);
+            if (session.Kwh > 0 && !withoutIds.Add(session with { Id = null, Cost = null })) similar.Add(session.Kwh, place);
             return;
         }
 

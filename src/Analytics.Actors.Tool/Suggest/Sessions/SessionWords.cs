@@ -35,6 +35,19 @@ internal enum Hint
     /// <summary>A person, a vehicle or a region.</summary>
     Unrelated = 1 << 18,
     Calendar = 1 << 19,
+
+    /// <summary>An amount of money.</summary>
+    Cost = 1 << 20,
+
+    /// <summary>An amount of money that may refer to one unit, such as a kWh.</summary>
+    Price = 1 << 21,
+
+    /// <summary>An amount of money that is not what the driver has paid for a session, such as a rate or a tax.</summary>
+    NotCharged = 1 << 22,
+    Currency = 1 << 23,
+
+    /// <summary>A part of what a session has cost.</summary>
+    Surcharge = 1 << 24,
 }
 
 /// <summary>The words with which tables of sessions name their columns, in several languages.</summary>
@@ -79,6 +92,13 @@ internal static partial class SessionWords
             + "gebruiker =city county country province region =zip postal postcode =plz stadt =ville ciudad =org =group platform roaming payment "
             + "пользов клиент 用户 客户 车 卡 城市 회원"),
         (Hint.Calendar, "=day weekday =week =month =year =hour =minute =jour =mois =annee =heure wochentag =monat =jahr =stunde season holiday 星期"),
+        (Hint.Cost, "cost =cout kost =fee =fees revenue umsatz erlos =paid billed betrag montant importe importo bedrag =eur =euro =usd =gbp =chf "
+            + "dollar стоим сумма 费 費 金额 金額 料金 요금 금액"),
+        (Hint.Price, "price preis prix precio prezzo preco prijs =pris =amount =amt цена 价"),
+        (Hint.NotCharged, "=per =pro =par =je =unit unitar =rate tarif saving =tax =vat =mwst =tva =iva =btw discount rabatt balance =min =hour "
+            + "=avg average =center =centre kostenstelle 单价 単価 단가"),
+        (Hint.Surcharge, "=park parking service reserv roaming =base =fixed =flat connection activation processing =start 服务 停车"),
+        (Hint.Currency, "currency wahrung =devise moneda valuta валют 币种 通貨"),
     }.Select(entry => (entry.Item1, entry.Item2.Split(' ')))];
 
     private static readonly (string Unit, string[] Stems)[] DurationUnits =

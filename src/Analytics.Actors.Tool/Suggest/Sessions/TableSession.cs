@@ -21,6 +21,12 @@ internal sealed record TableSession(string? Station, string? Gun, string? Id, lo
     /// <summary>True if the start and the end are at midnight. The session may then have lasted up to a day longer.</summary>
     public bool HasOnlyDates { get; init; }
 
+    /// <summary>The amount that the driver has paid. Only a report reads it.</summary>
+    public double? Cost { get; init; }
+
+    /// <summary>The time from the start to the end, or null if the session has no plausible end.</summary>
+    public long? DurationMs => (EndMs ?? ChargedMs) - StartMs is >= 0 and <= SessionLayout.PlausibleMs ? PlausibleEndMs - StartMs : null;
+
     /// <summary>False if the row cannot be assigned to a station and a time.</summary>
     public bool IsUsable => Fault is not (SessionFault.NoStation or SessionFault.NoStart or SessionFault.EndBeforeStart);
 

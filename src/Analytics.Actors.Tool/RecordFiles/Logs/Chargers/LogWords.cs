@@ -3,7 +3,7 @@ using Analytics.Actors.Core.Charging.Logs;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs.Chargers;
 
-/// <summary>Where a word stands in the text around a frame. Times and the usual words of logs are not counted.</summary>
+/// <summary>The position of a word in the text around a frame. Times and the usual words of logs are not counted.</summary>
 /// <param name="Field">The name of the field whose value is the word, or null.</param>
 /// <param name="Index">The position from the beginning of the prefix or the suffix, or a negative position from the end of the
 /// prefix.</param>

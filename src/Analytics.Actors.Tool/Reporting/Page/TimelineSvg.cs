@@ -3,7 +3,7 @@ using System.Text;
 using Analytics.Actors.Core.Charging.Reliability;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
-namespace Analytics.Actors.Tool.Reporting;
+namespace Analytics.Actors.Tool.Reporting.Page;
 
 /// <summary>
 /// Draws the state timelines of a report as inline SVG. The size of a timeline depends on its width, and not on the number of its

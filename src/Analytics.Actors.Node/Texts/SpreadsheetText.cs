@@ -1,20 +1,12 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
-using CsvHelper.Configuration;
 
-namespace Analytics.Actors.Tool.Export;
+namespace Analytics.Actors.Node.Texts;
 
 /// <summary>Keeps untrusted text in a CSV cell from being evaluated or converted by a spreadsheet.</summary>
 internal static partial class SpreadsheetText
 {
     // Excel's limit for a string in a formula.
     private const int FormulaCharsMax = 255;
-
-    public static CsvConfiguration Format { get; } = new(CultureInfo.InvariantCulture)
-    {
-        // In some locales, spreadsheets also split at semicolons and tabs.
-        NewLine = "\n", ShouldQuote = cell => cell.Field is [' ', ..] or [.., ' '] || cell.Field.AsSpan().ContainsAny(",;\t\"\r\n"),
-    };
 
     /// <summary>
     /// Puts an apostrophe wherever a spreadsheet could begin a formula. A spreadsheet that splits at another separator than the comma

@@ -1,0 +1,68 @@
+using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Protocol;
+using static Analytics.Actors.Tool.Reporting.ReportFormat;
+
+namespace Analytics.Actors.Tool.Reporting.Page;
+
+/// <summary>Writes the sites, the outages and the failed attempts of the report's page.</summary>
+internal sealed class ReliabilityTables(FleetReport report, TextWriter page)
+{
+    private const int SitesPerGroup = 20, OutagesMax = 20, ErrorsMax = 15;
+
+    private static readonly Dictionary<AttemptFailure, string> Meanings = new()
+    {
+        [AttemptFailure.NotAuthorized] = "The backend rejected the id.",
+        [AttemptFailure.NoTransaction] = "No transaction started.",
+        [AttemptFailure.NoEnergy] = "Less than 0.1 kWh was delivered.",
+        [AttemptFailure.Fault] = "The connector or its charger had a fault.",
+    };
+
+    public void WriteSites()
+    {
+        // The bars fill their column only if a site is below the target, so that small differences do not look alarming.
+        var worstShare = Math.Max(1 - report.Target, report.Sites.Max(site => 1 - site.Totals.Uptime ?? 0));
+        string[] columns =
+            ["Site", ">Uptime", "Time down", ">Connectors below target", ">Failed attempts", ">Chargers", ">Sessions", ">kWh"];
+        page.WriteLine("<div class=\"sites\">");
+        page.WriteGroups(report.Sites, SitesPerGroup, "Sites", first => $"with an uptime from {UptimeText(first.Totals)}",
+            group => page.WriteTable(columns, group.Select(site => (PageCell[])
+            [
+                site.Label, report.UptimeCell(site.Totals), Bar(site.Totals),
+                $"{Count(report.CountBelowTarget(site.Guns))} of {Count(site.Guns.Count(gun => gun.Totals.Uptime is not null))}",
+                Percent(site.Totals.FailedShare), Count(site.Chargers.Count), Count(site.Totals.Sessions), Kwh(site.Totals.EnergyKwh),
+            ])));
+        page.WriteLine("</div>");
+
+        PageCell Bar(Totals totals) => new(totals.Uptime is not (< 1 and var uptime) ? "" : FormattableString.Invariant(
+            $"<i class=\"bar{(report.IsBelowTarget(totals) ? " bad" : "")}\" style=\"width:{100 * (1 - uptime) / worstShare:0.#}%\"></i>"));
+    }
+
+    public void WriteOutages()
+    {
+        var longest = report.Outages.OrderByDescending(entry => entry.Outage.DownMs).ToList();
+        if (longest.Count > OutagesMax)
+            page.WriteLine($"<p class=\"note\">The {OutagesMax} longest of {Count(longest.Count)} outages.</p>");
+        string[] columns = ["Charger", "Connector", "Start", "End", ">Duration", "Cause", "Error codes"];
+        page.WriteTable(columns, longest.Take(OutagesMax).Select(entry => (PageCell[])
+        [
+            entry.Gun.Station, entry.Gun.Gun ?? "-", Local(entry.Outage.StartMs, report.Zone),
+            entry.Outage.EndMs is { } endMs ? Local(endMs, report.Zone) : "still down", Duration(entry.Outage.DownMs),
+            string.Join(", ", entry.Outage.Causes), string.Join(", ", entry.Outage.ErrorCodes),
+        ]), "No connector was down.");
+    }
+
+    public void WriteFailures()
+    {
+        var fleet = report.Fleet;
+        page.WriteLine("<div class=\"columns\">");
+        var failures = Totals.Failures.Where(failure => fleet.CountOf(failure) > 0).OrderByDescending(fleet.CountOf);
+        page.WriteTable(["Reason", ">Attempts", "Meaning"],
+            failures.Select(failure => (PageCell[])[ReliabilityJson.NameOf(failure), Count(fleet.CountOf(failure)), Meanings[failure]]),
+            "No attempt failed.");
+        page.WriteTable(["Most frequent error codes", ">Times", ">Chargers", ">Outages", ">Failed attempts"],
+            report.Errors.Take(ErrorsMax).Select(error => (PageCell[])
+                [error.Code, Count(error.Count), Count(error.Chargers), Count(error.Outages), Count(error.FailedAttempts)]),
+            "No charger reported an error.");
+        page.WriteLine("</div>");
+    }
+}
