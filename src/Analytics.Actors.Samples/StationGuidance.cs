@@ -31,7 +31,7 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
         var atWork = Share(input, "equipmentAtWorkShare");
         var guns = LiveGuns.Read(input, settings?.GunStates);
         if (guns is null && load is null && utilisation is null && atWork is null && TolerantInput.Number(input, "energyKwh") is null)
-            return ModuleResult.NoResult("the input has no gun state, and no result of load_prediction or evaluation_model");
+            return ModuleResult.NoResult("the input has no connector state, and no result of load_prediction or evaluation_model");
 
         List<Reason> reasons =
         [
@@ -43,7 +43,7 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
         ];
         var points = reasons.Sum(reason => reason.Points);
         var isFull = guns is { Free: 0, Unknown: 0 };
-        if (isFull) reasons.Add(new Reason("no-free-gun", "no gun is free and working", 0 - points, AtStake: 0, Known: true));
+        if (isFull) reasons.Add(new Reason("no-free-gun", "no connector is free and working", 0 - points, AtStake: 0, Known: true));
 
         return ModuleResult.Write(writer =>
         {
@@ -81,11 +81,11 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
         if (guns is null)
         {
             return Reason.Of(code, GunPoints, 1 - utilisation,
-                share => $"gun utilization in the window was {Percent(1 - share)}", "gun utilization is unknown");
+                share => $"connector utilization in the window was {Percent(1 - share)}", "connector utilization is unknown");
         }
 
         var text = string.Create(CultureInfo.InvariantCulture,
-            $"{guns.Free} of {guns.Total} guns are free, {guns.Occupied} occupied, {guns.Down} down and {guns.Unknown} unknown");
+            $"{guns.Free} of {guns.Total} connectors are free, {guns.Occupied} occupied, {guns.Down} down and {guns.Unknown} unknown");
         return Reason.Of(code, GunPoints, (guns.Free + (guns.Unknown / 2.0)) / guns.Total, _ => text, "");
     }
 
@@ -102,7 +102,7 @@ public sealed class StationGuidance(GuidanceSettings? settings = null) : Synchro
 
         return Reason.Of(code, OrderPoints, Math.Min(1, guns.Count * PointsPerFreedGun / OrderPoints),
             _ => string.Create(
-                CultureInfo.InvariantCulture, $"guns that became available after the latest charging orders: {guns.Count}"), "");
+                CultureInfo.InvariantCulture, $"connectors that became available after the latest charging orders: {guns.Count}"), "");
     }
 
     private static double? NextLoad(ModuleInput input) => NextLoad(input, "loadMean") ?? NextLoad(input, "loadForecast");

@@ -74,18 +74,19 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
                 .Select(gun => new GunReport(gun.Key.Station, gun.Key.Gun, gun.Value, null) { HasStatuses = false }),
         ];
         var firstMs = Math.Max(fromMs, covered.Min(session => session.StartMs!.Value));
-        var withoutCost = covered.Count(session => session.PlausibleEndMs < toMs && session.Cost is null);
+        var paid = covered.Where(session => session.PlausibleEndMs < toMs).Select(session => session.Cost).ToList();
+        List<string> currencies = [.. paid.Select(cost => cost?.Currency ?? "").Where(name => name.Length > 0).Distinct()];
         return new FleetReport(firstMs, Math.Min(toMs, covered[^1].PlausibleEndMs), zone, reports, hours.All, [],
-            [.. fileWarnings, .. CostWarnings(withoutCost), .. Warnings()])
+            [.. fileWarnings, .. CostWarnings(currencies, paid.Count(cost => cost is null)), .. Warnings()])
         {
-            CostColumn = costs is { MixedCurrencies: null } ? costs.Column.Label : null,
+            CostColumn = currencies.Count > 1 ? null : costs?.Column.Label,
         };
     }
 
     private static void Count(TableSession session, Totals totals)
     {
         totals.Sessions++;
-        totals.Revenue += session.Cost ?? 0;
+        totals.Revenue += session.Cost?.Amount ?? 0;
         if (session.DurationMs is not { } durationMs) return;
         totals.TimedSessions++;
         totals.SessionMs += durationMs;
@@ -112,9 +113,9 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
 
     private static string KindOf(SessionFault fault) => JsonNamingPolicy.KebabCaseLower.ConvertName(fault.ToString());
 
-    private IEnumerable<string> CostWarnings(int withoutCost)
+    private IEnumerable<string> CostWarnings(List<string> currencies, int withoutCost)
     {
-        if (costs?.MixedCurrencies is { } currencies)
+        if (currencies.Count > 1)
             yield return $"mixed-currencies: The amounts are in {string.Join(", ", currencies.Take(CurrenciesShown))}, so the report has no revenue.";
         else if (costs is not null && withoutCost > 0)
             yield return Invariant($"no-cost: Sessions without an amount in {costs.Column.Label}: {withoutCost:N0}. They add no revenue.");

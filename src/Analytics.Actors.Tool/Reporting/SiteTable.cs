@@ -17,6 +17,7 @@ internal sealed record SiteTable(string Name, IReadOnlyList<(long Line, string C
     /// <exception cref="BadArgumentsException">The file is not such a table.</exception>
     public static SiteTable Read(string path, TextWriter error, CancellationToken cancellation)
     {
+        if (!File.Exists(path)) throw new BadArgumentsException($"--sites {path}: The file does not exist.");
         using var file = InputFile.Open(path, null);
         // A table with a single entry has too few rows to be recognized as CSV.
         var format = file.Format() is (FileFormat.Parquet or FileFormat.Workbook) and var binary ? binary : FileFormat.Csv;
@@ -56,17 +57,26 @@ internal sealed record SiteTable(string Name, IReadOnlyList<(long Line, string C
     // A "station" is the site in the file of a lookup, and the charger in the CSV files of a report.
     private static (int Charger, int Site) FindColumns(string file, List<string> names)
     {
-        // A row that is taken for the header would be lost without a warning.
-        if (names.Count > 0 && names[0].Any(char.IsAsciiDigit) && names.Count == 2)
-            throw new BadArgumentsException($"--sites: {file} begins with the entry \"{names[0]}\" and not with a header. {Advice}");
-        var site = First(-1, Hint.Site, Hint.Station);
-        var charger = First(site, Hint.Charger, Hint.Station, Hint.Id);
+        var site = Find("site", -1, Hint.Site);
+        var charger = Find("charger", site, Hint.Charger, site >= 0 ? Hint.Station : Hint.Id, Hint.Id);
+        if (site < 0 && charger >= 0) site = Find("station", charger, Hint.Station);
         if (site >= 0 && charger >= 0) return (charger, site);
-        if (names.Count == 2) return site == 0 || charger == 1 ? (1, 0) : (0, 1);
-        throw new BadArgumentsException($"--sites: Cannot find the chargers and the sites in {file}, whose columns are "
-            + $"{string.Join(", ", names.Select(name => $"\"{TableColumn.Shorten(name)}\""))}. {Advice}");
+        // A row that is taken for the header would be lost without a warning.
+        if (names is [var first, _] && first.Any(char.IsAsciiDigit) && site < 0)
+            throw new BadArgumentsException($"--sites: {file} begins with the entry \"{first}\" and not with a header. {Advice}");
+        return names.Count != 2 ? throw Undecided() : site == 0 || charger == 1 ? (1, 0) : (0, 1);
 
-        int First(int except, params Hint[] hints) => hints.SelectMany(hint => Enumerable.Range(0, names.Count)
-            .Where(index => index != except && (SessionWords.Of(names[index]) & (hint | Hint.Property)) == hint)).FirstOrDefault(-1);
+        // The exact name wins. Otherwise the first hint that fits a column decides, and it must fit only one.
+        int Find(string exact, int except, params Hint[] hints)
+        {
+            var others = Enumerable.Range(0, names.Count).Where(index => index != except).ToList();
+            var found = hints.Select(hint => others.FindAll(index => (SessionWords.Of(names[index]) & (hint | Hint.Property)) == hint))
+                .Prepend(others.FindAll(index => names[index].Equals(exact, StringComparison.OrdinalIgnoreCase)))
+                .FirstOrDefault(columns => columns.Count > 0);
+            return found switch { null => -1, [var only] => only, _ => throw Undecided() };
+        }
+
+        BadArgumentsException Undecided() => new($"--sites: Cannot find the chargers and the sites in {file}, whose columns are "
+            + $"{string.Join(", ", names.Select(name => $"\"{TableColumn.Shorten(name)}\""))}. {Advice}");
     }
 }

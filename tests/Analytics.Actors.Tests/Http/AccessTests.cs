@@ -22,7 +22,7 @@ public sealed class AccessTests : IDisposable
     private const string WrongToken = "wrong-0123456789abcdef";
 
     // These routes report only a status or serve static content.
-    private static readonly string[] OpenRoutes = ["/", "/dashboard.css", "/health/live", "/health/ready"];
+    private static readonly string[] OpenRoutes = ["/", "/dashboard.css", "/states.css", "/health/live", "/health/ready"];
 
     // These routes only read, but their input is too long for a query string.
     private static readonly string[] ReadByPost = ["/api/v1/config/plan"];

@@ -69,9 +69,10 @@ public sealed class FleetGunTests
             ("2025-10-27T03:00+01:00", Availability.Unknown), ("2025-10-27T04:00+01:00", Availability.Available),
         ];
         var timeline = new GunAvailability { Intervals = { intervals.Select(one => new GunInterval { StartMs = MsOf(one.Start), State = one.State }) } };
-        var days = FleetTrend.Of(FleetGun.Of(views, views.PeriodAt(nowMs), [timeline], []), views, nowMs);
-        days.Select(day => (day.Date.Day, day.Figures.UpMs / HourMs, day.Figures.DownMs / HourMs, day.Figures.UnknownMs / HourMs))
-            .Where((_, index) => index is 0 or > 26).ShouldBe([(28, 24, 0, 0), (25, 18, 6, 0), (26, 0, 25, 0), (27, 8, 3, 1)]);
+        var trend = new FleetTrend(views, nowMs);
+        trend.Take(FleetGun.Of(views, views.PeriodAt(nowMs), [timeline], []).Single()).Timeline.ShouldBeEmpty();
+        trend.Days.Select(day => (day.UpMs / HourMs, day.DownMs / HourMs, day.UnknownMs / HourMs))
+            .Where((_, index) => index is 0 or > 26).ShouldBe([(24, 0, 0), (18, 6, 0), (0, 25, 0), (8, 3, 1)]);
 
         static long MsOf(string time) => DateTimeOffset.Parse(time, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();
     }
@@ -104,9 +105,9 @@ public sealed class FleetGunTests
             var read = FleetGun.Of(Views, Period, StoredGuns.ReadTimelines(row, Period), []).ShouldHaveSingleItem();
             read.Figures.ShouldBe(
                 new FleetFigures(up * HourMs, down * HourMs, 0, 0, hours.Count(state => state == Availability.Unknown) * HourMs));
-            var whole = FleetGun.Of(Views, Period, [gun], []).Single();
-            (read with { Timeline = whole.Timeline }).ShouldBe(whole);
-            FleetFigures.Sum(FleetTrend.Of([read], Views, Period.UntilMs).Select(day => day.Figures)).Uptime.ShouldBe(read.Figures.Uptime);
+            var trend = new FleetTrend(Views, Period.UntilMs);
+            trend.Take(read).ShouldBe(trend.Take(FleetGun.Of(Views, Period, [gun], []).Single()));
+            FleetFigures.Sum(trend.Days).Uptime.ShouldBe(read.Figures.Uptime);
         }
     }
 

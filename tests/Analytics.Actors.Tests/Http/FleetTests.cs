@@ -88,6 +88,10 @@ public sealed class FleetTests(FleetFixture fixture) : IClassFixture<FleetFixtur
         var fleet = (await node.ReadAsync("/api/v1/fleet"))["fleet"]!;
         ((double)fleet["target"]!, (int)fleet["guns_below_target"]!, (string)fleet["time_zone"]!).ShouldBe((0.97, 2, "Europe/Berlin"));
         fleet["lowest_uptime"]!.AsArray().Select(station => (string?)station!["station"]).ShouldBe(["faulted", "quiet", Markup, "flaky", "good"]);
+        var today = TimeZoneInfo.ConvertTimeBySystemTimeZoneId(DateTimeOffset.FromUnixTimeMilliseconds((long)fleet["time"]!), "Europe/Berlin");
+        var days = fleet["days"]!.AsArray();
+        (days.Count, (string?)days[^1]!["date"], days[0]!["uptime"]).ShouldBe((30, FormattableString.Invariant($"{today:yyyy-MM-dd}"), null));
+        ((double)days[^2]!["uptime"]!).ShouldBeInRange(0.6, 5.0 / 6 + Tolerance);
     }
 
     [Fact]

@@ -53,6 +53,9 @@ public sealed class FleetQuestionTests(BrokerFixture fixture) : IClassFixture<Br
     [InlineData("id,station\nA,north\nB,south\nC,north\nD,east")]
     [InlineData("station,site\nA,north\nB,south\nC,north\nA,north")]
     [InlineData("Site Name;Address;Charge Point ID;Charger type\nnorth;x;A;AC\nsouth;y; B ;AC\nnorth;x;C;DC")]
+    [InlineData("charger_name,site_owner,charger,site\nx,y,A,north\nx,y,B,south\nx,y,C,north")]
+    [InlineData("station,city\nA,north\nB,south\nC,north")]
+    [InlineData("OCPP 1.6 id,site\nA,north\nB,south\nC,north")]
     [InlineData("Standort\tLadepunkt\nnorth\tA\nsouth\tB\nnorth\tC")]
     public async Task Sites_come_from_a_table_and_the_worst_comes_first(string table)
     {
@@ -62,6 +65,7 @@ public sealed class FleetQuestionTests(BrokerFixture fixture) : IClassFixture<Br
 
     [Theory]
     [InlineData("CP1,north\nCP2,south", "begins with the entry \"CP1\"")]
+    [InlineData("charger,site owner,site name\nA,x,north", "Cannot find the chargers and the sites")]
     [InlineData("a,b,c\nx,y,z", "Cannot find the chargers and the sites")]
     [InlineData("charger,site\nA,north\nA,south", "sites.csv:3 assigns the charger \"A\" to \"south\", but line 2")]
     [InlineData("charger,site\nA,\nB,", "has no row with a charger and a site")]

@@ -17,7 +17,14 @@ public sealed class ReportFigureTests : IDisposable
         var log = new ReportLog().Boot("A").Heartbeats("A", 10, 200).Heartbeats("A", 300, 600).Start("A", 30, 1, 1_000).Stop("A", 90, 1, 13_500)
             .Status("A", 120, "Preparing").Status("A", 122, "Available").Status("A", 540, "Faulted", "GroundFailure");
         var expected = JsonNode.Parse("""
-            {"from": "2025-11-03T00:00:00Z", "to": "2025-11-03T10:00:00Z",
+            {"from": "2025-11-03T00:00:00Z", "to": "2025-11-03T10:00:00Z", "timeZone": "+00:00", "target": 0.97, "gunsBelowTarget": 1,
+             "halves": [{"from": "2025-11-03T00:00:00Z", "energyKwh": 12.5, "sessions": 1, "attempts": 2, "failedAttempts": 1,
+                         "uptime": 0.666666, "mostlyUnknown": false},
+                        {"from": "2025-11-03T05:00:00Z", "energyKwh": 0, "sessions": 0, "attempts": 0, "failedAttempts": 0,
+                         "uptime": 0.8, "mostlyUnknown": false}],
+             "days": [{"date": "2025-11-03", "energyKwh": 12.5, "sessions": 1, "attempts": 2, "failedAttempts": 1,
+                       "uptime": 0.733333, "mostlyUnknown": false}],
+             "sites": [],
              "guns": [{"station": "A", "gun": "1", "energyKwh": 12.5, "sessions": 1, "attempts": 2, "failedAttempts": 1, "uptime": 0.733333,
                        "mostlyUnknown": false,
                        "minutes": {"available": 378, "occupied": 62, "faulted": 60, "unavailable": 0, "offline": 100, "unknown": 0}}],

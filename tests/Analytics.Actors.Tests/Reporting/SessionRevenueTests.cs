@@ -20,9 +20,14 @@ public sealed class SessionRevenueTests : IDisposable
     [InlineData("Cost", "3||5", 8.0, "no-cost: Sessions without an amount in \"Cost\": 1.")]
     [InlineData("Cost;Currency", "3;EUR|4;GBP|5;EUR", null, "mixed-currencies: The amounts are in EUR, GBP")]
     [InlineData("Cost", "$3|£4|$5", null, "mixed-currencies")]
-    [InlineData("Price", "0.4|0.4|0.5", null, "uncertain: The report has no revenue. If \"Price\" has")]
-    [InlineData("Parking fee", "1|0|2", null, "uncertain: The report has no revenue.")]
-    [InlineData("Energy cost;Idle fee", "2;1|4;0|5;0", null, "uncertain: The report has no revenue.")]
+    [InlineData("Price", "0.4|0.4|0.5", null, "uncertain: The report has no revenue")]
+    [InlineData("Parking fee", "1|0|2", null, "uncertain: The report has no revenue")]
+    [InlineData("Energy cost;Idle fee", "2;1|4;0|5;0", null, "uncertain: The report has no revenue")]
+    [InlineData("Cost;Total idle fee", "3;1|4;0|5;0", null, "uncertain: The report has no revenue")]
+    [InlineData("Price;Session fee", "3;1|4;1|5;1", null, "uncertain: The report has no revenue")]
+    [InlineData("Total amount (incl. VAT);Transaction fee;Total refund amount", "3;1;0|4;1;0|5;1;1", 12.0, null)]
+    [InlineData("Cost", "3 EUR|4 EUR|EUR 5", 12.0, null)]
+    [InlineData("Cost;Currency code", "3;978|4;840|5;978", null, "mixed-currencies")]
     [InlineData("Cost per kWh;Cost center", "0.4;4711|0.4;4711|0.5;4712", null, null)]
     public async Task The_revenue_is_the_sum_of_a_column_that_is_certainly_the_cost(string columns, string cells, double? revenue, string? warning)
     {

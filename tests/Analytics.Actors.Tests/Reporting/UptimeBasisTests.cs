@@ -19,7 +19,7 @@ public sealed class UptimeBasisTests : IDisposable
         (await ChargersAsync(path, "--out", files.PathOf("r.html")))
             .ShouldBe(["A 22 announced", "B 66 observed heartbeat-interval", "C 3168 default heartbeat-interval"]);
         (await File.ReadAllTextAsync(files.PathOf("r.html")))
-            .ShouldMatch(""">B</th>.*>1h06m, observed<br><a href="#warnings">heartbeat-interval</a></td>""");
+            .ShouldMatch(""">B</th>.*>1h06m, observed <a href="#warnings">heartbeat-interval</a></td>""");
         (await CommandRun.RunAsync("report", "--records", path)).Output
             .ShouldMatch(@"\n2d04h +default +heartbeat-interval +C\n1h06m +observed +heartbeat-interval +B\n22m00s +announced +- +A\n");
         (await ChargersAsync(path, "--offline-after", "2h")).ShouldBe(["A 120 setting", "B 120 setting", "C 120 setting"]);

@@ -181,7 +181,9 @@ public sealed class SessionTableTests : IDisposable
         var report = JsonNode.Parse(run.Output)!;
         report["guns"]![0]!.ToJsonString(ReadableJson.Compact).ShouldBe(FormattableString.Invariant(
             $$"""{"station":"<North>","gun":null,"energyKwh":{{Sessions.Where(row => row.Station == "North").Sum(row => row.Kwh):0.###}},"sessions":12,""")
-            + """ "attempts":null,"failedAttempts":null,"uptime":null,"mostlyUnknown":false,"minutes":null}""".TrimStart());
+            + """ "attempts":null,"failedAttempts":null,"uptime":null,"mostlyUnknown":false,""".TrimStart()
+            + $$""" "sessionMinutes":{{Sessions.Where(row => row.Station == "North").Sum(row => (int)row.Length.TotalMinutes)}},""".TrimStart()
+            + """ "revenue":null,"minutes":null}""".TrimStart());
         report["warnings"]!.AsArray().ShouldHaveSingleItem()!.ToString().ShouldStartWith("repeated-session: Rows that repeat a session: 24, with ");
         var page = await File.ReadAllTextAsync(files.PathOf("report.html"));
         page.ShouldContain("&lt;North&gt;");
@@ -200,7 +202,7 @@ public sealed class SessionTableTests : IDisposable
         var chosen = (await files.SuggestAsync(file)).Split('\n').Where(line => line.StartsWith("  --", StringComparison.Ordinal)).ToList();
         chosen.Count.ShouldBe(5);
         (await File.ReadAllTextAsync(page)).ShouldContain(string.Join('\n', chosen));
-        (await File.ReadAllTextAsync(page)).ShouldContain($"\n{(await CommandRun.RunAsync("report", "--records", file)).Output}```");
+        (await File.ReadAllTextAsync(page)).ShouldContain($"\n{(await CommandRun.RunAsync("report", "--records", file)).Output}...\n```");
     }
 
     [Fact]

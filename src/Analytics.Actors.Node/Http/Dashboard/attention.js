@@ -23,9 +23,10 @@ export function attention({ fleet, troubles, letters, prefix }, zone) {
   const isCut = down > outages.length;
   return card("Stations that need attention", down > 0 && `${plural(down, "connector")} ${down === 1 ? "is" : "are"} down`,
     h("div", { class: "attention" },
-      table([["Station"], ["Problem"], ["Details"]], [...outages, ...others.slice(0, OTHERS_MAX)], "No stations need attention.")),
+      table([["Station"], ["Problem"], ["Details"]], [...outages, ...others.slice(0, OTHERS_MAX)],
+        isCut ? "The longest outages are at other stations." : "No stations need attention.")),
     h("p", { class: "pager", hidden: !isCut && others.length <= OTHERS_MAX },
-      isCut && link("stations?state=down", "All stations with a connector that is down"),
+      isCut && link(`stations?${new URLSearchParams({ state: "down", ...prefix && { prefix } })}`, "All stations with a connector that is down"),
       others.length > OTHERS_MAX && h("span", { class: "quiet" }, `${plural(others.length - OTHERS_MAX, "more station")} with issues`)));
 }
 

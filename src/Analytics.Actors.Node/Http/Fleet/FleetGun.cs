@@ -16,6 +16,10 @@ internal readonly record struct FleetFigures(long UpMs, long DownMs, long? Attem
         new FleetFigures(sum.UpMs + part.UpMs, sum.DownMs + part.DownMs, Add(sum.Attempts, part.Attempts), Add(sum.Failed, part.Failed),
             sum.UnknownMs + part.UnknownMs));
 
+    public FleetFigures Plus(Availability state, long ms) => state.IsDown() ? this with { DownMs = DownMs + ms }
+        : state == Availability.Unknown ? this with { UnknownMs = UnknownMs + ms }
+        : this with { UpMs = UpMs + ms };
+
     private static long? Add(long? sum, long? part) => part is null ? sum : (sum ?? 0) + part;
 }
 
@@ -30,7 +34,7 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
     /// <inheritdoc cref="SourceViews.Source"/>
     public string Source { get; private init; } = "";
 
-    /// <summary>The intervals that the figures come from.</summary>
+    /// <summary>The intervals that the figures come from. Empty in a snapshot.</summary>
     public IReadOnlyList<GunInterval> Timeline { get; init; } = [];
 
     /// <summary>Identifies the gun in all sources.</summary>
@@ -104,17 +108,9 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
 
     private static FleetFigures TimesOf(IReadOnlyList<GunInterval> timeline, FleetPeriod period, long observedFromMs)
     {
-        var upMs = 0L;
-        var downMs = 0L;
-        var unknownMs = Math.Max(0, Math.Min(timeline[0].StartMs, period.UntilMs) - observedFromMs);
-        foreach (var (interval, fromMs, untilMs) in Within(timeline, period))
-        {
-            if (interval.State.IsDown()) downMs += untilMs - fromMs;
-            else if (interval.State == Availability.Unknown) unknownMs += untilMs - fromMs;
-            else upMs += untilMs - fromMs;
-        }
-
-        return new FleetFigures(upMs, downMs, null, null, unknownMs);
+        var figures = new FleetFigures(0, 0, null, null, Math.Max(0, Math.Min(timeline[0].StartMs, period.UntilMs) - observedFromMs));
+        foreach (var (interval, fromMs, untilMs) in Within(timeline, period)) figures = figures.Plus(interval.State, untilMs - fromMs);
+        return figures;
     }
 
     private static FleetFigures CountsOf(GunAttempts? gun, FleetPeriod period)

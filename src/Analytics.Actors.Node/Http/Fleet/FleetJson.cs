@@ -17,21 +17,23 @@ internal static class FleetJson
         var longest = down.OrderBy(entry => entry.Gun.DownSinceMs).Take(LongestOutagesShown);
         var lowest = fleet.Stations.Where(station => station.Figures.Uptime is not null).OrderBy(station => station.Figures.Uptime)
             .Take(LowestUptimesShown).Select(station => WithUptime(new JsonObject { ["station"] = station.Id }, station.Figures));
-        var days = fleet.Days.Select(day =>
-            WithUptime(new JsonObject { ["date"] = day.Date.ToString("O", CultureInfo.InvariantCulture) }, day.Figures));
+        var main = fleet.Views.Main();
+        var firstDay = DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays(main.PeriodAt(fleet.AtMs).FirstDay);
+        var days = (main.Availability is null ? [] : fleet.Days).Select((figures, day) =>
+            WithUptime(new JsonObject { ["date"] = firstDay.AddDays(day).ToString("O", CultureInfo.InvariantCulture) }, figures));
         var counts = CountByState(fleet.Stations).Select(count => KeyValuePair.Create(count.Key, (JsonNode?)count.Value));
         var summary = new JsonObject
         {
             ["views"] = Texts(fleet.Views.SelectMany(source => source.Names)),
             ["time"] = fleet.AtMs,
-            ["time_zone"] = fleet.Main.Clock.Text,
+            ["time_zone"] = main.Clock.Text,
             ["period_days"] = FleetPeriod.Days,
             ["period_start"] = fleet.Views.Min(source => source.PeriodAt(fleet.AtMs).FromMs),
             ["warnings"] = Texts(warnings),
             ["station_count"] = fleet.Stations.Count,
-            ["guns"] = fleet.Main.Availability is null ? null : new JsonObject(counts),
+            ["guns"] = main.Availability is null ? null : new JsonObject(counts),
             ["target"] = target,
-            ["guns_below_target"] = fleet.Main.Availability is null ? null : guns.Count(entry => entry.Gun.Figures.Uptime < target),
+            ["guns_below_target"] = main.Availability is null ? null : guns.Count(entry => entry.Gun.Figures.Uptime < target),
             ["days"] = new JsonArray([.. days]),
             ["lowest_uptime"] = new JsonArray([.. lowest]),
             ["open_outages"] = down.Count,

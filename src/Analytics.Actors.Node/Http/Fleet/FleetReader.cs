@@ -12,12 +12,8 @@ namespace Analytics.Actors.Node.Http.Fleet;
 internal sealed record FleetSnapshot(
     IReadOnlyList<SourceViews> Views, IReadOnlyList<ShardId> Shards, long AtMs, IReadOnlyList<FleetStation> Stations)
 {
-    /// <summary>The views whose time zone applies to the whole fleet.</summary>
-    public SourceViews Main => Views.MaxBy(source => source.Availability is not null)!;
-
-    /// <summary>Empty without the view <c>availability</c>.</summary>
-    public IReadOnlyList<(DateOnly Date, FleetFigures Figures)> Days =>
-        field ??= Main.Availability is null ? [] : FleetTrend.Of(Stations.SelectMany(station => station.Guns), Main, AtMs);
+    /// <summary>The times of all guns on each day of the period, oldest first.</summary>
+    public IReadOnlyList<FleetFigures> Days { get; init; } = [];
 }
 
 /// <summary>
@@ -66,13 +62,19 @@ internal sealed class FleetReader(StoredRows stored, TimeProvider time, int paus
         List<string> topics = [.. views.SelectMany(source => source.Names)];
         List<(SourceViews Views, FleetPeriod Period)> sources = [.. views.Select(source => (source, source.PeriodAt(nowMs)))];
         var stations = new List<FleetStation>[topics.Count == 0 ? 0 : shards.Count];
+        var days = new FleetFigures[stations.Length][];
         await Parallel.ForAsync(0, stations.Length, new ParallelOptions { MaxDegreeOfParallelism = ShardsAtOnce }, async (index, _) =>
         {
             var rows = await stored.WindowsOfTopicsAsync(shards[index], topics).ConfigureAwait(false);
-            stations[index] = StationsOf(shards[index], rows, sources);
+            var trend = new FleetTrend(views.Main(), nowMs);
+            stations[index] = StationsOf(shards[index], rows, sources, trend);
+            days[index] = trend.Days;
         }).ConfigureAwait(false);
         var snapshot = new FleetSnapshot(
-            views, shards, nowMs, [.. stations.SelectMany(shard => shard).OrderBy(station => station.Id, StringComparer.Ordinal)]);
+            views, shards, nowMs, [.. stations.SelectMany(shard => shard).OrderBy(station => station.Id, StringComparer.Ordinal)])
+        {
+            Days = [.. Enumerable.Range(0, FleetPeriod.Days).Select(day => FleetFigures.Sum(days.Select(shard => shard[day])))],
+        };
         lock (gate)
         {
             lastCompleted = snapshot;
@@ -83,10 +85,11 @@ internal sealed class FleetReader(StoredRows stored, TimeProvider time, int paus
         return snapshot;
     }
 
-    private static List<FleetStation> StationsOf(ShardId shard, IReadOnlyList<EntityState> rows, List<(SourceViews Views, FleetPeriod Period)> sources) =>
+    private static List<FleetStation> StationsOf(
+        ShardId shard, IReadOnlyList<EntityState> rows, List<(SourceViews Views, FleetPeriod Period)> sources, FleetTrend trend) =>
     [
         .. rows.GroupBy(row => StationRows.StationOf(row.Key), StringComparer.Ordinal)
-            .Select(own => new FleetStation(own.Key, shard.Value, GunsOf(own, sources)))
+            .Select(own => new FleetStation(own.Key, shard.Value, GunsOf(own, sources).ConvertAll(trend.Take)))
             .Where(station => station.Guns.Count > 0),
     ];
 

@@ -1,38 +1,37 @@
-using Analytics.Actors.Core.Charging.Reliability;
-using Analytics.Actors.Core.Protocol;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
-/// <summary>Divides the time of all guns between the local days of the period.</summary>
-internal static class FleetTrend
+/// <summary>Divides the time of guns between the local days of the period.</summary>
+internal sealed class FleetTrend
 {
-    /// <summary>Returns the times of each day, oldest first.</summary>
+    private readonly FleetPeriod period;
+    private readonly long[] endsMs;
+
     /// <param name="source">Supplies the time zone.</param>
-    public static IReadOnlyList<(DateOnly Date, FleetFigures Figures)> Of(IEnumerable<FleetGun> guns, SourceViews source, long nowMs)
+    public FleetTrend(SourceViews source, long nowMs)
     {
-        var period = source.PeriodAt(nowMs);
-        long[] endsMs = [.. Enumerable.Range(period.FirstDay + 1, FleetPeriod.Days).Select(day => source.Clock.ToUtcMs(day * DayMs))];
-        var upMs = new long[FleetPeriod.Days];
-        var downMs = new long[FleetPeriod.Days];
-        var unknownMs = new long[FleetPeriod.Days];
-        foreach (var gun in guns)
+        period = source.PeriodAt(nowMs);
+        endsMs = [.. Enumerable.Range(period.FirstDay + 1, FleetPeriod.Days).Select(day => source.Clock.ToUtcMs(day * DayMs))];
+        endsMs[^1] = long.MaxValue;
+    }
+
+    /// <summary>The times of each day, oldest first.</summary>
+    public FleetFigures[] Days { get; } = new FleetFigures[FleetPeriod.Days];
+
+    /// <summary>Adds the timeline of a gun. Returns the gun without it, because a snapshot stays in memory.</summary>
+    public FleetGun Take(FleetGun gun)
+    {
+        var day = 0;
+        foreach (var (interval, fromMs, untilMs) in FleetGun.Within(gun.Timeline, period))
         {
-            var day = 0;
-            foreach (var (interval, fromMs, untilMs) in FleetGun.Within(gun.Timeline, period))
+            for (var atMs = fromMs; atMs < untilMs; atMs = endsMs[day])
             {
-                var sums = interval.State.IsDown() ? downMs : interval.State == Availability.Unknown ? unknownMs : upMs;
-                for (var atMs = fromMs; atMs < untilMs;)
-                {
-                    while (day + 1 < endsMs.Length && endsMs[day] <= atMs) day++;
-                    var nextMs = day + 1 < endsMs.Length ? Math.Min(untilMs, endsMs[day]) : untilMs;
-                    sums[day] += nextMs - atMs;
-                    atMs = nextMs;
-                }
+                while (endsMs[day] <= atMs) day++;
+                Days[day] = Days[day].Plus(interval.State, Math.Min(untilMs, endsMs[day]) - atMs);
             }
         }
 
-        var firstDate = DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays(period.FirstDay);
-        return [.. upMs.Select((ms, day) => (firstDate.AddDays(day), new FleetFigures(ms, downMs[day], null, null, unknownMs[day])))];
+        return gun with { Timeline = [] };
     }
 }

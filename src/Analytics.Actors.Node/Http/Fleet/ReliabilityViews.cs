@@ -43,6 +43,9 @@ internal static class ReliabilityViews
     public static IReadOnlyList<SourceViews> AvailabilityOf(PipelineConfiguration pipeline) =>
         [.. Of(pipeline).Where(source => source.Availability is not null).Select(source => source with { Attempts = null })];
 
+    /// <summary>Returns the views whose time zone applies to the whole fleet.</summary>
+    public static SourceViews Main(this IReadOnlyList<SourceViews> views) => views.MaxBy(source => source.Availability is not null)!;
+
     private static SourceViews Of(PipelineConfiguration pipeline, IReadOnlyList<TopicConfiguration> views)
     {
         var availability = views.FirstOrDefault(view => view.Ocpp == OcppView.Availability);

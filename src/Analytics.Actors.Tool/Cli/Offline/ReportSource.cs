@@ -175,6 +175,8 @@ internal sealed class ReportSource
     {
         var parse = request.Parse;
         var chargerSites = request.Sites(null);
+        if (parse.GetValue(uptimeTarget) is not null)
+            throw new BadArgumentsException($"--target does not apply to {first.Name}, because a table of sessions shows no uptime. Remove it.");
         var format = first.Format(settings.Separator);
         if (format == FileFormat.OcppLog)
             throw new BadArgumentsException($"{first.Name} is an OCPP log. Remove the options that name columns.");

@@ -42,11 +42,11 @@ internal enum Hint
     /// <summary>An amount of money that may refer to one unit, such as a kWh.</summary>
     Price = 1 << 21,
 
-    /// <summary>An amount of money that is not what the driver has paid for a session, such as a rate or a tax.</summary>
+    /// <summary>An amount of money that is not what the driver has paid for a session, such as a rate.</summary>
     NotCharged = 1 << 22,
     Currency = 1 << 23,
 
-    /// <summary>A part of what a session has cost.</summary>
+    /// <summary>A part of what a session has cost, or a deduction from it.</summary>
     Surcharge = 1 << 24,
 }
 
@@ -95,9 +95,10 @@ internal static partial class SessionWords
         (Hint.Cost, "cost =cout kost =fee =fees revenue umsatz erlos =paid billed betrag montant importe importo bedrag =eur =euro =usd =gbp =chf "
             + "dollar стоим сумма 费 費 金额 金額 料金 요금 금액"),
         (Hint.Price, "price preis prix precio prezzo preco prijs =pris =amount =amt цена 价"),
-        (Hint.NotCharged, "=per =pro =par =je =unit unitar =rate tarif saving =tax =vat =mwst =tva =iva =btw discount rabatt balance =min =hour "
+        (Hint.NotCharged, "=per =pro =par =je =unit unitar =rate tarif saving balance =min =hour "
             + "=avg average =center =centre kostenstelle 单价 単価 단가"),
-        (Hint.Surcharge, "=park parking service reserv roaming =base =fixed =flat connection activation processing =start 服务 停车"),
+        (Hint.Surcharge, "=park parking service reserv roaming =base =fixed =flat connection activation processing =start transaction "
+            + "operator electric =tax =vat =mwst =tva =iva =btw discount rabatt refund 服务 停车"),
         (Hint.Currency, "currency wahrung =devise moneda valuta валют 币种 通貨"),
     }.Select(entry => (entry.Item1, entry.Item2.Split(' ')))];
 

@@ -5,6 +5,9 @@ namespace Analytics.Actors.Tool.Suggest.Sessions;
 /// <summary>What is wrong with a row of a table of sessions.</summary>
 internal enum SessionFault { None, NoStation, NoStart, EndBeforeStart, InvalidEnergy, NoEnergy, NoEnd, NegativeEnergy, TooLong, TooMuchPower }
 
+/// <param name="Currency">Empty if the row names none.</param>
+internal readonly record struct SessionCost(double Amount, string Currency);
+
 /// <summary>One row as a session. A value is null if the row does not give it. Times are Unix milliseconds.</summary>
 /// <param name="ChargedMs">The end of charging.</param>
 internal sealed record TableSession(string? Station, string? Gun, string? Id, long? StartMs, long? EndMs, long? ChargedMs, double? Kwh)
@@ -22,10 +25,11 @@ internal sealed record TableSession(string? Station, string? Gun, string? Id, lo
     public bool HasOnlyDates { get; init; }
 
     /// <summary>The amount that the driver has paid. Only a report reads it.</summary>
-    public double? Cost { get; init; }
+    public SessionCost? Cost { get; init; }
 
-    /// <summary>The time from the start to the end, or null if the session has no plausible end.</summary>
-    public long? DurationMs => (EndMs ?? ChargedMs) - StartMs is >= 0 and <= SessionLayout.PlausibleMs ? PlausibleEndMs - StartMs : null;
+    /// <summary>The time from the start to the end, or null if the session has only dates or no plausible end.</summary>
+    public long? DurationMs =>
+        !HasOnlyDates && (EndMs ?? ChargedMs) - StartMs is >= 0 and <= SessionLayout.PlausibleMs ? PlausibleEndMs - StartMs : null;
 
     /// <summary>False if the row cannot be assigned to a station and a time.</summary>
     public bool IsUsable => Fault is not (SessionFault.NoStation or SessionFault.NoStart or SessionFault.EndBeforeStart);
