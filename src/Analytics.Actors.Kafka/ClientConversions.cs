@@ -30,6 +30,18 @@ internal static class ClientConversions
         return consumer;
     }
 
+    /// <summary>Creates an admin client that sends its log and errors to the logger.</summary>
+    public static IAdminClient NewAdmin(KafkaClientOptions options, ClientLogger logger)
+    {
+        KafkaNative.Initialize();
+        var admin = new AdminClientBuilder(options.ForAdmin())
+            .SetLogHandler((_, message) => logger.Native(message))
+            .SetErrorHandler((_, error) => logger.Warning(error.Reason))
+            .Build();
+        options.Tokens?.Attach(admin.Handle, logger);
+        return admin;
+    }
+
     /// <summary>Returns a partition's high watermark as of the last fetch, or null if there has been no fetch.</summary>
     public static long? KnownHighWatermark(this IConsumer<byte[]?, byte[]?> consumer, CorePartition partition)
     {

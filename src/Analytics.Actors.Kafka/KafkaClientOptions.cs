@@ -13,7 +13,7 @@ internal sealed record KafkaClientOptions
     /// <summary>The allowance for the enclosing record batch, which a topic's max.message.bytes needs in addition to the record size.</summary>
     private const int BatchOverheadBytes = 64 * 1024;
 
-    private const string FetchWait = "fetch.wait.max.ms";
+    private const string FetchWait = "fetch.wait.max.ms", TransactionTimeoutMs = "transaction.timeout.ms";
     private const int PacedFetchWaitMs = 10;
 
     /// <summary>The upper limit for the configured maximum record size.</summary>
@@ -129,7 +129,7 @@ internal sealed record KafkaClientOptions
         new(["acks", "request.required.acks"], "all", "an acknowledged record must survive a leader failure"),
         new(["enable.idempotence"], "false", "the node configures idempotence for each producer"),
         new(["enable.gapless.guarantee"], null, "the node configures the gapless guarantee for each producer"),
-        new(["transactional.id"], null, "Kafka transactions are not used"),
+        new(["transactional.id"], null, "each process generates its own id if kafka.exactlyOnce is true"),
         new(["message.timeout.ms", "delivery.timeout.ms"], "0", "the producer must not drop a record after a timeout"),
         new(["message.max.bytes"], null, "the maximum record size is set by kafka.maxRecordBytes"),
         new(["retries", "message.send.max.retries"], "2147483647", "the producer must not drop a record after a number of retries"),
@@ -229,6 +229,23 @@ internal sealed record KafkaClientOptions
         // The shards' outboxes already bound the queue. A full queue could reject one message and accept the next, which would leave a gap.
         config["queue.buffering.max.messages"] = "0";
         config["queue.buffering.max.kbytes"] = "2147483647";
+        return config;
+    }
+
+    /// <summary>How long a transaction may stay open. A frozen node can block read_committed consumers for this time.</summary>
+    public TimeSpan TransactionTimeout => TimeSpan.FromMilliseconds(
+        int.TryParse(Producer.GetValueOrDefault(TransactionTimeoutMs) ?? Common.GetValueOrDefault(TransactionTimeoutMs), out var ms) ? ms : 10_000);
+
+    internal Dictionary<string, string> ForTransactions(string role, string id, int batchBytesMax)
+    {
+        var config = ForOutputs(role, batchBytesMax);
+        config["transactional.id"] = id;
+        config[TransactionTimeoutMs] = Invariant((int)TransactionTimeout.TotalMilliseconds);
+        // A request is retried while the broker completes the previous transaction, which takes only milliseconds.
+        config.TryAdd("retry.backoff.ms", "10");
+        // The commit prevents gaps. librdkafka derives the other options from the timeout of a transaction, and refuses larger values.
+        foreach (var name in (string[])["enable.gapless.guarantee", "message.timeout.ms", "delivery.timeout.ms", "socket.timeout.ms"])
+            config.Remove(name);
         return config;
     }
 

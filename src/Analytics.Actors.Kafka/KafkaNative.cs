@@ -220,6 +220,9 @@ internal static unsafe partial class KafkaNative
     internal static partial int rd_kafka_error_code(IntPtr error);
 
     [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_error_string(IntPtr error);
+
+    [LibraryImport(LibraryName)]
     internal static partial void rd_kafka_error_destroy(IntPtr error);
 
     [LibraryImport(LibraryName)]
@@ -230,6 +233,16 @@ internal static unsafe partial class KafkaNative
 
     [LibraryImport(LibraryName)]
     internal static partial int rd_kafka_fatal_error(IntPtr client, byte* reason, nuint size);
+
+    // Transactions. These functions return an error object, or null.
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_init_transactions(IntPtr client, int timeoutMs);
+
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_begin_transaction(IntPtr client);
+
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_commit_transaction(IntPtr client, int timeoutMs);
 
     // A group's offsets.
     [LibraryImport(LibraryName)]

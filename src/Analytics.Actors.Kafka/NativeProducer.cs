@@ -138,6 +138,17 @@ internal sealed unsafe class NativeProducer : IDisposable
         return (ErrorCode)rd_kafka_fatal_error(client.Pointer, null, 0);
     }
 
+    /// <summary>Calls a function of the transactional API with the native client. Returns its error, or null.</summary>
+    public Error? Transact(Func<IntPtr, IntPtr> call)
+    {
+        using var used = Use();
+        var failure = call(client.Pointer);
+        if (failure == IntPtr.Zero) return null;
+        var error = new Error((ErrorCode)rd_kafka_error_code(failure), NativeClient.Text(rd_kafka_error_string(failure)));
+        rd_kafka_error_destroy(failure);
+        return error;
+    }
+
     /// <summary>Waits up to the limit for all delivery reports. Returns true if every message has its report.</summary>
     public bool Flush(TimeSpan limit)
     {

@@ -1,4 +1,5 @@
 using Analytics.Actors.Kafka.Authentication;
+using Analytics.Actors.Kafka.Transactions;
 using Confluent.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
@@ -68,6 +69,29 @@ internal sealed class PartitionProducer : IDisposable
     public static PartitionProducer WithoutGaps(KafkaClientOptions options, int batchBytesMax, ClientLog? log = null) =>
         new(options.ForOutputs("outputs", batchBytesMax), options.Tokens, true, log);
 
+    /// <summary>Like <see cref="WithoutGaps"/>, but for transactions. Call <see cref="InitTransactions"/> first.</summary>
+    public static PartitionProducer Transactional(KafkaClientOptions options, string id, int batchBytesMax, ClientLog? log = null) =>
+        new(options.ForTransactions("outputs", id, batchBytesMax), options.Tokens, true, log);
+
+    /// <summary>Fences all earlier producers with this transactional id, and waits until their last transaction has ended.</summary>
+    /// <returns>The cause of a failure with its remedy, or null.</returns>
+    public string? InitTransactions(string id, TimeSpan limit) =>
+        producer.Transact(client => KafkaNative.rd_kafka_init_transactions(client, (int)limit.TotalMilliseconds)) is { } error
+            ? TransactionErrors.OfInitialization(error, id)
+            : null;
+
+    /// <returns>The cause of a failure, or null.</returns>
+    public string? BeginTransaction() => Describe(producer.Transact(KafkaNative.rd_kafka_begin_transaction));
+
+    /// <returns>The cause of a failure, or null. After a failure, the transaction may have committed.</returns>
+    public string? CommitTransaction(TimeSpan limit) =>
+        Describe(producer.Transact(client => KafkaNative.rd_kafka_commit_transaction(client, Math.Max(1, (int)limit.TotalMilliseconds))));
+
+    /// <summary>Returns the error that has ended the open transaction, or null if the client knows none.</summary>
+    /// <remarks>librdkafka has no query for this. A second begin always fails, and reports the error in place of the wrong state.</remarks>
+    public string? TransactionError() =>
+        producer.Transact(KafkaNative.rd_kafka_begin_transaction) is { Code: not ErrorCode.Local_State } error ? Describe(error) : null;
+
     /// <summary>
     /// Prefetches the partition leaders of the topics. Otherwise, the first record for a topic waits for librdkafka's one-second metadata timer. An
     /// unreachable topic falls back to that timer.
@@ -103,6 +127,8 @@ internal sealed class PartitionProducer : IDisposable
 
     /// <summary>Stops immediately and interrupts the messages in flight. For a graceful stop, call <see cref="Flush"/> first.</summary>
     public void Dispose() => producer.Dispose();
+
+    private static string? Describe(Error? error) => error is null ? null : TransactionErrors.OfTransaction(error);
 
     private void End(ErrorCode error, long offset, Action<SendOutcome> done)
     {

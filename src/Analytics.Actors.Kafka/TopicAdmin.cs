@@ -41,14 +41,9 @@ internal sealed class TopicAdmin : IDisposable
     {
         this.options = options;
         this.timeout = timeout ?? TimeSpan.FromSeconds(10);
-        KafkaNative.Initialize();
         var logger = new ClientLogger("admin", log);
         lookup = new OffsetLookup(options, logger, this.timeout);
-        admin = new AdminClientBuilder(options.ForAdmin())
-            .SetLogHandler((_, message) => logger.Native(message))
-            .SetErrorHandler((_, error) => logger.Warning(error.Reason))
-            .Build();
-        options.Tokens?.Attach(admin.Handle, logger);
+        admin = ClientConversions.NewAdmin(options, logger);
         changes = new TopicChanges(admin, this.timeout);
         acls = new AclCheck(admin, this.timeout);
         reader = lookup.NewReader("none");

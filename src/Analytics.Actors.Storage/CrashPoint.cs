@@ -29,6 +29,15 @@ internal static class CrashPoint
     /// <summary>Acknowledgements have arrived, but the checkpoint that removes their entries has not started.</summary>
     public const string OutboxBeforeRemoval = "outbox.before-removal";
 
+    /// <summary>With exactly-once output, the previous writer is fenced, but the checkpoint still names it.</summary>
+    public const string TransactionAfterFence = "transaction.after-fence";
+    /// <summary>A checkpoint names this process as the writer, but the entries in doubt have not been searched.</summary>
+    public const string TransactionAfterClaim = "transaction.after-claim";
+    /// <summary>The entries in doubt have been searched, but none has been acknowledged or sent.</summary>
+    public const string TransactionAfterTail = "transaction.after-tail";
+    /// <summary>A Kafka transaction has committed, but its entries have not been acknowledged.</summary>
+    public const string TransactionAfterCommit = "transaction.after-commit";
+
     /// <summary>Shards were revoked, but their last checkpoint has not started.</summary>
     public const string HandoverBeforeLastCheckpoint = "handover.before-last-checkpoint";
     /// <summary>The last checkpoint has committed, but the group does not know that the shard is released.</summary>
@@ -53,7 +62,7 @@ internal static class CrashPoint
     private static string armedAt = "";
     private static int left;
 
-    /// <summary>All crash point names, in the order of a record's path.</summary>
+    /// <summary>The crash points of every node, in the order of a record's path.</summary>
     public static IReadOnlyList<string> Names { get; } =
     [
         SourceRead, StationsLoading, ModuleRunning,
@@ -61,6 +70,10 @@ internal static class CrashPoint
         OutboxBeforeSend, OutboxSent, OutboxBeforeRemoval, HandoverBeforeLastCheckpoint, HandoverBeforeRelease,
         TakeoverAfterEpoch, TakeoverAfterReading, RecoverySearching,
     ];
+
+    /// <summary>The further crash points of a node with exactly-once output.</summary>
+    public static IReadOnlyList<string> OfTransactions { get; } =
+        [TransactionAfterFence, TransactionAfterClaim, TransactionAfterTail, TransactionAfterCommit];
 
     /// <summary>
     /// Arms the crash point that the value names, or none if the value is null or empty. Call this once, before the node starts. Returns an error message
@@ -73,8 +86,9 @@ internal static class CrashPoint
         var count = 1;
         var isNumber = parts.Length == 1
             || (parts.Length == 2 && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out count) && count > 0);
-        if (!isNumber || !Names.Contains(parts[0]))
-            return $"{Variable}={value}: must be NAME or NAME:COUNT, where COUNT is at least 1 and NAME is one of {string.Join(", ", Names)}";
+        string[] names = [.. Names, .. OfTransactions];
+        if (!isNumber || !names.Contains(parts[0]))
+            return $"{Variable}={value}: must be NAME or NAME:COUNT, where COUNT is at least 1 and NAME is one of {string.Join(", ", names)}";
         armedAt = parts[0];
         left = count;
         isArmed = true;

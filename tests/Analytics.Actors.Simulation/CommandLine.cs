@@ -11,7 +11,8 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal static class CommandLine
 {
-    private const string Workloads = "[--telemetry | --forecasts | --warm | --handlers | --liveness | --reliability | --sessions]";
+    private const string Workloads =
+        "[--telemetry | --forecasts | --warm | --handlers | --liveness | --reliability | --sessions | --transactions]";
 
     private const string Usage = $"--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] {Workloads} [--all] "
         + $"| --torture [--seeds N] [--seed S] | --bugs [N] [--sample K] {Workloads} [--seeds N] [--seed S] [--nodes K]";
@@ -20,7 +21,7 @@ internal static class CommandLine
     private const int RepeatEvery = 50;
 
     // Each of the other workloads runs for one seed in this many, in addition to the standard workload.
-    private const int WorkloadEvery = 7;
+    private const int WorkloadEvery = 8;
 
     public static int Run(string[] args)
     {
@@ -227,7 +228,8 @@ internal static class CommandLine
                     "--minutes" => options with { Minutes = Number(1) },
                     "--sample" => options with { Sample = Number(0) },
                     "--torture" => options with { Tortures = true },
-                    "--telemetry" or "--forecasts" or "--warm" or "--handlers" or "--liveness" or "--reliability" or "--sessions" =>
+                    "--telemetry" or "--forecasts" or "--warm" or "--handlers" or "--liveness" or "--reliability" or "--sessions"
+                        or "--transactions" =>
                         options with { Workload = Enum.Parse<WorkloadKind>(name[2..], ignoreCase: true) },
                     "--all" => options with { ShowsAll = true },
                     "--bug" => options with { Bug = Value() is { } bug && PlantedBugs.Find(bug) is not null

@@ -34,6 +34,9 @@ internal sealed record Scenario
     /// <summary>True if source producers use transactions, whose markers occupy offsets.</summary>
     public bool IsTransactional { get; init; }
 
+    /// <summary>The probability that a process starts with exactly-once output.</summary>
+    public double ExactlyOnceShare { get; init; }
+
     /// <summary>How long the consumer group waits for a silent node.</summary>
     public required int SessionTimeoutMs { get; init; }
 

@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>The records, pipeline and final checks of a run. The command line option of a workload is its name in lower case.</summary>
-internal enum WorkloadKind { Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions }
+internal enum WorkloadKind { Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions }
 
 internal enum Verdict { Right = 0, Crash = 3, WrongData = 4, NoProgress = 5 }
 
@@ -42,6 +42,13 @@ internal static class Simulator
         var scenario = Scenario.Draw(world.Random, nodes) with { IsTransactional = seed % 4 == 3 };
         var faults = Faults.Draw(world.Random);
         if (seed % CalmEvery == 5) (scenario, faults) = (scenario with { IsCalm = true, Poisons = 0, Fetching = FetchLimits.Default }, Faults.None);
+        if (bug.Workload == WorkloadKind.Transactions)
+        {
+            // Retention and re-creation of an output topic are documented limits. One seed in five has nodes without the option.
+            faults = faults with { TrimEveryMs = 0, RecreateEveryMs = 0, ForeignTransactionEveryMs = seed % 3 == 0 ? 1_500 : 0 };
+            scenario = scenario with { ExactlyOnceShare = seed % 5 == 0 ? 0.6 : 1 };
+        }
+
         var settings = SettingsOf(scenario, Workload.Draw(world.Random));
         var cluster = new Cluster(world, scenario, settings, faults, bug)
         {

@@ -224,6 +224,10 @@ internal sealed class NodeCore
                 if (Touch(refused.Shard) is { } writer && writer.Epoch == refused.Epoch)
                     writer.Outputs.Refused(refused.Destination, refused.Sequence, refused.Reason, nowMs);
                 break;
+            case ClaimRequested claim:
+                if (Touch(claim.Shard) is { } claimed && claimed.Epoch == claim.Epoch)
+                    claimed.Outputs.Claim.Request(claim.Writer, claim.Generation);
+                break;
             case CommitFinished finished: Finish(finished.Outcomes, nowMs, effects); break;
             case CommitFailed failed: commits.ScheduleRetry(failed.Reason, nowMs, effects); break;
             case CommitUnknown unknown:
@@ -394,6 +398,7 @@ internal sealed class NodeCore
         slot.LoggedFailure = null;
         effects.Add(new AnnounceShard(slot.Id));
         sources.Started(shard);
+        if (shardSettings.IsExactlyOnce) effects.Add(new OpenOutputs(slot.Id, shard.Epoch, shard.Outputs.Claim.Writer, TakeSendable(shard)));
     }
 
     private void TakeOverLater(TakeOverFailed failed, long nowMs, List<NodeEffect> effects)
@@ -544,10 +549,16 @@ internal sealed class NodeCore
         shard.Commands.TakeEnded(effects);
         foreach (var destination in shard.Outputs.Outbox.TakeReleased()) effects.Add(new ReleaseOutputs(slot.Id, shard.Epoch, destination));
         shard.TakeMessages(nowMs, effects);
+        if (shard.Outputs.Claim.TakeConfirmed() is { } generation) effects.Add(new ConfirmClaim(slot.Id, shard.Epoch, generation));
+        if (TakeSendable(shard) is [_, ..] entries) effects.Add(new SendOutputs(slot.Id, shard.Epoch, entries));
+    }
+
+    private OutboxEntry[] TakeSendable(Shard shard)
+    {
         shard.Outputs.Outbox.TakeSendable(sendable);
-        if (sendable.Count == 0) return;
-        effects.Add(new SendOutputs(slot.Id, shard.Epoch, sendable.ToArray()));
+        var entries = sendable.ToArray();
         sendable.Clear();
+        return entries;
     }
 
     private ShardSlot Enter(ShardSlot slot) => entered = slot;

@@ -85,6 +85,10 @@ internal sealed record OutputsSent(ShardId Shard, Epoch Epoch, TopicPartition De
 /// <summary>The broker rejected this entry, and has acknowledged all earlier entries of the destination.</summary>
 internal sealed record OutputRefused(ShardId Shard, Epoch Epoch, TopicPartition Destination, long Sequence, string Reason) : NodeMessage;
 
+/// <summary>A producer wants to send a shard's outputs. <see cref="ConfirmClaim"/> follows when a checkpoint names it as the writer.</summary>
+/// <param name="Generation">Counts the initializations of the transactional id <paramref name="Writer"/>.</param>
+internal sealed record ClaimRequested(ShardId Shard, Epoch Epoch, string Writer, long Generation) : NodeMessage;
+
 /// <summary>
 /// An operator command to replay or discard dead letters of a shard. They were read from the store after the shard was seen running in this epoch. In
 /// any other epoch the command is ignored, because they may have been closed since.
@@ -128,16 +132,27 @@ internal sealed record AbandonShard(ShardId Shard, Epoch Epoch) : NodeEffect;
 /// </summary>
 internal sealed record Commit(IReadOnlyList<ShardCheckpoint> Checkpoints) : NodeEffect;
 
+/// <summary>An effect for the host's sender of outputs.</summary>
+internal abstract record OutputEffect : NodeEffect;
+
+/// <summary>Prepare exactly-once output for a shard that was taken over. This effect precedes all others for that shard and epoch.</summary>
+/// <param name="Writer">The transactional id in the last checkpoint, or an empty string.</param>
+/// <param name="Restored">The entries for Kafka in the stored outbox. A previous owner may have sent any of them.</param>
+internal sealed record OpenOutputs(ShardId Shard, Epoch Epoch, string Writer, IReadOnlyList<OutboxEntry> Restored) : OutputEffect;
+
+/// <summary>Notifies the host that the checkpoint for a <see cref="ClaimRequested"/> has committed.</summary>
+internal sealed record ConfirmClaim(ShardId Shard, Epoch Epoch, long Generation) : OutputEffect;
+
 /// <summary>
-/// Produce these outbox entries as <see cref="OutputSender"/> schedules them. Report with <see cref="OutputsSent"/> or <see cref="OutputRefused"/>.
+/// Produce these outbox entries in order. Report with <see cref="OutputsSent"/> or <see cref="OutputRefused"/>.
 /// </summary>
-internal sealed record SendOutputs(ShardId Shard, Epoch Epoch, IReadOnlyList<OutboxEntry> Entries) : NodeEffect;
+internal sealed record SendOutputs(ShardId Shard, Epoch Epoch, IReadOnlyList<OutboxEntry> Entries) : OutputEffect;
 
 /// <summary>Notifies the host that the shard is running and can receive input.</summary>
 internal sealed record AnnounceShard(ShardId Shard) : NodeEffect;
 
 /// <summary>Resume sending to a destination, because the dead letter of its rejected entry has committed.</summary>
-internal sealed record ReleaseOutputs(ShardId Shard, Epoch Epoch, TopicPartition Destination) : NodeEffect;
+internal sealed record ReleaseOutputs(ShardId Shard, Epoch Epoch, TopicPartition Destination) : OutputEffect;
 
 /// <summary>Notifies the host that the node has finished with the shard, so the revocation can complete.</summary>
 /// <param name="IsGraceful">True if the final checkpoint committed; false if the shard was fenced, lost or ran out of time.</param>

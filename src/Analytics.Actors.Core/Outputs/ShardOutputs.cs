@@ -29,6 +29,7 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     private readonly Dictionary<(string Kind, TopicPartition Source), string> channelNames = [];
 
     public Outbox Outbox { get; } = new();
+    public WriterClaim Claim { get; } = new();
     public ShardDeadLetters DeadLetters { get; } = new(shard, settings);
     public List<ModuleCall> Calls { get; } = [];
     public List<ShardEvent> Events { get; } = [];

@@ -104,6 +104,9 @@ internal sealed record ShardSettings
     /// </summary>
     public bool ReportsLogEnds { get; init; }
 
+    /// <summary>True if the host produces outputs in Kafka transactions. Checkpoints then name the transactional id that may do so.</summary>
+    public bool IsExactlyOnce { get; init; }
+
     /// <summary>Returns the latest record timestamp that is plausible for a topic.</summary>
     public long LatestMsOf(string topic, long nowMs) => nowMs + Math.Min(AheadMaxMsOf(topic), long.MaxValue / 2);
 

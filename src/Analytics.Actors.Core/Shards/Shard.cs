@@ -97,7 +97,8 @@ internal sealed class Shard
 
         Scores = stationContext.Scores;
         recovery = new ShardRecovery(
-            pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers);
+            pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers,
+            settings.IsExactlyOnce);
         recovery.Load(recovered);
         Handlers.Restore(recovered.Entities, nowMs);
         // The previous owner's clock may have been ahead of this one.
@@ -216,7 +217,8 @@ internal sealed class Shard
     public bool HasUnsavedRecords => cursors.IsDirty;
 
     /// <summary>True if results, calls, another shard or an operator are waiting for the next checkpoint.</summary>
-    public bool IsUrgent => Outputs.IsWaiting || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || receiver.IsAwaited;
+    public bool IsUrgent =>
+        Outputs.IsWaiting || Outputs.Claim.IsUnsaved || Calls.IsWaiting || Handlers.IsUrgent || Commands.IsUnsaved || receiver.IsAwaited;
 
     /// <summary>
     /// True if no call is running and no output for a topic is unsent, so the shard can be released. The next owner sends any remaining
@@ -430,6 +432,7 @@ internal sealed class Shard
         };
         committing = (checkpoint, Outputs.Outbox.TakeHeld());
         couldRelease.Taken = MayRelease;
+        Outputs.Claim.CheckpointTaken();
         Calls.CheckpointTaken();
         receiver.CheckpointTaken();
         Commands.CheckpointTaken(checkpoint.Number);
@@ -445,6 +448,7 @@ internal sealed class Shard
         committedState = taken.Checkpoint.ShardState;
         if (IsOutdated) return;
         Outputs.Outbox.Committed(taken.Checkpoint.OutboxAdded, taken.Held);
+        Outputs.Claim.CheckpointCommitted();
         receiver.CheckpointCommitted();
         Commands.Committed(number);
         couldRelease.Committed = couldRelease.Taken;

@@ -17,7 +17,7 @@ internal sealed class ShardRecovery(
     PipelineConfiguration pipeline, ShardOutputs outputs, CallRegister calls, GlobalWindows globals, ShardStations stations,
     PartitionCursors cursors,
     BatchRegister batches, DedupOffsets offsets, MessageReceiver receiver, Deduplicator deduplicator, ShardScores scores,
-    ISourceObserver[] observers)
+    ISourceObserver[] observers, bool isExactlyOnce)
 {
     private readonly StateWriter writer = new();
 
@@ -32,6 +32,7 @@ internal sealed class ShardRecovery(
         foreach (var clock in state.WindowClocks) batches.Restore(clock);
         stations.Count = state.Stations;
         scores.Restore(state.Scores);
+        if (isExactlyOnce) outputs.Claim.Restore(state.Writer);
         foreach (var destination in state.Destinations)
         {
             outputs.Outbox.Restore(new TopicPartition(destination.Topic, destination.Partition), destination.NextSequence);
@@ -59,6 +60,7 @@ internal sealed class ShardRecovery(
     /// </summary>
     public byte[] Save()
     {
+        writer.Text(ShardState.WriterFieldNumber, outputs.Claim.Writer);
         Write(ShardState.ScoresFieldNumber, scores.Save());
         Write(ShardState.RewoundFieldNumber, cursors.SaveRewound());
         writer.Number(ShardState.ReshardedSequenceFieldNumber, receiver.ReshardSequence);

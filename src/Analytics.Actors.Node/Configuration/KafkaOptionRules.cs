@@ -30,7 +30,7 @@ internal static class KafkaOptionRules
             "must be \"classic\" or omitted, because the node's consumers do not join a consumer group"),
         new(["group.id"], [], "cannot be set. Use the node option \"group\" instead"),
         new(["group.instance.id"], [], "is not supported, because the node's consumers do not join a consumer group"),
-        new(["transactional.id"], [], "is not supported, because outputs are deduplicated by origin and sequence number, not by Kafka transactions"),
+        new(["transactional.id"], [], "cannot be set. For transactions, set \"kafka.exactlyOnce\" to true"),
         new(["isolation.level"], ["read_committed"],
             "must be \"read_committed\", so that records of aborted transactions are not processed"),
         new(["bootstrap.servers", "metadata.broker.list"], [], "cannot be set. Use \"kafka.bootstrapServers\" instead"),

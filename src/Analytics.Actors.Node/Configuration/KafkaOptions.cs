@@ -14,6 +14,9 @@ internal sealed record KafkaOptions
     /// <summary>The hosts of the bootstrap brokers.</summary>
     public IEnumerable<string> Hosts => BootstrapServers.Split(',').Select(broker => broker[..broker.LastIndexOf(':')].Trim('[', ']'));
 
+    /// <summary>True if outputs are produced in transactions, so that a read_committed consumer reads each of them once.</summary>
+    public bool ExactlyOnce { get; init; }
+
     /// <summary>The options that apply to every client, such as TLS and SASL.</summary>
     public IReadOnlyDictionary<string, string> Common { get; init; } = new Dictionary<string, string>();
     public IReadOnlyDictionary<string, string> Consumer { get; init; } = new Dictionary<string, string>();
@@ -36,6 +39,7 @@ internal sealed record KafkaOptions
         var options = new KafkaOptions
         {
             BootstrapServers = bootstrapServers is null ? "" : ReadBrokers(bootstrapServers),
+            ExactlyOnce = section.Find("exactlyOnce")?.Flag() ?? false,
             Common = ReadOptions(section.Section("common"), KafkaOptionRules.Check),
             Consumer = ReadOptions(section.Section("consumer"), KafkaOptionRules.Check),
             Producer = ReadOptions(section.Section("producer"), KafkaOptionRules.Check),
@@ -50,6 +54,7 @@ internal sealed record KafkaOptions
     internal IEnumerable<(string Path, string Value)> Describe() =>
     [
         ("kafka.bootstrapServers", BootstrapServers),
+        ("kafka.exactlyOnce", ExactlyOnce ? "true" : "false"),
         .. Common.Select(option => ($"kafka.common.{option.Key}", option.Value)),
         .. Consumer.Select(option => ($"kafka.consumer.{option.Key}", option.Value)),
         .. Producer.Select(option => ($"kafka.producer.{option.Key}", option.Value)),

@@ -144,6 +144,9 @@ internal sealed record NodeConditions
     /// <summary>The partitions that do not accept outputs, with the reasons.</summary>
     public required IReadOnlyDictionary<TopicPartition, string> BlockedOutputs { get; init; }
 
+    /// <summary>A failure that holds the outputs to all partitions, with its remedy and its age. Null if there is none.</summary>
+    public (string Error, TimeSpan Age)? OutputFailure { get; init; }
+
     /// <summary>The enabled modules that name no code and have no built-in code on this node. They return no results.</summary>
     public required IReadOnlyList<string> ModulesWithoutCode { get; init; }
 

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
+using Analytics.Actors.Kafka.Transactions;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.History.Feed;
@@ -43,6 +44,12 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         // On the first start the probed topic does not exist yet, and a metadata request could auto-create it.
         if (isRestart) connections.Brokers.Start();
         var found = await steps.FindTopicsAsync(context.OutputTopics, pipeline, isRestart).ConfigureAwait(false);
+        if (found.IsEmbedded && options.Kafka.ExactlyOnce)
+        {
+            throw new BadArgumentsException($"kafka.exactlyOnce needs a real Kafka, but {options.Kafka.BootstrapServers} is the embedded broker, "
+                + "which does not enforce transactions. Set kafka.bootstrapServers to other brokers, or set kafka.exactlyOnce to false.");
+        }
+
         context.MissingTopics.Update(found.Missing);
         var initial = CreateShardSettings(version.Number, pipeline, found);
         if (!version.HasExecutionPlans)
@@ -82,7 +89,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         }
     }
 
-    private RunningNode Assemble(CurrentSettings settings, OutputChannels outputs, ModulePool? pool, SourceReaders? sources)
+    private RunningNode Assemble(CurrentSettings settings, IOutputChannels outputs, ModulePool? pool, SourceReaders? sources)
     {
         var updater = new SettingsUpdater(context, settings, outputs, pool, sources?.Opener, TopicsToRead);
         var watcher = new ConfigurationWatcher(settings.Value, versions, dependencies.Store, router, updater, context.Observer);
@@ -167,6 +174,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         ArrivalBytesMax = options.Limits.MailboxBytes,
         ApplyTimes = dependencies.ApplyTimes,
         ReportsLogEnds = true,
+        IsExactlyOnce = options.Kafka.ExactlyOnce,
     };
 
     private NodeSettings CreateNodeSettings(ShardSettings shards) => new()
@@ -180,16 +188,23 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         Executors = router.ExecutorCount,
     };
 
-    private OutputChannels CreateOutputs(CurrentSettings settings)
+    private IOutputChannels CreateOutputs(CurrentSettings settings)
     {
         var producers = new OutputProducers(dependencies.Kafka, () => [.. settings.Value.PartitionCounts.Keys.Where(IsWritable)], context.KafkaLog);
         if (settings.Value.TopicBytesMax.Count > 0) producers.LimitBatchSize(settings.Value.TopicBytesMax.Values.Min());
-        var outputs = new OutputChannels(producers, context.Observer, router.Post, dependencies.Time);
+        // A node without shards sends nothing, so it needs no transactional id.
+        IOutputChannels outputs = options.Kafka.ExactlyOnce && options.Roles.Shard
+            ? new TransactionalChannels(CreateTransactionSteps(producers), context.Observer, router.Post, dependencies.Time)
+            : new OutputChannels(producers, context.Observer, router.Post, dependencies.Time);
         outputs.SetMissingTopics(context.MissingTopics.All.Keys.ToHashSet());
         return outputs;
 
         bool IsWritable(string topic) => context.OutputTopics.IsWritten(topic, settings.Value.Pipeline) && !context.MissingTopics.All.ContainsKey(topic);
     }
+
+    private TransactionSteps CreateTransactionSteps(OutputProducers producers) => new(
+        options.Group, producers, new TailReader(dependencies.Kafka, $"{options.Group}.sources", context.KafkaLog),
+        new OutputRecords(context.Observer, dependencies.Time), dependencies.Time);
 
     private SourceReaders CreateSources(CurrentSettings settings, KafkaClientOptions kafka)
     {

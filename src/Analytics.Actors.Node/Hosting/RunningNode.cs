@@ -25,7 +25,7 @@ internal sealed class RunningNode(CurrentSettings settings, NodeObserver observe
 
     public required ShardExecutors Executors { get; init; }
     public required LoopWatchdog Watchdog { get; init; }
-    public required OutputChannels Outputs { get; init; }
+    public required IOutputChannels Outputs { get; init; }
     public required ModulePool? Pool { get; init; }
     public required SourceReaders? Sources { get; init; }
     public required ReadProgress Progress { get; init; }

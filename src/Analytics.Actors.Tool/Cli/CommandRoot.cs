@@ -161,6 +161,7 @@ internal static class CommandRoot
         var keep = new Option<string?>(
             "--keep") { Description = "Keep the database and the node log in this directory.", HelpName = "DIR" };
         var bootstrap = BootstrapOption.Create("DEMO_BOOTSTRAP", "an embedded broker");
+        var exactlyOnce = ExactlyOnceOption.Create("Run the nodes with kafka.exactlyOnce, and verify that no output is repeated.");
         var ocpp = new Option<bool>("--ocpp")
         {
             Description = "Simulate OCPP chargers with pipeline.ocpp.json. Verify the energy of every hour and connector, "
@@ -174,12 +175,12 @@ internal static class CommandRoot
             "Run the whole system on this machine: a Kafka broker, nodes, simulated stations and a live view. "
             + "Then verify that no record was lost or duplicated.")
         {
-            duration, stations, rate, nodes, data, report, fault, seed, pipeline, keep, bootstrap, ocpp, port,
+            duration, stations, rate, nodes, data, report, fault, seed, pipeline, keep, bootstrap, exactlyOnce, ocpp, port,
         };
         command.SetAction(async (parse, cancellation) =>
         {
             var isOcpp = parse.GetValue(ocpp);
-            if (isOcpp) CheckOcppDemo(parse, stations, nodes, rate, data, pipeline, bootstrap);
+            if (isOcpp) CheckOcppDemo(parse, stations, nodes, rate, data, pipeline, bootstrap, exactlyOnce);
             var pipelineFile = isOcpp ? OcppDemo.PipelineFile : parse.GetValue(pipeline);
             OptionRange.Require("--nodes", parse.GetValue(nodes), 8);
             OptionRange.Require("--port", parse.GetValue(port), ushort.MaxValue);
@@ -206,6 +207,7 @@ internal static class CommandRoot
                     Nodes = parse.GetValue(nodes),
                     Port = parse.GetValue(port),
                     BootstrapServers = isOcpp ? null : parse.GetValue(bootstrap),
+                    IsExactlyOnce = ExactlyOnceOption.Read(parse, exactlyOnce, bootstrap),
                     Code = NodeConfiguration.CodeFor(pipelineFile ?? InputFiles.DefaultPipeline),
                 },
                 chosen, Console.Out);

@@ -41,6 +41,9 @@ internal sealed record DemoOptions
     /// <summary>The user's brokers as comma-separated host:port pairs, or null for an embedded broker.</summary>
     public string? BootstrapServers { get; init; }
 
+    /// <summary>True if the nodes produce their outputs in transactions. A repeated output then fails a check.</summary>
+    public bool IsExactlyOnce { get; init; }
+
     /// <summary>The directory in which the node's database and log are kept. Null selects a temporary directory that is deleted at the end.</summary>
     public string? Keep { get; init; }
 }

@@ -74,7 +74,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
     private async Task<int> RunStationsAsync(DemoBroker broker, IDemoCluster cluster, CancellationToken cancellation)
     {
         var sources = broker.SourcePartitions.Keys.ToHashSet(StringComparer.Ordinal);
-        var ledger = new DemoLedger(pipeline, broker.Shards);
+        var ledger = new DemoLedger(pipeline, broker.Shards) { IsExactlyOnce = options.IsExactlyOnce };
         await using var view = new DemoView(cluster, ledger.Progress, pipeline, options.Duration);
         view.Show();
         await cluster.StartAsync(cancellation).ConfigureAwait(false);
@@ -172,6 +172,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
             ["kafka"] = new JsonObject
             {
                 ["bootstrapServers"] = broker.Kafka.BootstrapServers,
+                ["exactlyOnce"] = options.IsExactlyOnce,
                 ["consumer"] = new JsonObject(
                     broker.Kafka.Consumer.Select(option => KeyValuePair.Create(option.Key, (JsonNode?)option.Value))),
             },

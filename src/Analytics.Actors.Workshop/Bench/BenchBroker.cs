@@ -31,13 +31,16 @@ internal sealed class BenchBroker : IAsyncDisposable
 
     public bool IsEmbedded { get; }
 
+    /// <inheritdoc cref="BenchOptions.IsExactlyOnce"/>
+    public bool IsExactlyOnce { get; private init; }
+
     /// <summary>The prefix of the nodes' group names.</summary>
     public string GroupPrefix => topics.GroupPrefix;
 
     public static async Task<BenchBroker> StartAsync(
         BenchOptions options, IBenchProgress progress, CancellationToken cancellation, int partitions = 64) =>
         options.BootstrapServers is { } servers
-        ? new BenchBroker(new ExternalTopics(servers, progress.Report), isEmbedded: false, partitions)
+        ? new BenchBroker(new ExternalTopics(servers, progress.Report), isEmbedded: false, partitions) { IsExactlyOnce = options.IsExactlyOnce }
         : new BenchBroker(await EmbeddedTopics.StartAsync(partitions, cancellation).ConfigureAwait(false), isEmbedded: true, partitions);
 
     /// <summary>Returns the partition of a key. It matches the key's shard, because the topics have one partition per shard.</summary>

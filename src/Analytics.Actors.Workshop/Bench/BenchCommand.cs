@@ -38,6 +38,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         var check = new Option<bool>("--check") { Description = "Exit with code 1 if a goal is not met." };
         var cold = new Option<bool>("--no-warm-up") { Description = "Skip the warm-up and measure from the first run." };
         var bootstrap = BootstrapOption.Create("BENCH_BOOTSTRAP", "an embedded broker");
+        var exactlyOnce = ExactlyOnceOption.Create("Run the nodes with kafka.exactlyOnce, except in the \"wal\" scenario.");
         var program = new Option<FileInfo>("--program")
         {
             Description = "Installed executable that the \"fleet\", \"kafka-streams\", \"restart\" and \"wal\" scenarios measure. "
@@ -72,7 +73,8 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         var list = new Option<bool>("--list") { Description = "List the scenarios without running them." };
         var command = new Command("bench", "Measure performance on this machine, with the plain Kafka client as a baseline.")
         {
-            names, runs, records, stations, seconds, cold, json, check, list, bootstrap, program, postgres, cases, build, libraries,
+            names, runs, records, stations, seconds, cold, json, check, list, bootstrap, exactlyOnce, program, postgres, cases, build,
+            libraries,
         };
         command.SetAction((parse, cancellation) =>
         {
@@ -93,6 +95,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
                 Stations = parse.GetValue(stations),
                 Seconds = parse.GetValue(seconds),
                 BootstrapServers = parse.GetValue(bootstrap),
+                IsExactlyOnce = ExactlyOnceOption.Read(parse, exactlyOnce, bootstrap),
                 PostgreSqlUrl = CheckedUrl(parse.GetValue(postgres)),
                 Program = parse.GetValue(program)?.FullName,
                 NodeBuild = parse.GetValue(build)?.FullName,

@@ -65,8 +65,8 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
     {
         var own = Directory.CreateDirectory(Path.Combine(folder, group)).FullName;
         Shards = (int?)settings?["shards"] ?? broker.Partitions;
-        file = await new NodeFiles(broker.Kafka, group, Shards, broker.Translate(pipeline)).WriteAsync(own, settings, cancellation)
-            .ConfigureAwait(false);
+        var files = new NodeFiles(broker.Kafka, group, Shards, broker.Translate(pipeline)) { IsExactlyOnce = broker.IsExactlyOnce };
+        file = await files.WriteAsync(own, settings, cancellation).ConfigureAwait(false);
         await RestartAsync(cancellation).ConfigureAwait(false);
     }
 

@@ -49,6 +49,9 @@ internal sealed record BenchOptions
     /// <summary>The user's brokers as comma-separated host:port pairs, or null to use an embedded broker.</summary>
     public string? BootstrapServers { get; init; }
 
+    /// <summary>True if the nodes produce their outputs in transactions.</summary>
+    public bool IsExactlyOnce { get; init; }
+
     /// <summary>The installed program whose startup is measured. Null selects this program, which is JIT-compiled during startup.</summary>
     public string? Program { get; init; }
 

@@ -48,6 +48,10 @@ internal sealed class CountedRecords : IDisposable
         return (numbers, $"{Cluster.Feed}:{partition}:{sent.Offset.Value}");
     }
 
+    /// <summary>Writes a record with any value, such as an invalid one.</summary>
+    public Task SendTextAsync(int partition, string value) =>
+        producer.ProduceAsync(new TopicPartition(Cluster.Feed, partition), new Message<Null, string> { Value = value });
+
     /// <summary>Writes one record to each listed partition in a single transaction, and then commits or aborts the transaction.</summary>
     public async Task<IReadOnlyList<int>> SendTogetherAsync(bool isCommitted, params int[] partitions)
     {

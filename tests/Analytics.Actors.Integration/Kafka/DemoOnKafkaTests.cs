@@ -17,11 +17,13 @@ public class DemoOnKafkaTests
         await using var kafka = await KafkaServer.StartAsync(distribution);
         using var folder = new TestFolder();
         var left = new HashSet<string>();
-        // The leftovers of the first run must not affect the second run.
+        // The leftovers of the first run must not affect the second run, which uses transactions.
         for (var run = 1; run <= 2; run++)
         {
-            DemoReports.CheckPassed(
-                await DemoReports.RunAsync(folder, 0, "--bootstrap", kafka.Bootstrap, "--duration", "12s", "--stations", "50", "--rate", "200"));
+            string[] arguments = ["--bootstrap", kafka.Bootstrap, "--duration", "12s", "--stations", "50", "--rate", "200"];
+            var report = await DemoReports.RunAsync(folder, 0, run == 1 ? arguments : [.. arguments, "--exactly-once"]);
+            DemoReports.CheckPassed(report);
+            report.GetProperty("checks").ToString().Contains("no upload or dead letter was repeated", StringComparison.Ordinal).ShouldBe(run == 2);
             using var admin = new KafkaAdmin(kafka.Bootstrap);
             HashSet<string> Topics() => [.. admin.Topics().Keys.Where(topic => !topic.StartsWith("__", StringComparison.Ordinal))];
             if (run == 1) left = [.. Topics().Where(topic => !topic.StartsWith("demo-", StringComparison.Ordinal))];

@@ -71,7 +71,7 @@ internal sealed partial class Cluster : IAsyncDisposable
     private Cluster(KafkaServer kafka, string pipeline, IReadOnlyList<string> settings)
     {
         (this.kafka, this.settings, shards) = (kafka, settings, Shards);
-        store = _ => $"store.path={Database}";
+        store = _ => settings.FirstOrDefault(setting => setting.StartsWith("store.url=", StringComparison.Ordinal)) ?? $"store.path={Database}";
         File.WriteAllText(Pipeline, pipeline);
         Bootstrap = kafka.Bootstrap;
     }
@@ -120,9 +120,9 @@ internal sealed partial class Cluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts a cluster on a real Kafka, and replaces all its topics with those of the pipeline. The nodes share a SQLite file.</summary>
+    /// <summary>Starts a cluster on a real Kafka, and replaces all its topics with those of the pipeline.</summary>
     /// <param name="readsFeed">True if the test's reader also consumes the feed topic, which must then not be trimmed.</param>
-    /// <param name="settings">Additional node settings, which override the common ones.</param>
+    /// <param name="settings">Additional node settings, which override the common ones. Without store.url, the nodes share a SQLite file.</param>
     public static async Task<Cluster> StartOnAsync(KafkaServer kafka, string pipeline = PipelineText, bool readsFeed = true, params string[] settings)
     {
         var cluster = new Cluster(kafka, pipeline, ["kafka.consumer.session.timeout.ms=6000", .. settings]);
@@ -327,6 +327,15 @@ internal sealed partial class Cluster : IAsyncDisposable
             {
                 return null;
             }
+        }
+
+        /// <summary>Returns the values of all series of a metric.</summary>
+        public async Task<IReadOnlyList<double>> MetricAsync(string name)
+        {
+            var started = await Process.LineAsync(text => text.Contains("\"event\":\"HttpStarted\"", StringComparison.Ordinal), StartLimit);
+            var text = await http.GetStringAsync(new Uri(new Uri(ApiAddress().Matches(started)[1].Value), "metrics"));
+            return [.. text.Split('\n').Where(line => line.Split('{', ' ')[0] == name)
+                .Select(line => double.Parse(line[(line.LastIndexOf('}') + 1)..].Split(' ')[1], CultureInfo.InvariantCulture))];
         }
 
         /// <summary>Sends a command to the node's API, asserts that it is accepted, and returns the response.</summary>

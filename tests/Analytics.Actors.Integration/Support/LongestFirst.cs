@@ -1,3 +1,4 @@
+using Analytics.Actors.Integration.ExactlyOnce;
 using Analytics.Actors.Integration.Faults;
 using Analytics.Actors.Integration.Kafka;
 using Analytics.Actors.Integration.Reliability;
@@ -10,7 +11,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Long =
     [
-        nameof(BrokerCrashTests), RealKafkaTests.Name, nameof(NetworkPartitionTests), nameof(CrashPointTests), nameof(BenchTests), nameof(DemoTests),
+        nameof(ExactlyOnceTests), nameof(BrokerCrashTests), RealKafkaTests.Name, nameof(NetworkPartitionTests), nameof(CrashPointTests), nameof(BenchTests), nameof(DemoTests),
         "ManualCommandTests", nameof(FaultTests), nameof(DowntimeTests), nameof(DemoOnKafkaTests), nameof(RebalanceTests), nameof(SendAndResultsTests),
         nameof(TransformHeapTests), nameof(FatalCallTests), nameof(BrokerAndNodeTests), nameof(MelbourneTests),
     ];

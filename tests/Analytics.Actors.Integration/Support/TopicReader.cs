@@ -14,6 +14,7 @@ internal sealed class TopicReader : IRecordSink, IAsyncDisposable
     private readonly Lock gate = new();
     private readonly List<ReadRecord> records = [];
     private readonly Dictionary<string, int> counts = new(StringComparer.Ordinal);
+    private readonly Dictionary<TopicPartition, long> positions = [];
     private readonly List<string> failures = [];
     private readonly DataConsumer consumer;
 
@@ -61,6 +62,17 @@ internal sealed class TopicReader : IRecordSink, IAsyncDisposable
         }
     }
 
+    /// <summary>Returns the offset up to which a partition has been read, including transaction markers and aborted records.</summary>
+    public long PositionOf(string topic, int partition)
+    {
+        lock (gate) return positions.GetValueOrDefault(new TopicPartition(topic, partition));
+    }
+
+    public void OnSkipped(TopicPartition partition, long next)
+    {
+        lock (gate) positions[partition] = next;
+    }
+
     public void OnRecords(RecordRun run)
     {
         var now = System.Diagnostics.Stopwatch.GetTimestamp();
@@ -71,6 +83,7 @@ internal sealed class TopicReader : IRecordSink, IAsyncDisposable
                 records.Add(new ReadRecord(record.Partition.Topic, record.Partition.Partition, record.Offset, record.Key?.ToArray(), record.Value.ToArray(),
                     record.Origin, now));
                 counts[record.Partition.Topic] = counts.GetValueOrDefault(record.Partition.Topic) + 1;
+                positions[record.Partition] = record.Offset + 1;
             }
         }
 

@@ -59,6 +59,9 @@ internal sealed class Checkers(Cluster cluster)
 
     public BufferChecker Buffers { get; } = new();
 
+    /// <summary>Null unless nodes use exactly-once output.</summary>
+    public RepeatChecker? Repeats { get; } = cluster.Scenario.ExactlyOnceShare > 0 ? new(cluster) : null;
+
     private OutboxChecker Outboxes => outboxes ??= new OutboxChecker(cluster);
 
     /// <summary>
@@ -118,6 +121,7 @@ internal sealed class Checkers(Cluster cluster)
     {
         fences.Observe(committed, cluster.Store.Generation, Report);
         Outboxes.Committed(committed, Report);
+        Repeats?.Committed(committed.Checkpoint);
         bounds.Committed(committed);
         calls.Observe(committed, Report);
         open.Committed(committed);
@@ -129,6 +133,7 @@ internal sealed class Checkers(Cluster cluster)
     public void Landed(TopicPartition partition, StoredRecord record)
     {
         Outboxes.Landed(partition, record, Report);
+        Repeats?.Landed(partition, record);
     }
 
     public void CommandEnded(SimulatedProcess process, StationCommandEnded ended) => commands.Ended(process, ended, Report);
@@ -172,7 +177,11 @@ internal sealed class Checkers(Cluster cluster)
 
     public void Fetched(SimulatedProcess process, RoutedRun run, long delayMs) => bounds.Fetched(process, run, delayMs, Report);
 
-    public void BackupRestored() => bounds.BackupRestored();
+    public void BackupRestored()
+    {
+        bounds.BackupRestored();
+        Repeats?.BackupRestored();
+    }
 
     public void Killed(string station, long trigger) => bounds.Killed(station, trigger, Report);
 

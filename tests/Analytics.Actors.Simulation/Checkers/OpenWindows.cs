@@ -16,7 +16,7 @@ internal sealed class OpenWindows(Cluster cluster)
         get
         {
             if (open.Count == 0) return [];
-            if (cluster.Bug.Workload != WorkloadKind.Standard) return open.Values;
+            if (cluster.Bug.Workload is not (WorkloadKind.Standard or WorkloadKind.Transactions)) return open.Values;
             var modules = Workload.GatheringIn(cluster.Settings.Pipeline, cluster.Store.Version).Select(module => "@" + module.Name).ToList();
             return open.Where(window => modules.Exists(window.Key.EndsWith)).Select(window => window.Value);
         }

@@ -112,7 +112,7 @@ internal sealed partial class ShardModel(Cluster cluster, ShardId shard, int sha
             if (position.Next > log.Count) Wrong($"position {position.Next} of {source}, which ends at {log.Count}");
             var to = ReadUpTo(source, position.Next, checkpoint.Epoch, Wrong);
             // If the position follows a transaction marker, the record before the marker still identifies the log.
-            if (to > 0 && log[to - 1].IsMarker) to--;
+            while (to > 0 && log[to - 1].IsMarker) to--;
             var record = to > 0 ? log[to - 1] : null;
             // A position that a check has moved has no digest, because nothing has been read there yet.
             if (record is not null && (position.HasDigest)

@@ -35,7 +35,9 @@ internal sealed partial class Cluster
         Modules = new SimulatedModules(this);
         Checkers = new Checkers(this);
         Store = new SimulatedStore(this, settings.StoreId);
+        Transactions = new TransactionCoordinator(this);
         Log.Landed += Landed;
+        Log.Stabilized += Wake;
     }
 
     public World World { get; }
@@ -58,6 +60,7 @@ internal sealed partial class Cluster
     public Messenger Messenger { get; }
     public SimulatedModules Modules { get; }
     public SimulatedLog Log { get; } = new();
+    public TransactionCoordinator Transactions { get; }
     public SimulatedStore Store { get; }
     public Checkers Checkers { get; }
 
@@ -195,6 +198,11 @@ internal sealed partial class Cluster
     private void Landed(TopicPartition partition, StoredRecord record)
     {
         Checkers.Landed(partition, record);
+        Wake(partition);
+    }
+
+    private void Wake(TopicPartition partition)
+    {
         foreach (var process in Alive) process.Sources.Landed(partition);
     }
 
@@ -209,7 +217,8 @@ internal sealed partial class Cluster
             return;
         }
 
-        var process = processes[node] = new SimulatedProcess(this, node, ++started, SettingsOf(Store.Version), alignsShards: resharding is not null);
+        var settings = SettingsOf(Store.Version) with { IsExactlyOnce = World.Chance(Scenario.ExactlyOnceShare) };
+        var process = processes[node] = new SimulatedProcess(this, node, ++started, settings, alignsShards: resharding is not null);
         World.Note($"{process.Name} starts");
         if (process.AlignsShards) PollBarrier(process, false);
         Rebalance();

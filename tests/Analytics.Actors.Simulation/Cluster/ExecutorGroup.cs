@@ -83,6 +83,7 @@ internal sealed class ExecutorGroup
         CallReleased released => released.Call.Shard,
         OutputsSent sent => sent.Shard,
         OutputRefused refused => refused.Shard,
+        ClaimRequested claim => claim.Shard,
         StationCommandIssued command => command.Shard,
         _ => throw new InvalidOperationException($"{message.GetType().Name} must be addressed to an executor."),
     };

@@ -1,12 +1,13 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Outputs;
 
 namespace Analytics.Actors.Simulation;
 
 /// <summary>One record in the simulated log.</summary>
 internal sealed record StoredRecord(long Offset, long TimestampMs, byte[]? Key, byte[] Value, string? Origin)
 {
-    /// <summary>True for a transaction marker, which consumers never receive.</summary>
+    /// <summary>True for a transaction marker or an uncommitted record, which consumers never receive.</summary>
     public bool IsMarker { get; init; }
 
     /// <summary>True if the record has a null value.</summary>
@@ -27,6 +28,9 @@ internal sealed class SimulatedLog
     /// <summary>Occurs when a record is appended. Waiting readers and the checkers subscribe to it.</summary>
     public event Action<TopicPartition, StoredRecord>? Landed;
 
+    /// <summary>Occurs when a transaction has ended, so that readers may get the records behind it.</summary>
+    public event Action<TopicPartition>? Stabilized;
+
     /// <summary>True if no broker responds. The producers of readings buffer their records meanwhile.</summary>
     public bool IsDown { get; set; }
 
@@ -35,8 +39,12 @@ internal sealed class SimulatedLog
     /// <summary>Returns the first offset that can still be read.</summary>
     public long Start(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Start : 0;
 
+    /// <summary>Returns the end for a read_committed consumer, which is the start of the first open transaction if there is one.</summary>
+    public long End(TopicPartition partition) =>
+        partitions.TryGetValue(partition, out var found) && found.Open.Count > 0 ? found.Open.Min : HighWatermark(partition);
+
     /// <summary>Returns the offset that the next record will get.</summary>
-    public long End(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Records.Count : 0;
+    public long HighWatermark(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Records.Count : 0;
 
     /// <summary>Returns the incarnation of the partition, which increases when its topic is deleted and re-created.</summary>
     public int Incarnation(TopicPartition partition) => partitions.TryGetValue(partition, out var found) ? found.Incarnation : 0;
@@ -71,6 +79,32 @@ internal sealed class SimulatedLog
         return record.Offset;
     }
 
+    /// <summary>Gives an offset to a record of an open transaction.</summary>
+    public long AppendUncommitted(TopicPartition partition, long timestampMs)
+    {
+        var into = Of(partition);
+        into.Open.Add(into.Records.Count);
+        into.Records.Add(new StoredRecord(into.Records.Count, timestampMs, null, [], null) { IsMarker = true });
+        return into.Records.Count - 1;
+    }
+
+    /// <summary>Ends the transaction of a record, and appends a marker.</summary>
+    /// <param name="committed">The content of the record, or null if it was aborted.</param>
+    public void Decide(TopicPartition partition, long offset, OutboxEntry? committed)
+    {
+        var into = Of(partition);
+        var timestampMs = into.Records[(int)offset].TimestampMs;
+        into.Open.Remove(offset);
+        into.Records.Add(new StoredRecord(into.Records.Count, timestampMs, null, [], null) { IsMarker = true });
+        if (committed is not null)
+        {
+            into.Records[(int)offset] = new StoredRecord(offset, timestampMs, committed.Key, committed.Value, Header.OriginOf(committed));
+            Landed?.Invoke(partition, into.Records[(int)offset]);
+        }
+
+        Stabilized?.Invoke(partition);
+    }
+
     /// <summary>Simulates retention, which makes all records below <paramref name="start"/> unreadable.</summary>
     public void Trim(TopicPartition partition, long start) => Of(partition).Start = Math.Clamp(start, Start(partition), End(partition));
 
@@ -90,6 +124,7 @@ internal sealed class SimulatedLog
     private sealed class Partition
     {
         public List<StoredRecord> Records { get; } = [];
+        public SortedSet<long> Open { get; } = [];
         public long Start { get; set; }
         public int Incarnation { get; init; }
     }

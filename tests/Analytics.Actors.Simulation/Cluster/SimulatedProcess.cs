@@ -21,6 +21,7 @@ internal sealed class SimulatedProcess
     private readonly Cluster cluster;
     private ShardSettings settings;
     private readonly OutputSender sender;
+    private readonly TransactionHost? transactions;
     private SimulatedProducer producer;
     private bool isRenewing;
     private readonly Queue<Action> waiting = new();
@@ -38,6 +39,7 @@ internal sealed class SimulatedProcess
         // The sender gives up a producer well before the brokers forget it.
         sender = new OutputSender(cluster.Bug.ForgetsNoProducer ? long.MaxValue : Network.ProducerForgottenMs / 3);
         producer = new SimulatedProducer(cluster, this, 0);
+        transactions = settings.IsExactlyOnce ? new TransactionHost(cluster, this) : null;
         Sources = new SourceHost(cluster, this);
         ScheduleRefresh();
         PlanStallCheck();
@@ -98,7 +100,7 @@ internal sealed class SimulatedProcess
     {
         if (!cluster.Network.ToStore(Node).IsUp || cluster.Store.IsDown) return false;
         if (cluster.Store.Version <= settings.ConfigurationVersion) return true;
-        settings = cluster.SettingsOf(cluster.Store.Version);
+        settings = cluster.SettingsOf(cluster.Store.Version) with { IsExactlyOnce = settings.IsExactlyOnce };
         World.Note($"{Name} takes over configuration version {settings.ConfigurationVersion}");
         Handle(new ConfigurationChanged(settings));
         Sources.OpenAll();
@@ -206,7 +208,11 @@ internal sealed class SimulatedProcess
             case BeginCall begin:
                 cluster.Modules.Call(this, begin.Call);
                 break;
+            case OutputEffect output when transactions is not null:
+                transactions.Handle(output);
+                break;
             case SendOutputs send:
+                cluster.Checkers.Repeats?.HeldWithoutTransactions(send.Entries);
                 if (cluster.Bug.SendsWithoutWaiting) SendWithoutWaiting(send);
                 else Send(sends => sender.Enqueue(send.Shard, send.Epoch, send.Entries, World.NowMs, sends));
                 break;
@@ -218,6 +224,7 @@ internal sealed class SimulatedProcess
                 break;
             case AbandonShard abandon:
                 sender.Abandon(abandon.Shard, abandon.Epoch);
+                transactions?.Abandon(abandon.Shard, abandon.Epoch);
                 break;
             case ReadConfiguration:
                 RefreshSoon();

@@ -21,6 +21,7 @@ internal sealed class Disturbances(Cluster cluster)
         Repeat(faults.CutStoreEveryMs, CutStore);
         Repeat(faults.StoreDownEveryMs, StopStore);
         Repeat(faults.LogDownEveryMs, StopLog);
+        Repeat(faults.ForeignTransactionEveryMs, cluster.Transactions.OpenForeignTransaction);
         Repeat(faults.TrimEveryMs, Trim);
         Repeat(faults.RecreateEveryMs, Recreate);
         Repeat(faults.ApplyEveryMs, () =>

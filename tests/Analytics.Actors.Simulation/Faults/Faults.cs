@@ -26,6 +26,9 @@ internal sealed record Faults
     /// <summary>The probability that a partition temporarily rejects a batch although it accepted the previous one.</summary>
     public double BrokerBusy { get; init; }
 
+    /// <summary>The period at which another producer keeps a transaction open on an output partition.</summary>
+    public int ForeignTransactionEveryMs { get; init; }
+
     /// <summary>The share of outputs that their topic rejects permanently.</summary>
     public double OutputsRefused { get; init; }
 

@@ -90,6 +90,9 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The host immediately sends the entries that follow a rejected entry.</summary>
     public bool SendsAfterRefused { get; init; }
 
+    /// <summary>Makes the host of exactly-once output break the protocol.</summary>
+    public TransactionBug Transactions { get; init; }
+
     /// <summary>The workload of the run.</summary>
     public WorkloadKind Workload { get; init; }
 

@@ -326,6 +326,19 @@ public class DemoLedgerTests
         report.Uploads.ShouldBe(run.Uploads.Count - 1);
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void With_exactly_once_output_a_repeated_upload_or_dead_letter_is_a_fault(bool repeatsUpload, bool repeatsDeadLetter)
+    {
+        var run = FlawlessRun.OfFleet(isExactlyOnce: true);
+        if (repeatsUpload) run.Uploads.Add(run.Uploads[5]);
+        var late = new DeadLetterKey(ScheduleTopics.CarPrice, 2, 1, 0, "late-answer");
+        for (var read = 0; read < (repeatsDeadLetter ? 2 : 1); read++) run.Ledger.DeadLetterRead(late, "5eedfeed0001.0.0.5", "g.dead-letters");
+        run.Report().ExitCode.ShouldBe(repeatsUpload || repeatsDeadLetter ? 1 : 0);
+    }
+
     [Fact]
     public void A_lost_upload_leaves_a_gap_in_the_sequence()
     {

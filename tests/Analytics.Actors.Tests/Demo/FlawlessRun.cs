@@ -23,10 +23,10 @@ internal sealed class FlawlessRun
     private readonly Dictionary<(string, int), long> sequences = [];
     private readonly Dictionary<string, HashSet<string>> hasTopic = [];
 
-    public FlawlessRun(PipelineConfiguration? pipeline = null)
+    public FlawlessRun(PipelineConfiguration? pipeline = null, bool isExactlyOnce = false)
     {
         Pipeline = pipeline ?? DemoPipeline.Create();
-        Ledger = new DemoLedger(Pipeline, Shards);
+        Ledger = new DemoLedger(Pipeline, Shards) { IsExactlyOnce = isExactlyOnce };
     }
 
     public PipelineConfiguration Pipeline { get; }
@@ -39,9 +39,10 @@ internal sealed class FlawlessRun
         [.. Checksums.Select(checksum =>
             new AppliedChecksum(checksum.Key.Shard, checksum.Key.Topic, checksum.Key.Partition, checksum.Value.Count, checksum.Value.Hash))];
 
-    public static FlawlessRun OfFleet(int stations = 40, int seconds = 20, double rate = 100, PipelineConfiguration? pipeline = null)
+    public static FlawlessRun OfFleet(
+        int stations = 40, int seconds = 20, double rate = 100, PipelineConfiguration? pipeline = null, bool isExactlyOnce = false)
     {
-        var run = new FlawlessRun(pipeline);
+        var run = new FlawlessRun(pipeline, isExactlyOnce);
         var fleet = new StationFleet(new FleetOptions { StartMs = StartMs, Stations = stations, RecordsPerSecond = rate });
         foreach (var record in fleet.Next(StartMs + seconds * 1000)) run.Play(record);
         return run;

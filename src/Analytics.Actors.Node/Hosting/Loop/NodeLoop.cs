@@ -21,7 +21,7 @@ namespace Analytics.Actors.Node.Hosting.Loop;
 /// <param name="Sources">Null on a node without the role <c>shard</c>, whose loop only responds to queries.</param>
 /// <param name="Pool">Null on a node without the role <c>shard</c>.</param>
 internal sealed record EffectTargets(
-    ICheckpointStore Store, OutputChannels Outputs, SourceHub? Sources, ModulePool? Pool, IsolationHub Isolation, ClusterMembership Cluster,
+    ICheckpointStore Store, IOutputChannels Outputs, SourceHub? Sources, ModulePool? Pool, IsolationHub Isolation, ClusterMembership Cluster,
     ConfigurationWatcher Configurations);
 
 /// <summary>
@@ -41,7 +41,7 @@ internal sealed class NodeLoop
     private readonly LoopMeter meter = new();
     private readonly NodeCore core;
     private readonly ICheckpointStore store;
-    private readonly OutputChannels outputs;
+    private readonly IOutputChannels outputs;
     private readonly SourceHub? sources;
     private readonly ModulePool? pool;
     private readonly IsolationHub isolation;
@@ -266,7 +266,7 @@ internal sealed class NodeLoop
                 callsToStart.Add(begin.Call);
                 break;
             case SendOutputs send: outputsToSend.Add(send); break;
-            case ReleaseOutputs freed: outputs.Release(freed); break;
+            case OutputEffect other: outputs.Execute(other); break;
             case Commit commit: _ = CommitAsync(commit.Checkpoints); break;
             case TakeOver takeOver:
                 moves.TakingOver(takeOver.Shard);

@@ -171,6 +171,7 @@ internal sealed class ShardRouter
         OutputsSent sent => sent.Shard,
         CallReleased released => released.Call.Shard,
         OutputRefused refused => refused.Shard,
+        ClaimRequested claim => claim.Shard,
         DeadLettersRequested requested => requested.Shard,
         ShardsAssigned or RunArrived or StationCommandIssued =>
             throw new ArgumentException($"{message.GetType().Name} has its own method.", nameof(message)),

@@ -15,12 +15,12 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Node.Hosting.Producing;
 
 /// <summary>
-/// Produces the entries of the shards' outboxes to Kafka, as directed by <see cref="OutputSender"/>. Most entries use a batching producer,
+/// Produces the entries of the shards' outboxes at least once, as directed by <see cref="OutputSender"/>. Most entries use a batching producer,
 /// which stops at the first failed delivery. The others are sent one at a time through a second producer. Acknowledgements are reported to
 /// the shard loop in groups.
 /// </summary>
 internal sealed class OutputChannels(OutputProducers producers, NodeObserver observer, Func<NodeMessage, bool> report, TimeProvider time)
-    : IDisposable
+    : IOutputChannels
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
@@ -39,12 +39,10 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
 
     private readonly Lock gate = new();
     private readonly OutputSender sender = new();
+    private readonly OutputRecords records = new(observer, time);
     private readonly Dictionary<(ShardId Shard, Epoch Epoch, TopicPartition Destination), long> acknowledged = [];
     private readonly Dictionary<TopicPartition, TimeSpan> pauses = [];
     private readonly ConcurrentDictionary<TopicPartition, (string Reason, long SinceMs)> waiting = new();
-
-    // The headers of the entry that is being sent.
-    private readonly List<RecordHeader> headers = [];
 
     // Decide sorts its sends by the rank of their partition (high 32 bits) and then by their index (low 32 bits).
     private readonly Dictionary<OutputSender.Destination, int> ranks = [];
@@ -59,34 +57,31 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
     private ITimer? stallCheck;
     private volatile bool isDisposed;
 
-    /// <summary>The partitions that reject their pending outputs, each with the reason. The outputs are retried indefinitely.</summary>
     public IReadOnlyDictionary<TopicPartition, string> Waiting =>
         waiting.Where(entry => NowMs - entry.Value.SinceMs < WaitingShownMs).ToDictionary(entry => entry.Key, entry => entry.Value.Reason);
 
-    /// <summary>Creates the batching producer. Call this before the first send, which would otherwise wait for broker metadata.</summary>
     public void Prepare()
     {
         batching = producers.Create();
         stallCheck = time.CreateTimer(_ => CheckStall(), null, StallCheck, StallCheck);
     }
 
-    /// <param name="effects">The outputs of all shards in one checkpoint. Their entries for the same partition share one request.</param>
     public void Send(params IReadOnlyList<SendOutputs> effects) => Decide((sends, nowMs) =>
     {
         foreach (var effect in effects) sender.Enqueue(effect.Shard, effect.Epoch, effect.Entries, nowMs, sends);
     });
 
-    /// <summary>Resumes the outputs that waited for the checkpoint that turned a rejected entry into a dead letter.</summary>
-    public void Release(ReleaseOutputs effect) =>
-        Decide((sends, nowMs) => sender.Released(effect.Shard, effect.Epoch, effect.Destination, nowMs, sends));
+    public void Execute(OutputEffect effect)
+    {
+        var release = (ReleaseOutputs)effect;
+        Decide((sends, nowMs) => sender.Released(release.Shard, release.Epoch, release.Destination, nowMs, sends));
+    }
 
-    /// <summary>Stops sending for a shard that was abandoned in this epoch. In-flight messages may still be delivered.</summary>
     public void Abandon(ShardId shard, Epoch epoch)
     {
         lock (gate) sender.Abandon(shard, epoch);
     }
 
-    /// <summary>Sets the complete set of missing topics. Outputs to these topics wait until a later call omits them.</summary>
     public void SetMissingTopics(IReadOnlySet<string> topics)
     {
         Decide((sends, nowMs) => sender.SetMissingTopics(topics, nowMs, sends));
@@ -97,7 +92,6 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
         }
     }
 
-    /// <summary>Waits up to the timeout for the delivery reports of all in-flight messages. Returns true if all have arrived.</summary>
     public bool Flush(TimeSpan limit) => batching?.Flush(limit) ?? true;
 
     public int InFlightCount => batching?.InFlightCount ?? 0;
@@ -159,22 +153,10 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
     private void Produce(OutputSend send)
     {
         if (ProducerOf(send) is not { } producer) return;
-        var entry = send.Entry;
-        var activity = TakeHeaders(entry);
-        var begun = time.GetTimestamp();
-        observer.SendBegins();
-        CrashPoint.Reached(CrashPoint.OutboxBeforeSend);
         // After an outage, an entry that is sent alone may have been rejected for its old timestamp. Use the current time.
-        var timestampMs = send.Mode == SendMode.Alone ? time.GetUtcNow().ToUnixTimeMilliseconds() : entry.TimestampMs;
-        producer.Send(entry.Destination, entry.Key, entry.Value, CollectionsMarshal.AsSpan(headers), timestampMs, outcome =>
-        {
-            observer.SendEnded(entry.Destination.Topic, time.GetElapsedTime(begun), outcome.Result == SendResult.Sent);
-            if (outcome.Result == SendResult.Sent) CrashPoint.Reached(CrashPoint.OutboxSent);
-            if (outcome.Result == SendResult.Sent) activity?.SetTag("kafka.offset", outcome.Offset);
-            else if (activity is not null) Traces.Fail(activity, outcome.Result.ToString().ToLowerInvariant(), outcome.Error);
-            activity?.Dispose();
-            OnDeliveryReport(send, outcome);
-        });
+        var timestampMs = send.Mode == SendMode.Alone ? time.GetUtcNow().ToUnixTimeMilliseconds() : send.Entry.TimestampMs;
+        records.Produce(producer, send.Entry, timestampMs, (Channels: this, Send: send),
+            static (sent, outcome) => sent.Channels.OnDeliveryReport(sent.Send, outcome));
     }
 
     // Returns null if no producer can be created. The entry is then retried later.
@@ -190,28 +172,6 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
             OnDeliveryReport(send, new SendOutcome(SendResult.Retriable, -1, $"Cannot create a producer: {failure.Message}"));
             return null;
         }
-    }
-
-    // Propagates an upload's traces to the send span and to the consumers of the record.
-    private Activity? TakeHeaders(OutboxEntry entry)
-    {
-        headers.Clear();
-        List<string>? traces = null;
-        for (var index = 0; index < entry.Headers.Count; index++)
-        {
-            var (name, value) = entry.Headers[index];
-            if (name == Header.TraceParent) (traces ??= []).Add(value);
-            // The key of a batch's upload is the batch id, which is also a header.
-            else headers.Add(
-                new RecordHeader(name, entry.Key is { } key && Ascii.Equals(key, value) ? key : Encoding.UTF8.GetBytes(value)));
-        }
-
-        if (traces is null) return null;
-        var sending = Traces.BeginSend(entry.Destination, traces);
-        var (parent, state) = Header.SplitTrace(Traces.ContextOf(sending) ?? traces[^1]);
-        headers.Add(new RecordHeader(Header.TraceParent, Encoding.UTF8.GetBytes(parent)));
-        if (state is not null) headers.Add(new RecordHeader(Header.TraceState, Encoding.UTF8.GetBytes(state)));
-        return sending;
     }
 
     private void OnDeliveryReport(OutputSend send, SendOutcome outcome)
@@ -271,10 +231,9 @@ internal sealed class OutputChannels(OutputProducers producers, NodeObserver obs
     {
         var entry = send.Entry;
         acknowledged.Remove((send.Shard, send.Epoch, entry.Destination));
-        observer.Warn(
-            $"{entry.Destination} rejected output {entry.Sequence} of shard {send.Shard} ({entry.Value.Length} bytes). The output becomes a dead letter. "
-            + $"Cause: {outcome.Error}");
-        report(new OutputRefused(send.Shard, send.Epoch, entry.Destination, entry.Sequence, outcome.Error ?? ""));
+        var refused = new OutputRefused(send.Shard, send.Epoch, entry.Destination, entry.Sequence, outcome.Error ?? "");
+        records.WarnOfRefusal(refused, entry);
+        report(refused);
     }
 
     private async Task RetryAsync(OutputSend send, SendOutcome outcome)

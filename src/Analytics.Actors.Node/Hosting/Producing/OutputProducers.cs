@@ -29,11 +29,26 @@ internal sealed class OutputProducers(KafkaClientOptions options, Func<IReadOnly
     /// </summary>
     public PartitionProducer Unbatched => unbatched ??= new PartitionProducer(options, log);
 
+    public TimeSpan TransactionTimeout => options.TransactionTimeout;
+
     public PartitionProducer Create()
     {
         var producer = PartitionProducer.WithoutGaps(options, batchBytes, log);
-        foreach (var topic in topics()) producer.FetchMetadata(topic, TimeSpan.FromSeconds(1));
+        FetchLeaders(producer);
         return producer;
+    }
+
+    public PartitionProducer CreateTransactional(string id)
+    {
+        var producer = PartitionProducer.Transactional(options, id, batchBytes, log);
+        // Without a connection, librdkafka postpones the search for the transaction coordinator by 500 ms.
+        foreach (var topic in topics().Take(1)) producer.FetchMetadata(topic, TimeSpan.FromSeconds(1));
+        return producer;
+    }
+
+    public void FetchLeaders(PartitionProducer producer)
+    {
+        foreach (var topic in topics()) producer.FetchMetadata(topic, TimeSpan.FromSeconds(1));
     }
 
     public void Dispose() => unbatched?.Dispose();

@@ -18,7 +18,7 @@ internal sealed class CurrentSettings(ShardSettings initial)
 /// <summary>Updates the shard settings and the components that depend on them when the configuration or the output topics change.</summary>
 /// <param name="topicsToRead">Lists the source topics of a pipeline.</param>
 internal sealed class SettingsUpdater(
-    NodeContext context, CurrentSettings settings, OutputChannels outputs, ModulePool? pool, SourceOpener? opener,
+    NodeContext context, CurrentSettings settings, IOutputChannels outputs, ModulePool? pool, SourceOpener? opener,
     Func<PipelineConfiguration, IReadOnlyList<SourceTopic>> topicsToRead)
 {
     /// <summary>Switches to another configuration version. Its output topics are created and looked up before anything is written to them.</summary>

@@ -357,6 +357,12 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (shards.Shards is null) return "starting";
         var stalled = node.Observer.Sending.StalledFor;
         var isStalled = stalled >= StalledAfter;
+        if (!isWithoutBrokers && conditions.OutputFailure is var (error, age))
+        {
+            (age >= StalledAfter ? critical : minor).Add($"Exactly-once outputs are on hold. {error}");
+            return "stalled";
+        }
+
         if (!isWithoutBrokers)
         {
             (isStalled

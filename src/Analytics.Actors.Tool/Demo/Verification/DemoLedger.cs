@@ -44,7 +44,8 @@ internal sealed class DemoLedger
     private readonly LatencyDetails latency = new();
     private readonly BurstLatency bursts = new();
     private long recordsIn, recordsRejected, eventsExpected, deadLetterReads, uploadsRead, uploadRepeats, uploadsUnchecked, resultsRead;
-    private long lateOutcomes;
+    private long lateOutcomes, outputRepeats;
+    private string? firstRepeat;
     private long produceFailed, faultCount, waitingCount, sweptAtMs;
 
     /// <param name="pipeline">Defines the enabled modules, their required topics and their output topics.</param>
@@ -60,6 +61,9 @@ internal sealed class DemoLedger
         modules = [.. enabled.Select((module, index) => new LedgerModule(module, index, pipeline, topicIndexes))];
         foreach (var module in modules) modulesByOutput[module.Configuration.OutputTopic] = module;
     }
+
+    /// <summary>True if a repeated output is a fault. Otherwise it is dropped by its origin, as a consumer would drop it.</summary>
+    public bool IsExactlyOnce { get; init; }
 
     /// <summary>How long records and outputs are kept, in milliseconds.</summary>
     public long KeepMs { get; init; } = 600_000;
@@ -374,6 +378,12 @@ internal sealed class DemoLedger
                     ? $"{uploadsRead} uploads, {resultsRead} results"
                     : string.Join("; ", uploadFaults.Select(fault => $"{fault.Count} x {fault.Fault} ({fault.Examples[0]})"))),
         };
+        if (IsExactlyOnce)
+        {
+            checks.Add(new LedgerCheck("no upload or dead letter was repeated", outputRepeats == 0,
+                outputRepeats == 0 ? $"{uploadsRead + deadLetterReads + lateOutcomes} records" : $"{outputRepeats} repeated, first {firstRepeat}"));
+        }
+
         foreach (var share in shares)
         {
             checks.Add(new LedgerCheck(CustomModuleCheck.CheckOf(share), share.CalledShare >= ModuleReport.MinShare,
@@ -477,7 +487,13 @@ internal sealed class DemoLedger
 
         ref var highest = ref CollectionsMarshal.GetValueRefOrAddDefault(
             sequences, (origin.Store, origin.Shard.Value, topic, origin.Partition), out var known);
-        if (known && origin.Sequence <= highest) return true;
+        if (known && origin.Sequence <= highest)
+        {
+            outputRepeats++;
+            firstRepeat ??= $"{origin} at {place}";
+            return true;
+        }
+
         if (known && origin.Sequence > highest + 1)
             Fault("the output sequence numbers have a gap", $"{place}: {origin.Sequence} after {highest}");
         highest = origin.Sequence;

@@ -50,7 +50,7 @@ internal sealed class FleetRun
         ValueTask SendAsync(WorkloadRecord record) => feed.SendAsync(partitions[broker.PartitionOf(record.Key)], record, null, cancellation);
 
         var meter = new WalMeter(connections);
-        var files = new NodeFiles(broker.Kafka, group, Shards, pipeline);
+        var files = new NodeFiles(broker.Kafka, group, Shards, pipeline) { IsExactlyOnce = options.IsExactlyOnce };
         if (fleet.WarmHours > 0)
         {
             await ProduceAsync(backlogStart, SendAsync, cancellation).ConfigureAwait(false);

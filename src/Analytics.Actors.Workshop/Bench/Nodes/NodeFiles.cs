@@ -9,6 +9,9 @@ internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Sha
     /// <summary>The folder with the code of the modules, or null for the default.</summary>
     public string? CodeFolder { get; init; }
 
+    /// <inheritdoc cref="BenchOptions.IsExactlyOnce"/>
+    public bool IsExactlyOnce { get; init; }
+
     /// <summary>Writes both files, and returns the path of the configuration.</summary>
     /// <param name="settings">Sections that replace the defaults. Without <c>store</c>, the node uses a SQLite file in the folder.</param>
     public async Task<string> WriteAsync(string folder, JsonObject? settings, CancellationToken cancellation)
@@ -31,6 +34,8 @@ internal sealed record NodeFiles(KafkaClientOptions Kafka, string Group, int Sha
             ["metrics"] = new JsonObject { ["port"] = 0 },
             ["log"] = new JsonObject { ["format"] = "json" },
         };
+        // The program under test may be an earlier release, which would refuse the key.
+        if (IsExactlyOnce) configuration["kafka"]!["exactlyOnce"] = true;
         if (CodeFolder is not null) configuration["code"] = new JsonObject { ["folders"] = new JsonArray(CodeFolder) };
         foreach (var (name, value) in settings ?? []) configuration[name] = value?.DeepClone();
         var file = Path.Combine(folder, "node.json");

@@ -24,7 +24,10 @@ internal sealed class PeerRun(PeerCase job, BenchBroker broker, string input, in
             broker.Translate(job.Pipeline), root => root["modules"]!.AsObject().Single().Value!["output"] = output[0].Topic);
         var group = $"{broker.GroupPrefix}-node-{number}";
         await broker.AddGroupAsync(group, () => Task.CompletedTask, cancellation).ConfigureAwait(false);
-        var files = new NodeFiles(broker.Kafka, group, broker.Partitions, pipeline) { CodeFolder = AppContext.BaseDirectory };
+        var files = new NodeFiles(broker.Kafka, group, broker.Partitions, pipeline)
+        {
+            CodeFolder = AppContext.BaseDirectory, IsExactlyOnce = broker.IsExactlyOnce,
+        };
         await using var node = new DefaultNode();
         var time = Stopwatch.StartNew();
         await node.StartAsync(files, database.StoreSettings, options.Program, cancellation).ConfigureAwait(false);

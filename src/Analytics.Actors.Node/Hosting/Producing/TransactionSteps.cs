@@ -1,0 +1,111 @@
+using System.Diagnostics;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Transactions;
+using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Transactions;
+using Analytics.Actors.Storage;
+
+namespace Analytics.Actors.Node.Hosting.Producing;
+
+/// <summary>Executes the steps of a <see cref="TransactionalSender"/> on Kafka. Each step blocks for a limited time.</summary>
+internal sealed class TransactionSteps(string group, OutputProducers producers, TailReader tails, OutputRecords records, TimeProvider time)
+    : IDisposable
+{
+    private static readonly TimeSpan InitializationLimit = TimeSpan.FromSeconds(4);
+
+    private PartitionProducer? producer;
+
+    /// <summary>The transactional id of this process.</summary>
+    public string Writer { get; } = $"{group}.outputs.{Guid.NewGuid():N}";
+
+    public OutputRecords Records => records;
+
+    /// <summary>Never throws, because outputs must be held and reported whatever has failed.</summary>
+    public StepOutcome Execute(SenderStep step, CancellationToken cancellation)
+    {
+        try
+        {
+            return step switch
+            {
+                InitializeProducer => Initialize(),
+                FenceWriter fence => Fence(fence.Writer),
+                ReadTails read => Read(read, cancellation),
+                RunTransaction transaction => Run(transaction),
+                _ => throw new UnreachableException(),
+            };
+        }
+        catch (Exception failure) when (failure is not UnreachableException)
+        {
+            return new StepOutcome($"The Kafka client has failed: {failure.Message}");
+        }
+    }
+
+    public void Dispose()
+    {
+        producer?.Dispose();
+        producer = null;
+    }
+
+    private StepOutcome Initialize()
+    {
+        Dispose();
+        producer = producers.CreateTransactional(Writer);
+        if (producer.InitTransactions(Writer, InitializationLimit) is { } error) return new StepOutcome($"Cannot start Kafka transactions: {error}");
+        producers.FetchLeaders(producer);
+        return StepOutcome.Success;
+    }
+
+    private StepOutcome Fence(string previous)
+    {
+        using var fencing = producers.CreateTransactional(previous);
+        if (fencing.InitTransactions(previous, InitializationLimit) is { } error)
+            return new StepOutcome($"Cannot fence {previous}, which wrote the outputs of a shard before this node: {error}");
+        CrashPoint.Reached(CrashPoint.TransactionAfterFence);
+        return StepOutcome.Success;
+    }
+
+    private StepOutcome Read(ReadTails read, CancellationToken cancellation)
+    {
+        CrashPoint.Reached(CrashPoint.TransactionAfterClaim);
+        var found = tails.Read(read.Queries, cancellation);
+        CrashPoint.Reached(CrashPoint.TransactionAfterTail);
+        return StepOutcome.Success with { Tails = found };
+    }
+
+    private StepOutcome Run(RunTransaction transaction)
+    {
+        var begun = time.GetTimestamp();
+        var limit = producers.TransactionTimeout;
+        if (producer!.BeginTransaction() is { } refusal) return new StepOutcome(refusal);
+        var clockMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var reports = new SendOutcome?[transaction.Entries.Count];
+        Action<int, SendOutcome> take = (index, outcome) => reports[index] = outcome;
+        foreach (var (index, entry) in transaction.Entries.Index())
+            records.Produce(producer, entry, transaction.TimestampOf(entry, clockMs), index, take);
+
+        // The client would commit the other records of a transaction even after it has rejected one itself.
+        var isComplete = producer.Flush(limit * 0.8) && Array.TrueForAll(reports, outcome => outcome?.Result == SendResult.Sent);
+        var error = isComplete ? producer.CommitTransaction(limit - time.GetElapsedTime(begun))
+            : producer.TransactionError() ?? $"The broker has not acknowledged the records within {limit.TotalSeconds * 0.8:0} s.";
+        if (error is null)
+        {
+            CrashPoint.Reached(CrashPoint.TransactionAfterCommit);
+            return StepOutcome.Success;
+        }
+
+        // Afterwards, every record has its report.
+        Dispose();
+        var outcomes = Array.ConvertAll(reports, outcome => outcome!.Value);
+        producers.OnFailed(Array.Find(outcomes, outcome => outcome.IsTooLarge));
+        return new StepOutcome(error) { Deliveries = Array.ConvertAll(outcomes, DeliveryOf) };
+    }
+
+    private static (SendStatus, string?) DeliveryOf(SendOutcome outcome) => outcome.Result switch
+    {
+        SendResult.Sent => (SendStatus.Acknowledged, null),
+        SendResult.Impossible => (SendStatus.Refused, outcome.Error),
+        SendResult.Retriable => (SendStatus.Interrupted, outcome.Error),
+        // The report says only that the producer has stopped.
+        _ => (SendStatus.Interrupted, null),
+    };
+}

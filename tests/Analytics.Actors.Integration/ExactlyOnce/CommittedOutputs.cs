@@ -1,0 +1,28 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Integration.Support;
+
+namespace Analytics.Actors.Integration.ExactlyOnce;
+
+/// <summary>Judges the output topics as a read_committed consumer has read them, without deduplication.</summary>
+internal static class CommittedOutputs
+{
+    /// <summary>Describes each record that does not follow the previous record of its shard and partition.</summary>
+    /// <param name="allowsGaps">True if a topic has rejected an output, whose sequence number is then missing.</param>
+    public static List<string> Faults(Cluster cluster, bool allowsGaps = false)
+    {
+        List<string> faults = [];
+        Dictionary<(string Topic, int Partition, int Shard), long> highest = [];
+        foreach (var record in cluster.Reader.Records.Where(record => record.Topic != Cluster.Feed))
+        {
+            Origin.TryParse(record.Origin, out var origin).ShouldBeTrue();
+            var channel = (record.Topic, record.Partition, origin.Shard.Value);
+            var place = $"{origin} at {record.Topic}[{record.Partition}]:{record.Offset}";
+            var previous = highest.GetValueOrDefault(channel, origin.Sequence - 1);
+            if (origin.Sequence <= previous) faults.Add($"repeated or out of order: {place}");
+            else if (origin.Sequence > previous + 1 && !allowsGaps) faults.Add($"after a gap: {place}");
+            highest[channel] = Math.Max(previous, origin.Sequence);
+        }
+
+        return faults;
+    }
+}

@@ -1,0 +1,256 @@
+using System.Diagnostics;
+using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Integration.Faults;
+using Analytics.Actors.Integration.Kafka;
+using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Kafka;
+using Analytics.Actors.Storage;
+using Analytics.Actors.Tests.Storage;
+using Xunit.Abstractions;
+
+namespace Analytics.Actors.Integration.ExactlyOnce;
+
+/// <summary>
+/// Runs nodes with <c>kafka.exactlyOnce</c> on three Kafka brokers and PostgreSQL, and judges only what a consumer reads.
+/// ANALYTICS_FAULTS sets the number of faults, and ANALYTICS_SEED their timing.
+/// </summary>
+[Trait(Tier.Trait, Tier.Full)]
+public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer database, ITestOutputHelper output)
+    : IClassFixture<ReplicatedKafka>, IClassFixture<PostgreSqlServer>
+{
+    private const string On = "kafka.exactlyOnce=true", Off = "kafka.exactlyOnce=false";
+
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
+
+    private static readonly Fault[] Faults =
+        [Fault.Freeze, Fault.BrokerKill, Fault.Kill, Fault.CrashAfterCommit, Fault.Kill, Fault.CrashBeforeCommit, Fault.Kill];
+
+    private enum Fault { Kill, Freeze, BrokerKill, CrashAfterCommit, CrashBeforeCommit }
+
+    [RealKafkaFact]
+    public async Task Each_upload_is_read_once_and_in_order_when_nodes_freeze_and_nodes_and_brokers_are_killed()
+    {
+        var random = new Random(TestOptions.Seed);
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await using var cluster = await StartAsync();
+        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 600, perSecond: 60);
+        Cluster.ClusterNode[] nodes = [cluster.StartNode("node-1"), cluster.StartNode("node-2")];
+        var takeovers = 0;
+        for (var number = 0; number < TestOptions.Number("ANALYTICS_FAULTS", 3); number++)
+        {
+            await cluster.SettledAsync(Limit, nodes);
+            await FlowsAsync(cluster, random.Next(10, 60));
+            var (fault, first) = (Faults[number % Faults.Length], random.Next(2));
+            var (victim, other) = (nodes[first], nodes[1 - first]);
+            if (fault != Fault.BrokerKill) takeovers += (await victim.RunningShardsAsync()).Count;
+            switch (fault)
+            {
+                case Fault.Freeze:
+                    victim.Process.Send(Signal.Stop);
+                    await cluster.SettledAsync(Limit, other);
+                    await FlowsAsync(cluster, 20);
+                    victim.Process.Send(Signal.Continue);
+                    break;
+                case Fault.BrokerKill:
+                    // Every broker leads output partitions, and some coordinate a transactional id.
+                    var broker = random.Next(1, 4);
+                    await kafka.Server.KillAsync(broker);
+                    try
+                    {
+                        await FlowsAsync(cluster, 40);
+                    }
+                    finally
+                    {
+                        await kafka.Server.RestartAsync(broker);
+                    }
+
+                    await admin.InSyncAsync(Cluster.Evaluation, 1, 2, 3);
+                    break;
+                default:
+                    await victim.EndAsync(Signal.Kill);
+                    if (fault != Fault.Kill)
+                    {
+                        var point = fault == Fault.CrashAfterCommit ? CrashPoint.TransactionAfterCommit : CrashPoint.OutboxSent;
+                        await CrashAsync(cluster, victim.Name, $"{point}:{random.Next(1, 30)}");
+                    }
+
+                    cluster.StartNode(victim.Name);
+                    break;
+            }
+        }
+
+        await cluster.SettledAsync(Limit, nodes);
+        await JudgeAsync(cluster, feed);
+        output.WriteLine($"{takeovers} shards were taken over from a killed or frozen node");
+    }
+
+    [RealKafkaFact]
+    public async Task A_crash_after_each_step_of_the_protocol_repeats_no_upload_and_no_dead_letter()
+    {
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await using var cluster = await StartAsync();
+        await admin.ConfigureAsync(Cluster.Guidance, "message.timestamp.type", "LogAppendTime");
+        using var records = new CountedRecords(cluster);
+        List<int> sent = [];
+        string[] points =
+        [
+            CrashPoint.TransactionAfterCommit, CrashPoint.TransactionAfterFence, CrashPoint.TransactionAfterClaim, CrashPoint.TransactionAfterTail,
+            CrashPoint.OutboxSent, CrashPoint.TransactionAfterCommit,
+        ];
+        foreach (var (index, point) in points.Index())
+        {
+            sent.AddRange(await records.SendAsync(index % Cluster.Partitions, 3));
+            await records.SendTextAsync(index % Cluster.Partitions, "not JSON");
+            await CrashAsync(cluster, "node-1", point);
+        }
+
+        await cluster.SettledAsync(Limit, cluster.StartNode("node-1"));
+        sent.AddRange(await records.SendAsync(0));
+        await records.WaitUploadedAsync(sent);
+        await cluster.UploadedAsync(sent.Count, Limit);
+        await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.DeadLetters) >= points.Length, Limit, cluster.State);
+        await StopAndReadAllAsync(cluster);
+        cluster.Reader.CountOf(Cluster.Guidance).ShouldBe(sent.Count);
+        cluster.Reader.CountOf(Cluster.DeadLetters).ShouldBe(points.Length);
+        CommittedOutputs.Faults(cluster).ShouldBeEmpty();
+    }
+
+    // Retention has removed the evidence of a commit, which is a documented limit.
+    [RealKafkaFact]
+    public async Task The_check_finds_the_repeat_if_a_committed_upload_is_deleted_before_the_recovery()
+    {
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await using var cluster = await StartAsync();
+        using var records = new CountedRecords(cluster);
+        var sent = (await records.SendAsync(0)).ToList();
+        await CrashAsync(cluster, "node-1", CrashPoint.TransactionAfterCommit);
+        await records.WaitUploadedAsync(sent);
+        var upload = cluster.Reader.Records.Single(record => record.Topic == Cluster.Evaluation);
+        await admin.TrimAsync(upload.Topic, upload.Partition, upload.Offset + 1);
+
+        cluster.StartNode("node-1");
+        await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.Evaluation) == 2, Limit, cluster.State);
+        CommittedOutputs.Faults(cluster).ShouldHaveSingleItem().ShouldStartWith($"repeated or out of order: {upload.Origin}");
+    }
+
+    [RealKafkaFact]
+    public async Task The_option_is_switched_on_and_off_node_by_node()
+    {
+        await using var cluster = await StartAsync();
+        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 200);
+        Cluster.ClusterNode[] nodes = [cluster.StartNode("node-1"), cluster.StartNode("node-2", more: Off)];
+        foreach (var (node, setting) in new[] { (nodes[1], On), (nodes[0], Off) })
+        {
+            await cluster.SettledAsync(Limit, nodes);
+            await FlowsAsync(cluster, 10);
+            (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
+            cluster.StartNode(node.Name, more: setting);
+        }
+
+        await cluster.SettledAsync(Limit, nodes);
+        await JudgeAsync(cluster, feed);
+    }
+
+    [RealKafkaFact]
+    public async Task A_rejected_upload_becomes_one_dead_letter_and_an_expired_transactional_id_costs_nothing()
+    {
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await using var cluster = await StartAsync();
+        using var records = new CountedRecords(cluster);
+        var node = cluster.StartNode("node-1");
+        var sent = (await records.SendAsync(0)).ToList();
+        await records.WaitUploadedAsync(sent);
+
+        // The node does not know the new limit, and it gets the records at once, so that their uploads share a transaction.
+        node.Process.Send(Signal.Stop);
+        await admin.ConfigureAsync(Cluster.Evaluation, "max.message.bytes", "4000");
+        sent.AddRange(await records.SendAsync(0, 8));
+        var large = await records.SendOneAsync(0, stations: 100);
+        sent.AddRange(await records.SendAsync(0, 8));
+        node.Process.Send(Signal.Continue);
+        await records.WaitUploadedAsync(sent);
+        await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.DeadLetters) > 0, Limit, cluster.State);
+
+        await AllIdsExpireAsync();
+        sent.AddRange(await records.SendAsync(1, 3));
+        await records.WaitUploadedAsync(sent);
+        node.Logged("The output becomes a dead letter").ShouldBe(1, cluster.State());
+        await StopAndReadAllAsync(cluster);
+        var deadLetter = cluster.Reader.Records.Where(record => record.Topic == Cluster.DeadLetters).ShouldHaveSingleItem();
+        var upload = JsonDocument.Parse(deadLetter.Value).RootElement.GetProperty("bytes").GetBytesFromBase64();
+        JsonDocument.Parse(upload).RootElement.GetProperty("batch_id").GetString().ShouldBe(large.Batch);
+        CommittedOutputs.Faults(cluster, allowsGaps: true).ShouldBeEmpty();
+    }
+
+    [RealKafkaFact]
+    [Trait(Tier.Trait, Tier.Performance)]
+    public async Task Outputs_resume_after_a_kill_at_most_two_seconds_later_than_by_default()
+    {
+        Dictionary<string, List<double>> seconds = new() { [On] = [], [Off] = [] };
+        await using var cluster = await StartAsync();
+        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, perSecond: 60);
+        for (var run = 0; run < 10; run++)
+        {
+            var setting = run % 2 == 0 ? On : Off;
+            await CrashAsync(cluster, "node-1", $"{CrashPoint.OutboxSent}:200", setting);
+            var (killed, records) = (Stopwatch.StartNew(), feed.Count);
+            var node = cluster.StartNode("node-1", more: setting);
+            await cluster.UploadedAsync(records + 1, Limit);
+            seconds[setting].Add(killed.Elapsed.TotalSeconds);
+            await node.StopAsync();
+        }
+
+        var (on, off) = (seconds[On].Order().ElementAt(2), seconds[Off].Order().ElementAt(2));
+        output.WriteLine($"median from a kill until new uploads: {on:0.00} s with the option, {off:0.00} s without");
+        (on - off).ShouldBeLessThanOrEqualTo(2);
+    }
+
+    private static Task FlowsAsync(Cluster cluster, int uploads) => cluster.UploadedAsync(cluster.Reader.CountOf(Cluster.Guidance) + uploads, Limit);
+
+    private static async Task CrashAsync(Cluster cluster, string name, string point, params string[] settings)
+    {
+        var node = cluster.StartNode(name, point, more: settings);
+        (await node.Process.ExitAsync(Limit)).ShouldBe(137, cluster.State());
+    }
+
+    // A repeat can follow the last expected upload, so the consumer reads every partition to its end.
+    private static async Task StopAndReadAllAsync(Cluster cluster)
+    {
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
+        using var admin = new KafkaAdmin(cluster.Bootstrap);
+        foreach (var topic in (string[])[Cluster.Evaluation, Cluster.Guidance, Cluster.DeadLetters])
+        {
+            for (var partition = 0; partition < Cluster.Partitions; partition++)
+            {
+                var end = (await admin.RangeAsync(topic, partition)).End;
+                await Wait.UntilAsync(() => cluster.Reader.PositionOf(topic, partition) >= end, Limit, () => $"{topic}[{partition}] is read to {end}");
+            }
+        }
+    }
+
+    private Task<Cluster> StartAsync() => Cluster.StartOnAsync(kafka.Server, settings: [On, $"store.url={database.NewSchema()}"]);
+
+    private async Task JudgeAsync(Cluster cluster, NumberedFeed feed)
+    {
+        await feed.EndAsync();
+        var verdict = await Verdict.OfUploadsAsync(cluster, feed.Count);
+        await StopAndReadAllAsync(cluster);
+        output.WriteLine($"{verdict}");
+        verdict.Wrong.ShouldBe("");
+        CommittedOutputs.Faults(cluster).ShouldBeEmpty();
+    }
+
+    // The coordinator writes a tombstone for an expired id.
+    private async Task AllIdsExpireAsync()
+    {
+        await using var states = await TopicReader.StartAsync(
+            new KafkaClientOptions { BootstrapServers = kafka.Server.Bootstrap }, [KeyValuePair.Create("__transaction_state", 4)]);
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        var ends = await Task.WhenAll(Enumerable.Range(0, 4).Select(partition => admin.RangeAsync("__transaction_state", partition)));
+        await Wait.UntilAsync(
+            () => ends.Index().All(range => states.PositionOf("__transaction_state", range.Index) >= range.Item.End)
+                && states.Records.GroupBy(record => Encoding.UTF8.GetString(record.Key!)).All(id => id.Last().Value.Length == 0),
+            Limit, () => "all transactional ids expire");
+    }
+}
