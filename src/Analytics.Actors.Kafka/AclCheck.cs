@@ -14,23 +14,7 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
     /// <summary>Returns the denied operations on the topics. See <see cref="TopicAdmin.ForbiddenAsync"/>.</summary>
     public async Task<IReadOnlyList<string>> OfTopicsAsync(IReadOnlyCollection<string> topics, bool isRead)
     {
-        IReadOnlyList<TopicDescription> described;
-        try
-        {
-            var options = new DescribeTopicsOptions { RequestTimeout = timeout < ResponseTimeout ? timeout : ResponseTimeout,
-                IncludeAuthorizedOperations = true };
-            described = (await admin.DescribeTopicsAsync(TopicCollection.OfTopicNames(topics), options).ConfigureAwait(false)).TopicDescriptions;
-        }
-        catch (DescribeTopicsException refused)
-        {
-            described = refused.Results.TopicDescriptions;
-        }
-        catch (KafkaException)
-        {
-            // An embedded broker does not support this request. If a broker is unreachable, later operations report that.
-            return [];
-        }
-
+        var described = await DescribeAsync(topics).ConfigureAwait(false);
         return
         [
             .. described.Where(topic => topic.Error.Code == ErrorCode.TopicAuthorizationFailed).Select(topic => $"to describe topic {topic.Name} (Describe)"),
@@ -38,6 +22,10 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
             .. described.Where(topic => isRead && Lacks(topic, AclOperation.Read)).Select(topic => $"to read topic {topic.Name} (Read)"),
         ];
     }
+
+    /// <summary>Returns the topics for which the brokers report that this user lacks the Read ACL.</summary>
+    public async Task<HashSet<string>> UnreadableAsync(IReadOnlyCollection<string> topics) =>
+        [.. (await DescribeAsync(topics).ConfigureAwait(false)).Where(topic => Lacks(topic, AclOperation.Read)).Select(topic => topic.Name)];
 
     /// <summary>Returns true if this user may not describe the group. A client would then look for the group coordinator forever.</summary>
     public async Task<bool> IsGroupDeniedAsync(string group)
@@ -60,4 +48,23 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
 
     private static bool Lacks(TopicDescription topic, AclOperation operation) =>
         topic.AuthorizedOperations is { Count: > 0 } allowed && !allowed.Contains(operation);
+
+    private async Task<IReadOnlyList<TopicDescription>> DescribeAsync(IReadOnlyCollection<string> topics)
+    {
+        try
+        {
+            var options = new DescribeTopicsOptions { RequestTimeout = timeout < ResponseTimeout ? timeout : ResponseTimeout,
+                IncludeAuthorizedOperations = true };
+            return (await admin.DescribeTopicsAsync(TopicCollection.OfTopicNames(topics), options).ConfigureAwait(false)).TopicDescriptions;
+        }
+        catch (DescribeTopicsException refused)
+        {
+            return refused.Results.TopicDescriptions;
+        }
+        catch (KafkaException)
+        {
+            // An embedded broker does not support this request. If a broker is unreachable, later operations report that.
+            return [];
+        }
+    }
 }

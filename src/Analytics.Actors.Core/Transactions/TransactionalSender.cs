@@ -17,6 +17,9 @@ namespace Analytics.Actors.Core.Transactions;
 /// <param name="bytesMax">The size after which a transaction takes no further entry.</param>
 internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 1024 * 1024)
 {
+    // Each transaction costs the brokers a marker per partition, so a high rate of outputs gets fewer and larger transactions.
+    private const int EntriesPerPauseMs = 15, PauseMaxMs = 150;
+
     // A failing partition gets smaller transactions, in case that they have timed out because of their size.
     private readonly long suspectBytesMax = Math.Max(1, bytesMax / 8);
 
@@ -27,7 +30,7 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
     // The channels that have entries. One that has been served moves to the end.
     private readonly List<TransactionChannel> queued = [];
     private IReadOnlySet<string> missing = new HashSet<string>();
-    private long generation;
+    private long generation, committedMs = long.MinValue, pausedUntilMs;
     private bool hasProducer, isSuspectsTurn;
 
     // The running step, with the shards that it fences, or the channels that it reads or sends.
@@ -36,19 +39,27 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
     private List<WrittenShard> fenced = [];
     private List<(TransactionChannel Channel, int Count)> served = [];
 
-    /// <summary>The repeated failure to initialize the producer or to fence a writer, with the time at which it began.</summary>
+    /// <summary>
+    /// The repeated failure to initialize the producer, to fence a writer, or of a partition if nothing has committed since. It comes with
+    /// the time at which it began.
+    /// </summary>
     public (string Error, long SinceMs)? Failure => initializing is { IsRepeated: true, Error: { } error } ? (error, initializing.FirstMs)
         : fencing is { IsRepeated: true, Error: { } other } && HasUnfenced ? (other, fencing.FirstMs)
+        : Failing.Where(failing => failing.Retries.FirstMs > committedMs).MinBy(failing => failing.Retries.FirstMs) is { } first
+            ? ($"{first.Partition}: {first.Retries.Error}", first.Retries.FirstMs)
         : null;
 
     /// <summary>The partitions whose entries wait after repeated failures, each with the latest error.</summary>
-    public IReadOnlyDictionary<TopicPartition, string> Blocked => queued.Select(channel => channel.Destination).Distinct()
-        .Where(destination => destination.Retries.IsRepeated)
-        .ToDictionary(destination => destination.Partition, destination => destination.Retries.Error!);
+    public IReadOnlyDictionary<TopicPartition, string> Blocked =>
+        Failing.ToDictionary(destination => destination.Partition, destination => destination.Retries.Error!);
 
     /// <summary>When a step may be due after <see cref="Next"/> has returned null. Null if only a call can make one due.</summary>
     public long? NextDueMs => !hasProducer ? initializing.DueMs : DueTimes.Earlier(
-        HasUnfenced ? fencing.DueMs : null, queued.Where(IsOpen).Min(channel => (long?)channel.Destination.Retries.DueMs));
+        HasUnfenced ? fencing.DueMs : null,
+        queued.Where(IsOpen).Min(channel => (long?)Math.Max(channel.Destination.Retries.DueMs, pausedUntilMs)));
+
+    private IEnumerable<TransactionDestination> Failing =>
+        queued.Select(channel => channel.Destination).Distinct().Where(destination => destination.Retries.IsRepeated);
 
     private bool HasUnfenced => shards.Values.Any(shard => shard.Unfenced is not null);
 
@@ -83,6 +94,7 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
     public void Abandon(ShardId shard, Epoch epoch)
     {
         if (shards.Remove((shard, epoch), out var gone)) queued.RemoveAll(channel => channel.Shard == gone);
+        if (!HasUnfenced) fencing.Succeeded();
     }
 
     /// <inheritdoc cref="OutputSender.SetMissingTopics"/>
@@ -101,7 +113,7 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
             messages.Add(new ClaimRequested(shard.Id, shard.Epoch, writer, generation));
         }
 
-        var ready = queued.FindAll(channel => IsOpen(channel) && channel.Destination.Retries.DueMs <= nowMs);
+        var ready = nowMs < pausedUntilMs ? [] : queued.FindAll(channel => IsOpen(channel) && channel.Destination.Retries.DueMs <= nowMs);
         return running = NextFence(nowMs) ?? NextTails(ready) ?? (SenderStep?)NextTransaction(ready);
     }
 
@@ -135,7 +147,10 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
                 hasProducer = false;
                 TakeFailure(transaction, outcome, nowMs, messages);
                 break;
-            case RunTransaction:
+            case RunTransaction transaction:
+                committedMs = nowMs;
+                var isFull = transaction.Entries.Sum(entry => entry.Value.Length + 1L) >= bytesMax;
+                pausedUntilMs = isFull ? nowMs : nowMs + Math.Min(transaction.Entries.Count / EntriesPerPauseMs, PauseMaxMs);
                 served.ForEach(part => part.Channel.Destination.Retries.Succeeded());
                 served.ForEach(part => Acknowledge(part.Channel, part.Count, messages));
                 break;
@@ -203,9 +218,13 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
             foreach (var channel in channels[query.Destination])
             {
                 var found = outcome.Tails[index].Found;
-                Acknowledge(channel, channel.InDoubt.ToList().FindLastIndex(entry => found.Contains(Header.OriginOf(entry)!)) + 1, messages);
+                Acknowledge(channel,
+                    channel.InDoubt.ToList().FindLastIndex(entry => found.Contains(Header.OriginOf(entry)!)) + 1, messages);
                 channel.InDoubtThrough = -1;
             }
+
+            // The search alone does not show that the partition accepts records again.
+            if (channels[query.Destination].All(channel => channel.Entries.Count == 0)) retries.Succeeded();
         }
     }
 

@@ -34,8 +34,18 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
         return [.. queries.Select(query => new TailResult(tails[query.Destination].Found, tails[query.Destination].Error))];
     }
 
+    /// <summary>Returns the topics whose ACLs would not allow a search, each with the remedy.</summary>
+    public Dictionary<string, string> Unreadable(IReadOnlyCollection<string> topics)
+    {
+        using var admin = ClientConversions.NewAdmin(options, logger);
+        return new AclCheck(admin, Patience).UnreadableAsync(topics).GetAwaiter().GetResult().ToDictionary(topic => topic, DescribeDenial);
+    }
+
+    private static string DescribeDenial(string topic) =>
+        $"Exactly-once output must read the topic after a failure, to find the results that it has. Grant the Read ACL on topic {topic}.";
+
     private static string Describe(CorePartition partition, Error error) => AclErrors.IsDenial(error.Code)
-        ? $"Exactly-once output must read the topic to find the results that it already has. Grant the Read ACL on topic {partition.Topic}."
+        ? DescribeDenial(partition.Topic)
         : $"Cannot read the partition to find the results that it already has: {error.Reason}";
 
     private static async Task<HashSet<string>> WithCreateTimeAsync(IAdminClient admin, IEnumerable<string> topics)
@@ -56,10 +66,11 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
     }
 
     private static async Task ListAsync(
-        IAdminClient admin, Dictionary<CorePartition, Tail> tails, Func<Tail, OffsetSpec> specOf, Action<Tail, long> take)
+        IAdminClient admin, Dictionary<CorePartition, Tail> tails, Func<Tail, OffsetSpec> specOf, long lowest, Action<Tail, long> take)
     {
         var specs = tails.Values.Where(tail => tail.Error is null)
-            .Select(tail => new TopicPartitionOffsetSpec { TopicPartition = tail.Query.Destination.ToClient(), OffsetSpec = specOf(tail) }).ToList();
+            .Select(tail => new TopicPartitionOffsetSpec { TopicPartition = tail.Query.Destination.ToClient(), OffsetSpec = specOf(tail) })
+            .ToList();
         if (specs.Count == 0) return;
         // With read_committed, the end would be the start of any open transaction, and committed records can follow that.
         var uncommitted = new ListOffsetsOptions { IsolationLevel = IsolationLevel.ReadUncommitted, RequestTimeout = Patience };
@@ -79,7 +90,8 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
         foreach (var result in results.Select(result => result.TopicPartitionOffsetError))
         {
             var partition = result.TopicPartition.ToCore();
-            if (!pending.Remove(partition)) continue;
+            // If the request to a leader fails as a whole, librdkafka reports no error for its partitions, and leaves their offsets unset.
+            if ((!result.Error.IsError && result.Offset.Value < lowest) || !pending.Remove(partition)) continue;
             if (result.Error.IsError) tails[partition].Error = Describe(partition, result.Error);
             else take(tails[partition], result.Offset.Value);
         }
@@ -91,9 +103,9 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
     {
         using var admin = ClientConversions.NewAdmin(options, logger);
         var exact = await WithCreateTimeAsync(admin, tails.Keys.Select(partition => partition.Topic)).ConfigureAwait(false);
-        await ListAsync(admin, tails, _ => OffsetSpec.Latest(), (tail, offset) => tail.End = offset).ConfigureAwait(false);
-        // The offset is negative if all records are older.
-        await ListAsync(admin, tails, SpecOf, (tail, offset) => tail.From = offset < 0 ? tail.End : offset).ConfigureAwait(false);
+        await ListAsync(admin, tails, _ => OffsetSpec.Latest(), 0, (tail, offset) => tail.End = offset).ConfigureAwait(false);
+        // The offset is -1 if all records are older.
+        await ListAsync(admin, tails, SpecOf, -1, (tail, offset) => tail.From = offset < 0 ? tail.End : offset).ConfigureAwait(false);
 
         OffsetSpec SpecOf(Tail tail) =>
             OffsetSpec.ForTimestamp(Math.Max(0, tail.Query.SinceMs - (exact.Contains(tail.Query.Destination.Topic) ? 0 : ClockMarginMs)));
@@ -121,7 +133,8 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
                 if (result.Message?.Headers?.TryGetLastBytes(Header.Origin, out var bytes) == true && bytes is not null
                     && Encoding.UTF8.GetString(bytes) is var origin && tail.Query.Origins.Contains(origin)) tail.Found.Add(origin);
                 // An end-of-partition event below the end offset marks an open transaction, so the search waits.
-                if (result.Offset.Value + (result.IsPartitionEOF ? 0 : 1) >= tail.End) Close(tail);
+                var isAtEnd = result.Offset.Value + (result.IsPartitionEOF ? 0 : 1) >= tail.End;
+                if (isAtEnd || tail.Found.Count == tail.Query.Origins.Count) Close(tail);
             }
             catch (ConsumeException failed)
             {

@@ -12,6 +12,8 @@ internal static class TransactionErrors
     {
         ErrorCode.TransactionalIdAuthorizationFailed =>
             $"Grant the Write ACL on the transactional ids with the prefix {id[..(id.LastIndexOf('.') + 1)]}, {Disable}.",
+        ErrorCode.ConcurrentTransactions =>
+            "The previous transaction cannot end while one of its partitions is offline or below min.insync.replicas. Restore its replicas.",
         ErrorCode.InvalidTransactionTimeout =>
             "Raise transaction.max.timeout.ms on the brokers, or lower transaction.timeout.ms in kafka.producer.",
         ErrorCode.Local_UnsupportedFeature or ErrorCode.UnsupportedVersion => $"Use brokers that support transactions, {Disable}.",

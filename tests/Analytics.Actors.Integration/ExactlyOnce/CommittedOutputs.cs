@@ -6,6 +6,24 @@ namespace Analytics.Actors.Integration.ExactlyOnce;
 /// <summary>Judges the output topics as a read_committed consumer has read them, without deduplication.</summary>
 internal static class CommittedOutputs
 {
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+
+    /// <summary>Stops the nodes and reads every partition to its end, because a repeat can follow the last expected output.</summary>
+    public static async Task StopAndReadAllAsync(Cluster cluster)
+    {
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
+        using var admin = new KafkaAdmin(cluster.Bootstrap);
+        foreach (var topic in (string[])[Cluster.Evaluation, Cluster.Guidance, Cluster.DeadLetters])
+        {
+            for (var partition = 0; partition < Cluster.Partitions; partition++)
+            {
+                var end = (await admin.RangeAsync(topic, partition)).End;
+                await Wait.UntilAsync(
+                    () => cluster.Reader.PositionOf(topic, partition) >= end, Limit, () => $"{topic}[{partition}] is read to {end}");
+            }
+        }
+    }
+
     /// <summary>Describes each record that does not follow the previous record of its shard and partition.</summary>
     /// <param name="allowsGaps">True if a topic has rejected an output, whose sequence number is then missing.</param>
     public static List<string> Faults(Cluster cluster, bool allowsGaps = false)

@@ -1,10 +1,13 @@
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Transactions;
 using Analytics.Actors.Integration.Faults;
 using Analytics.Actors.Integration.Kafka;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Kafka.Transactions;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
@@ -24,7 +27,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     private static readonly Fault[] Faults =
-        [Fault.Freeze, Fault.BrokerKill, Fault.Kill, Fault.CrashAfterCommit, Fault.Kill, Fault.CrashBeforeCommit, Fault.Kill];
+        [Fault.Freeze, Fault.BrokerKill, Fault.CrashAfterCommit, Fault.Kill, Fault.Kill, Fault.CrashBeforeCommit, Fault.Kill];
 
     private enum Fault { Kill, Freeze, BrokerKill, CrashAfterCommit, CrashBeforeCommit }
 
@@ -95,7 +98,8 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         List<int> sent = [];
         string[] points =
         [
-            CrashPoint.TransactionAfterCommit, CrashPoint.TransactionAfterFence, CrashPoint.TransactionAfterClaim, CrashPoint.TransactionAfterTail,
+            CrashPoint.TransactionAfterCommit, CrashPoint.TransactionAfterFence, CrashPoint.TransactionAfterClaim,
+            CrashPoint.TransactionAfterTail,
             CrashPoint.OutboxSent, CrashPoint.TransactionAfterCommit,
         ];
         foreach (var (index, point) in points.Index())
@@ -110,9 +114,44 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         await records.WaitUploadedAsync(sent);
         await cluster.UploadedAsync(sent.Count, Limit);
         await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.DeadLetters) >= points.Length, Limit, cluster.State);
-        await StopAndReadAllAsync(cluster);
+        await CommittedOutputs.StopAndReadAllAsync(cluster);
         cluster.Reader.CountOf(Cluster.Guidance).ShouldBe(sent.Count);
         cluster.Reader.CountOf(Cluster.DeadLetters).ShouldBe(points.Length);
+        CommittedOutputs.Faults(cluster).ShouldBeEmpty();
+    }
+
+    [RealKafkaFact]
+    public async Task A_recovery_waits_for_a_leader_that_does_not_respond()
+    {
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await using var cluster = await StartAsync();
+        using var records = new CountedRecords(cluster);
+        var sent = await records.SendAsync(0, 12);
+        await CrashAsync(cluster, "node-1", CrashPoint.TransactionAfterCommit);
+        await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.Evaluation) > 0, Limit, cluster.State);
+        var upload = cluster.Reader.Records.First(record => record.Topic == Cluster.Evaluation);
+        TailQuery query = new(new TopicPartition(upload.Topic, upload.Partition), 0, new HashSet<string> { upload.Origin! });
+        var leader = admin.LeaderOf(upload.Topic, upload.Partition);
+        var others = string.Join(',', kafka.Server.Bootstrap.Split(',').Where((_, index) => index + 1 != leader));
+        var tails = new TailReader(new KafkaClientOptions { BootstrapServers = others }, "tests", null);
+
+        // The other brokers name the dead leader until its session ends.
+        await kafka.Server.KillAsync(leader);
+        try
+        {
+            var tail = tails.Read([query], CancellationToken.None).Single();
+            (tail.Error is not null || tail.Found.Count == 1).ShouldBeTrue("a partition that was not read must not look empty");
+            cluster.StartNode("node-1");
+            await records.WaitUploadedAsync(sent);
+        }
+        finally
+        {
+            await kafka.Server.RestartAsync(leader);
+        }
+
+        await admin.InSyncAsync(Cluster.Evaluation, 1, 2, 3);
+        await cluster.SettledAsync(Limit, cluster.Nodes);
+        await CommittedOutputs.StopAndReadAllAsync(cluster);
         CommittedOutputs.Faults(cluster).ShouldBeEmpty();
     }
 
@@ -164,7 +203,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
 
         // The node does not know the new limit, and it gets the records at once, so that their uploads share a transaction.
         node.Process.Send(Signal.Stop);
-        await admin.ConfigureAsync(Cluster.Evaluation, "max.message.bytes", "4000");
+        await admin.ConfigureOnAllBrokersAsync(Cluster.Evaluation, "max.message.bytes", "4000");
         sent.AddRange(await records.SendAsync(0, 8));
         var large = await records.SendOneAsync(0, stations: 100);
         sent.AddRange(await records.SendAsync(0, 8));
@@ -176,7 +215,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         sent.AddRange(await records.SendAsync(1, 3));
         await records.WaitUploadedAsync(sent);
         node.Logged("The output becomes a dead letter").ShouldBe(1, cluster.State());
-        await StopAndReadAllAsync(cluster);
+        await CommittedOutputs.StopAndReadAllAsync(cluster);
         var deadLetter = cluster.Reader.Records.Where(record => record.Topic == Cluster.DeadLetters).ShouldHaveSingleItem();
         var upload = JsonDocument.Parse(deadLetter.Value).RootElement.GetProperty("bytes").GetBytesFromBase64();
         JsonDocument.Parse(upload).RootElement.GetProperty("batch_id").GetString().ShouldBe(large.Batch);
@@ -206,27 +245,13 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         (on - off).ShouldBeLessThanOrEqualTo(2);
     }
 
-    private static Task FlowsAsync(Cluster cluster, int uploads) => cluster.UploadedAsync(cluster.Reader.CountOf(Cluster.Guidance) + uploads, Limit);
+    private static Task FlowsAsync(Cluster cluster, int uploads) =>
+        cluster.UploadedAsync(cluster.Reader.CountOf(Cluster.Guidance) + uploads, Limit);
 
     private static async Task CrashAsync(Cluster cluster, string name, string point, params string[] settings)
     {
         var node = cluster.StartNode(name, point, more: settings);
         (await node.Process.ExitAsync(Limit)).ShouldBe(137, cluster.State());
-    }
-
-    // A repeat can follow the last expected upload, so the consumer reads every partition to its end.
-    private static async Task StopAndReadAllAsync(Cluster cluster)
-    {
-        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
-        using var admin = new KafkaAdmin(cluster.Bootstrap);
-        foreach (var topic in (string[])[Cluster.Evaluation, Cluster.Guidance, Cluster.DeadLetters])
-        {
-            for (var partition = 0; partition < Cluster.Partitions; partition++)
-            {
-                var end = (await admin.RangeAsync(topic, partition)).End;
-                await Wait.UntilAsync(() => cluster.Reader.PositionOf(topic, partition) >= end, Limit, () => $"{topic}[{partition}] is read to {end}");
-            }
-        }
     }
 
     private Task<Cluster> StartAsync() => Cluster.StartOnAsync(kafka.Server, settings: [On, $"store.url={database.NewSchema()}"]);
@@ -235,7 +260,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     {
         await feed.EndAsync();
         var verdict = await Verdict.OfUploadsAsync(cluster, feed.Count);
-        await StopAndReadAllAsync(cluster);
+        await CommittedOutputs.StopAndReadAllAsync(cluster);
         output.WriteLine($"{verdict}");
         verdict.Wrong.ShouldBe("");
         CommittedOutputs.Faults(cluster).ShouldBeEmpty();

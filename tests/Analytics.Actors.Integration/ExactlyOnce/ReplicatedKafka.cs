@@ -14,7 +14,8 @@ public sealed class ReplicatedKafka : IAsyncLifetime
         if (RealKafka.Current.SkipReason() is not null) return;
         server = await KafkaServer.StartAsync(brokers: 3, settings:
         [
-            "min.insync.replicas=2", "transactional.id.expiration.ms=5000", "transaction.remove.expired.transaction.cleanup.interval.ms=500",
+            "min.insync.replicas=2", "transactional.id.expiration.ms=5000",
+            "transaction.remove.expired.transaction.cleanup.interval.ms=500",
             "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000",
         ]);
     }

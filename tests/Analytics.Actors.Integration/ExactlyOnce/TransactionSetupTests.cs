@@ -40,6 +40,8 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
         cluster.Reader.CountOf(Cluster.Evaluation).ShouldBe(0);
 
         await admin.GrantAsync(User, TransactionalId, Ids, AclOperation.Write);
+        await ReportsAsync(cluster, node, $"Grant the Read ACL on topic {Cluster.Guidance}");
+        await admin.GrantAsync(User, ResourceType.Topic, Cluster.Guidance, AclOperation.Read);
         await ReportsAsync(cluster, node, "Grant the Write ACL on the topic");
         sent.AddRange(await records.SendAsync(1, 12));
         await records.WaitUploadedAsync(sent);
@@ -47,13 +49,14 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
         await cluster.UploadedAsync(sent.Count, Limit);
 
         // After a failed transaction, the node must search the partitions that have records.
-        await admin.RevokeAsync(User, ResourceType.Topic, Cluster.Guidance, AclOperation.Write);
+        await admin.RevokeAsync(User, ResourceType.Topic, Cluster.Guidance, AclOperation.Read, AclOperation.Write);
         sent.AddRange(await records.SendAsync(2, 12));
         await ReportsAsync(cluster, node, $"Grant the Read ACL on topic {Cluster.Guidance}");
         await admin.GrantAsync(User, ResourceType.Topic, Cluster.Guidance, AclOperation.Read, AclOperation.Write);
         await Wait.UntilAsync(
             async () => (await node.GetAsync("health"))?.GetProperty("status").GetString() == "healthy", Limit, cluster.State);
         await cluster.UploadedAsync(sent.Count, Limit);
+        await CommittedOutputs.StopAndReadAllAsync(cluster);
         CommittedOutputs.Faults(cluster).ShouldBeEmpty();
     }
 
@@ -97,18 +100,20 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
         using var records = new CountedRecords(cluster);
         var sent = await records.SendAsync(0);
         // The upload is in the log, but its transaction is open. The next process aborts it and sends the upload again.
-        await cluster.StartNode("node-1", CrashPoint.OutboxSent).Process.ExitAsync(Limit);
+        (await cluster.StartNode("node-1", CrashPoint.OutboxSent).Process.ExitAsync(Limit)).ShouldBe(137, cluster.State());
         var node = cluster.StartNode("node-1");
         await records.WaitUploadedAsync(sent);
         await cluster.UploadedAsync(1, Limit);
 
-        await AwaitAsync("api/v1/stations/station-1/history", page => page.TryGetProperty("results", out var all) && all.GetArrayLength() == 1);
+        await AwaitAsync(
+            "api/v1/stations/station-1/history", page => page.TryGetProperty("results", out var all) && all.GetArrayLength() == 1);
         foreach (var metric in (string[])["data_analysis_lag_records", "data_analysis_history_lag_records"])
         {
             await Wait.UntilAsync(
                 async () => await node.MetricAsync(metric) is [_, ..] lags && lags.All(lag => lag == 0), Limit, () => $"{metric} is 0");
         }
 
+        await CommittedOutputs.StopAndReadAllAsync(cluster);
         cluster.Reader.CountOf(Cluster.Guidance).ShouldBe(1);
         (await RunAsync("results", "evaluation_model", "--bootstrap", cluster.Bootstrap, "--pipeline", cluster.Pipeline))
             .Split('\n').Count(line => line.Contains("station-1", StringComparison.Ordinal)).ShouldBe(1);
@@ -116,7 +121,8 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
         Task AwaitAsync(string path, Func<JsonElement, bool> isExpected)
         {
             JsonElement? last = null;
-            return Wait.UntilAsync(async () => (last = await node.GetAsync(path)) is { } found && isExpected(found), Limit, () => $"{path}: {last}");
+            return Wait.UntilAsync(
+                async () => (last = await node.GetAsync(path)) is { } found && isExpected(found), Limit, () => $"{path}: {last}");
         }
     }
 
@@ -132,7 +138,8 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
     {
         var problems = "";
         return Wait.UntilAsync(
-            async () => (problems = (await node.GetAsync("health"))?.GetProperty("problems").ToString() ?? "").Contains(text, StringComparison.Ordinal),
+            async () => (problems = (await node.GetAsync("health"))?.GetProperty("problems").ToString() ?? "").Contains(
+                text, StringComparison.Ordinal),
             Limit, () => $"the health report says \"{text}\": {problems}; {cluster.State()}");
     }
 }

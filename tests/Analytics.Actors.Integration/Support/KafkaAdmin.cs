@@ -63,6 +63,21 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
             [new ConfigEntry { Name = name, Value = value, IncrementalOperation = AlterConfigOpType.Set }],
     });
 
+    /// <summary>Changes a configuration entry of a topic, and waits until every broker knows the new value.</summary>
+    public async Task ConfigureOnAllBrokersAsync(string topic, string name, string value)
+    {
+        await ConfigureAsync(topic, name, value);
+        // A broker applies metadata in order, so it knows the value when it has replicated a record of a newer topic.
+        var marker = $"configured-{Guid.NewGuid():N}";
+        await CreateAsync(marker, 1);
+        using var producer = new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = bootstrapServers, Acks = Acks.All }).Build();
+        await producer.ProduceAsync(marker, new Message<Null, string> { Value = "" });
+    }
+
+    /// <summary>Returns the id of the broker that leads a partition.</summary>
+    public int LeaderOf(string topic, int partition) =>
+        client.GetMetadata(topic, Limit).Topics.Single().Partitions.Single(described => described.PartitionId == partition).Leader;
+
     /// <summary>Removes the records before an offset, as retention does.</summary>
     public Task TrimAsync(string topic, int partition, long before) => client.DeleteRecordsAsync([new TopicPartitionOffset(topic, partition, before)]);
 

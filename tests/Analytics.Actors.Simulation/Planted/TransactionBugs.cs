@@ -27,7 +27,8 @@ internal static class TransactionBugs
         Of("commit-past-refusal", "a transaction with a rejected record does not commit", TransactionBug.CommitPastRefusal),
         Of("ignore-store", "the search compares the store id too", TransactionBug.IgnoreStore),
         Of("early-timestamp", "no record is older than its entry", TransactionBug.EarlyTimestamp),
-        () => Of("pass-refused", "later entries wait for the dead letter of a rejected one", TransactionBug.None)() with { SendsAfterRefused = true },
+        () => Of("pass-refused", "later entries wait for the dead letter of a rejected one",
+            TransactionBug.None)() with { SendsAfterRefused = true },
     ];
 
     private static Func<PlantedBug> Of(string name, string rule, TransactionBug bug) =>

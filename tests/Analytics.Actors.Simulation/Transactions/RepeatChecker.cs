@@ -17,7 +17,8 @@ internal sealed class RepeatChecker(Cluster cluster)
     public void HeldWithoutTransactions(IEnumerable<OutboxEntry> entries) =>
         exempt.UnionWith(entries.Select(entry => (entry.Destination.Topic, Header.OriginOf(entry))));
 
-    public void Committed(ShardCheckpoint checkpoint) => writers[checkpoint.Shard] = ShardState.Parser.ParseFrom(checkpoint.ShardState).Writer;
+    public void Committed(ShardCheckpoint checkpoint) =>
+        writers[checkpoint.Shard] = ShardState.Parser.ParseFrom(checkpoint.ShardState).Writer;
 
     /// <summary>The backup names earlier writers.</summary>
     public void BackupRestored() => writers.Clear();

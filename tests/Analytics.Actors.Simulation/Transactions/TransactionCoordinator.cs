@@ -68,7 +68,8 @@ internal sealed class TransactionCoordinator(Cluster cluster)
 
     private Producer? Find(string id, long epoch)
     {
-        if (!producers.TryGetValue(id, out var producer) || producer.Epoch != epoch || World.NowMs - producer.UsedMs > ExpiryMs) return null;
+        if (!producers.TryGetValue(id, out var producer) || producer.Epoch != epoch || World.NowMs - producer.UsedMs > ExpiryMs)
+            return null;
         producer.UsedMs = World.NowMs;
         return producer;
     }
@@ -76,7 +77,8 @@ internal sealed class TransactionCoordinator(Cluster cluster)
     private void End(string id, Producer producer, bool commits)
     {
         if (producer.Open.Count == 0) return;
-        World.Log(() => $"{id} {(commits ? "commits" : "aborts")} {string.Join(", ", producer.Open.Select(open => Header.OriginOf(open.Entry)))}");
+        World.Log(() =>
+            $"{id} {(commits ? "commits" : "aborts")} {string.Join(", ", producer.Open.Select(open => Header.OriginOf(open.Entry)))}");
         foreach (var (entry, offset) in producer.Open)
         {
             if (commits) cluster.Checkers.Repeats!.Commits(id, entry);

@@ -49,7 +49,8 @@ internal sealed class TransactionHost
                 seenAtTakeover[(entry.Destination, Header.OriginOf(entry)!)] = Tail(entry.Destination, 0).Contains(Header.OriginOf(entry));
         }
 
-        if (effect is OpenOutputs opened && Has(TransactionBug.ClaimBeforeFence)) Tell(new ClaimRequested(opened.Shard, opened.Epoch, id, -1));
+        if (effect is OpenOutputs opened && Has(TransactionBug.ClaimBeforeFence))
+            Tell(new ClaimRequested(opened.Shard, opened.Epoch, id, -1));
         if (effect is ConfirmClaim confirmed) claimed.Add((confirmed.Shard, confirmed.Epoch));
         sender.Handle(effect);
         process.PostSoon(Pump);
@@ -203,7 +204,8 @@ internal sealed class TransactionHost
             deliveries.AddRange(batch.Select(_ => (status, (string?)"simulated")));
             if (isDone && Has(TransactionBug.AcknowledgeOnDelivery)) batch.ForEach(Acknowledge);
             if (isDone) Produce(transaction, deliveries);
-            else Fail(transaction, [.. deliveries, .. transaction.Entries.Skip(deliveries.Count).Select(_ => (SendStatus.Interrupted, (string?)null))]);
+            else Fail(transaction,
+                [.. deliveries, .. transaction.Entries.Skip(deliveries.Count).Select(_ => (SendStatus.Interrupted, (string?)null))]);
         });
 
         long TimestampOf(OutboxEntry entry) =>
@@ -213,7 +215,8 @@ internal sealed class TransactionHost
     private void Acknowledge(OutboxEntry entry)
     {
         _ = Origin.TryParse(Header.OriginOf(entry), out var origin);
-        if (process.Executors.Find(origin.Shard) is { } shard) Tell(new OutputsSent(shard.Id, shard.Epoch, entry.Destination, entry.Sequence));
+        if (process.Executors.Find(origin.Shard) is { } shard)
+            Tell(new OutputsSent(shard.Id, shard.Epoch, entry.Destination, entry.Sequence));
     }
 
     private void Commit(RunTransaction transaction, List<(SendStatus Status, string? Error)> deliveries)

@@ -69,6 +69,32 @@ public class TransactionalSenderTests
         Run<RunTransaction>().Entries.ShouldHaveSingleItem().Destination.ShouldBe(Second);
     }
 
+    [Fact]
+    public void A_failing_partition_is_a_failure_of_the_node_until_something_commits()
+    {
+        sender.Handle(new OpenOutputs(Shard, Epoch, "", [Entry(First, 0)]));
+        Run<InitializeProducer>();
+        for (var attempt = 0; attempt < 2; attempt++) Run<ReadTails>(new StepOutcome("no leader"));
+        sender.Failure.ShouldBe(("FIRST[0]: no leader", 0));
+
+        sender.Handle(new SendOutputs(Shard, Epoch, [Entry(Second, 0)]));
+        Run<RunTransaction>();
+        sender.Failure.ShouldBeNull();
+    }
+
+    [Theory]
+    [InlineData(10, 0)]
+    [InlineData(300, 20)]
+    [InlineData(9_000, 150)]
+    public void A_large_transaction_is_followed_by_a_pause(int entries, long pauseMs)
+    {
+        Open([.. Enumerable.Range(0, entries).Select(sequence => Entry(First, sequence))]);
+        Run<RunTransaction>();
+        sender.Handle(new SendOutputs(Shard, Epoch, [Entry(Second, 0)]));
+        sender.NextDueMs.ShouldBe(pauseMs);
+        (sender.Next(nowMs, messages) is null).ShouldBe(pauseMs > 0);
+    }
+
     private static OutboxEntry Entry(TopicPartition destination, long sequence) =>
         new(destination, sequence, null, [1], [KeyValuePair.Create(Header.Origin, $"s.0.{destination.Partition}.{sequence}")], 1_000);
 
@@ -85,7 +111,8 @@ public class TransactionalSenderTests
         var step = sender.Next(nowMs, messages);
         if (step is null)
         {
-            foreach (var claim in messages.OfType<ClaimRequested>()) sender.Handle(new ConfirmClaim(claim.Shard, claim.Epoch, claim.Generation));
+            foreach (var claim in messages.OfType<ClaimRequested>())
+                sender.Handle(new ConfirmClaim(claim.Shard, claim.Epoch, claim.Generation));
             messages.Clear();
             step = sender.Next(nowMs, messages);
         }

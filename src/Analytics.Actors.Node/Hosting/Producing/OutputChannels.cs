@@ -1,15 +1,10 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Runtime.InteropServices;
-using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Diagnostics;
-using Analytics.Actors.Node.Metrics;
-using Analytics.Actors.Storage;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Node.Hosting.Producing;

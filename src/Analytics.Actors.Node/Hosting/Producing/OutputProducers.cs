@@ -29,6 +29,8 @@ internal sealed class OutputProducers(KafkaClientOptions options, Func<IReadOnly
     /// </summary>
     public PartitionProducer Unbatched => unbatched ??= new PartitionProducer(options, log);
 
+    public IReadOnlyCollection<string> Topics => topics();
+
     public TimeSpan TransactionTimeout => options.TransactionTimeout;
 
     public PartitionProducer Create()

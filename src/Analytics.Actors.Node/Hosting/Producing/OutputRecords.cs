@@ -18,7 +18,8 @@ internal sealed class OutputRecords(NodeObserver observer, TimeProvider time)
     private readonly List<RecordHeader> headers = [];
 
     /// <param name="done">See <see cref="PartitionProducer.Send"/>.</param>
-    public void Produce<TState>(PartitionProducer producer, OutboxEntry entry, long timestampMs, TState state, Action<TState, SendOutcome> done)
+    public void Produce<TState>(
+        PartitionProducer producer, OutboxEntry entry, long timestampMs, TState state, Action<TState, SendOutcome> done)
     {
         var activity = TakeHeaders(entry);
         var begun = time.GetTimestamp();

@@ -13,6 +13,7 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
 {
     private static readonly TimeSpan InitializationLimit = TimeSpan.FromSeconds(4);
 
+    private readonly HashSet<string> readable = [];
     private PartitionProducer? producer;
 
     /// <summary>The transactional id of this process.</summary>
@@ -30,7 +31,7 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
                 InitializeProducer => Initialize(),
                 FenceWriter fence => Fence(fence.Writer),
                 ReadTails read => Read(read, cancellation),
-                RunTransaction transaction => Run(transaction),
+                RunTransaction transaction => CheckReadable(transaction) ?? Run(transaction),
                 _ => throw new UnreachableException(),
             };
         }
@@ -50,7 +51,8 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
     {
         Dispose();
         producer = producers.CreateTransactional(Writer);
-        if (producer.InitTransactions(Writer, InitializationLimit) is { } error) return new StepOutcome($"Cannot start Kafka transactions: {error}");
+        if (producer.InitTransactions(Writer, InitializationLimit) is { } error)
+            return new StepOutcome($"Cannot start Kafka transactions: {error}");
         producers.FetchLeaders(producer);
         return StepOutcome.Success;
     }
@@ -70,6 +72,22 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
         var found = tails.Read(read.Queries, cancellation);
         CrashPoint.Reached(CrashPoint.TransactionAfterTail);
         return StepOutcome.Success with { Tails = found };
+    }
+
+    // Without this check, a missing Read ACL would show only in a recovery, perhaps weeks later.
+    private StepOutcome? CheckReadable(RunTransaction transaction)
+    {
+        if (transaction.Entries.All(entry => readable.Contains(entry.Destination.Topic))) return null;
+        HashSet<string> topics = [.. producers.Topics, .. transaction.Entries.Select(entry => entry.Destination.Topic)];
+        var denied = tails.Unreadable(topics);
+        readable.UnionWith(topics.Except(denied.Keys));
+        List<(SendStatus Status, string? Error)> deliveries =
+        [
+            .. transaction.Entries.Select(entry => denied.GetValueOrDefault(entry.Destination.Topic))
+                .Select(error => (error is null ? SendStatus.Acknowledged : SendStatus.Interrupted, error)),
+        ];
+        return deliveries.Find(delivery => delivery.Error is not null).Error is { } first
+            ? new StepOutcome(first) { Deliveries = deliveries } : null;
     }
 
     private StepOutcome Run(RunTransaction transaction)

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Transactions;
 using Analytics.Actors.Node.Hosting.Diagnostics;
@@ -10,7 +9,8 @@ namespace Analytics.Actors.Node.Hosting.Producing;
 /// Produces the entries of the shards' outboxes exactly once. One thread executes the steps of a <see cref="TransactionalSender"/>, and
 /// never holds the lock while it waits for Kafka.
 /// </summary>
-internal sealed class TransactionalChannels(TransactionSteps steps, NodeObserver observer, Func<NodeMessage, bool> report, TimeProvider time)
+internal sealed class TransactionalChannels(
+    TransactionSteps steps, NodeObserver observer, Func<NodeMessage, bool> report, TimeProvider time)
     : IOutputChannels
 {
     // Monitor.Wait needs an object, and does not work with a Lock.
