@@ -235,7 +235,8 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
             await CrashAsync(cluster, "node-1", $"{CrashPoint.OutboxSent}:200", setting);
             var (killed, records) = (Stopwatch.StartNew(), feed.Count);
             var node = cluster.StartNode("node-1", more: setting);
-            await cluster.UploadedAsync(records + 1, Limit);
+            // The feed counts a record only after its acknowledgement, so a few more uploads can precede the kill.
+            await cluster.UploadedAsync(records + 20, Limit);
             seconds[setting].Add(killed.Elapsed.TotalSeconds);
             await node.StopAsync();
         }

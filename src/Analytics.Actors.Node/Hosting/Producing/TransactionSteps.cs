@@ -11,7 +11,7 @@ namespace Analytics.Actors.Node.Hosting.Producing;
 internal sealed class TransactionSteps(string group, OutputProducers producers, TailReader tails, OutputRecords records, TimeProvider time)
     : IDisposable
 {
-    private static readonly TimeSpan InitializationLimit = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan InitializationLimit = TimeSpan.FromSeconds(4), FirstFenceLimit = TimeSpan.FromMilliseconds(150);
 
     private readonly HashSet<string> readable = [];
     private PartitionProducer? producer;
@@ -54,16 +54,24 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
         if (producer.InitTransactions(Writer, InitializationLimit) is { } error)
             return new StepOutcome($"Cannot start Kafka transactions: {error}");
         producers.FetchLeaders(producer);
+        // A starting node has no shards yet, so the check delays no output.
+        if (readable.Count == 0) FindUnreadable([]);
         return StepOutcome.Success;
     }
 
     private StepOutcome Fence(string previous)
     {
-        using var fencing = producers.CreateTransactional(previous);
-        if (fencing.InitTransactions(previous, InitializationLimit) is { } error)
+        // The broker asks for a retry while it aborts the open transaction. librdkafka would wait 500 ms, and a new producer is faster.
+        if (Attempt(FirstFenceLimit) is not null && Attempt(InitializationLimit) is { } error)
             return new StepOutcome($"Cannot fence {previous}, which wrote the outputs of a shard before this node: {error}");
         CrashPoint.Reached(CrashPoint.TransactionAfterFence);
         return StepOutcome.Success;
+
+        string? Attempt(TimeSpan limit)
+        {
+            using var fencing = producers.CreateTransactional(previous);
+            return fencing.InitTransactions(previous, limit);
+        }
     }
 
     private StepOutcome Read(ReadTails read, CancellationToken cancellation)
@@ -78,9 +86,7 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
     private StepOutcome? CheckReadable(RunTransaction transaction)
     {
         if (transaction.Entries.All(entry => readable.Contains(entry.Destination.Topic))) return null;
-        HashSet<string> topics = [.. producers.Topics, .. transaction.Entries.Select(entry => entry.Destination.Topic)];
-        var denied = tails.Unreadable(topics);
-        readable.UnionWith(topics.Except(denied.Keys));
+        var denied = FindUnreadable(transaction.Entries.Select(entry => entry.Destination.Topic));
         List<(SendStatus Status, string? Error)> deliveries =
         [
             .. transaction.Entries.Select(entry => denied.GetValueOrDefault(entry.Destination.Topic))
@@ -88,6 +94,14 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
         ];
         return deliveries.Find(delivery => delivery.Error is not null).Error is { } first
             ? new StepOutcome(first) { Deliveries = deliveries } : null;
+    }
+
+    private Dictionary<string, string> FindUnreadable(IEnumerable<string> further)
+    {
+        HashSet<string> topics = [.. producers.Topics, .. further];
+        var denied = tails.Unreadable(topics);
+        readable.UnionWith(topics.Except(denied.Keys));
+        return denied;
     }
 
     private StepOutcome Run(RunTransaction transaction)
