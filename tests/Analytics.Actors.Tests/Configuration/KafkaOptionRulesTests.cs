@@ -21,7 +21,7 @@ public class KafkaOptionRulesTests
     [InlineData("max.in.flight.requests.per.connection", "5", "more requests are in flight")]
     [InlineData("max.in.flight", "5", "more requests are in flight")]
     [InlineData("isolation.level", "read_uncommitted", "must be \"read_committed\"")]
-    [InlineData("transactional.id", "t", "by origin and sequence number")]
+    [InlineData("transactional.id", "t", "kafka.exactlyOnce")]
     [InlineData("bootstrap.servers", "k:1", "kafka.bootstrapServers")]
     [InlineData("queued.max.messages.kbytes", "1", "limits.queuedMaxMessagesKbytes")]
     [InlineData("Enable.Auto.Commit", "true", "in lower case")]
