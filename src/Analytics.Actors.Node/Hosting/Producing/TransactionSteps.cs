@@ -87,6 +87,7 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
     {
         if (transaction.Entries.All(entry => readable.Contains(entry.Destination.Topic))) return null;
         var denied = FindUnreadable(transaction.Entries.Select(entry => entry.Destination.Topic));
+        // Nothing is produced. Reporting the other entries as acknowledged keeps their partitions from counting as failed.
         List<(SendStatus Status, string? Error)> deliveries =
         [
             .. transaction.Entries.Select(entry => denied.GetValueOrDefault(entry.Destination.Topic))
@@ -99,7 +100,7 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
     private Dictionary<string, string> FindUnreadable(IEnumerable<string> further)
     {
         HashSet<string> topics = [.. producers.Topics, .. further];
-        var denied = tails.Unreadable(topics);
+        var denied = topics.Count == 0 ? [] : tails.Unreadable(topics);
         readable.UnionWith(topics.Except(denied.Keys));
         return denied;
     }
