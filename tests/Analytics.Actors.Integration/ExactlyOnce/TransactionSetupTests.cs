@@ -11,7 +11,7 @@ namespace Analytics.Actors.Integration.ExactlyOnce;
 [Trait(Tier.Trait, Tier.Full)]
 public sealed class TransactionSetupTests(SharedKafka kafka)
 {
-    private const string User = "node", On = "kafka.exactlyOnce=true", Outputs = "MODULE-OUTPUT-", Ids = $"{Cluster.Group}.outputs.";
+    private const string User = SharedKafka.User, On = "kafka.exactlyOnce=true", Outputs = "MODULE-OUTPUT-", Ids = $"{Cluster.Group}.outputs.";
 
     // librdkafka knows this resource type, but the enum of Confluent.Kafka lacks it.
     private const ResourceType TransactionalId = (ResourceType)5;
@@ -22,17 +22,11 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
     public async Task Each_missing_ACL_holds_the_outputs_and_is_named_in_the_health_report()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
-        await admin.RevokeAllAsync();
-        await admin.GrantAsync(User, ResourceType.Group, Cluster.Group, AclOperation.All);
-        await admin.GrantAsync(User, ResourceType.Topic, Cluster.Group, AclOperation.All);
+        await SharedKafka.GrantOnlyGroupAsync(admin);
         await admin.GrantAsync(User, ResourceType.Topic, Cluster.Feed, AclOperation.Read);
         await admin.GrantAsync(User, ResourceType.Topic, Cluster.Evaluation, AclOperation.Read, AclOperation.Write);
         await admin.GrantAsync(User, ResourceType.Topic, Outputs, AclOperation.Describe);
-        await using var cluster = await Cluster.StartOnAsync(kafka.Server, settings:
-        [
-            On, $"kafka.bootstrapServers={kafka.Server.UsersBootstrap}", "kafka.common.security.protocol=SASL_PLAINTEXT",
-            "kafka.common.sasl.mechanism=PLAIN", $"kafka.common.sasl.username={User}", $"kafka.common.sasl.password={User}",
-        ]);
+        await using var cluster = await Cluster.StartOnAsync(kafka.Server, settings: [On, .. kafka.UserSettings]);
         using var records = new CountedRecords(cluster);
         var sent = (await records.SendAsync(0, 2)).ToList();
         var node = cluster.StartNode("node-1");

@@ -9,7 +9,7 @@ namespace Analytics.Actors.Integration.Kafka;
 [Trait(Tier.Trait, Tier.Full)]
 public sealed class HistoryOnKafkaTests(SharedKafka kafka)
 {
-    private const string User = "node";
+    private const string User = SharedKafka.User;
 
     private const string Pipeline = """
         {
@@ -27,17 +27,10 @@ public sealed class HistoryOnKafkaTests(SharedKafka kafka)
     public async Task Processing_continues_without_the_read_ACL_and_the_history_catches_up_when_it_is_granted()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
-        await admin.RevokeAllAsync();
-        await admin.GrantAsync(User, ResourceType.Group, Cluster.Group, AclOperation.All);
-        await admin.GrantAsync(User, ResourceType.Topic, Cluster.Group, AclOperation.All);
+        await SharedKafka.GrantOnlyGroupAsync(admin);
         await admin.GrantAsync(User, ResourceType.Topic, Cluster.Feed, AclOperation.Read);
         await admin.GrantAsync(User, ResourceType.Topic, Cluster.Evaluation, AclOperation.Write);
-        await using var cluster = await Cluster.StartOnAsync(
-            kafka.Server, Pipeline, settings:
-            [
-                $"kafka.bootstrapServers={kafka.Server.UsersBootstrap}", "kafka.common.security.protocol=SASL_PLAINTEXT", "kafka.common.sasl.mechanism=PLAIN",
-                $"kafka.common.sasl.username={User}", $"kafka.common.sasl.password={User}",
-            ]);
+        await using var cluster = await Cluster.StartOnAsync(kafka.Server, Pipeline, settings: kafka.UserSettings);
         using var records = new CountedRecords(cluster);
         var node = cluster.StartNode("node-1");
         await WaitHealthAsync(cluster, node, health => health.GetProperty("status").GetString() == "degraded"

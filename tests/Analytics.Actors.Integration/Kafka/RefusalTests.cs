@@ -10,7 +10,7 @@ namespace Analytics.Actors.Integration.Kafka;
 [Trait(Tier.Trait, Tier.Full)]
 public sealed class RefusalTests(SharedKafka kafka)
 {
-    private const string User = "node";
+    private const string User = SharedKafka.User;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     // Older brokers do not know message.timestamp.before.max.ms.
@@ -170,15 +170,8 @@ public sealed class RefusalTests(SharedKafka kafka)
     /// <summary>Starts a cluster whose nodes authenticate as a user with full rights to the group's own resources and no other rights.</summary>
     private async Task<Cluster> StartAsUserAsync(KafkaAdmin admin)
     {
-        await admin.RevokeAllAsync();
-        await admin.GrantAsync(User, ResourceType.Group, Cluster.Group, AclOperation.All);
-        await admin.GrantAsync(User, ResourceType.Topic, Cluster.Group, AclOperation.All);
-        return await Cluster.StartOnAsync(
-            kafka.Server, settings:
-            [
-                $"kafka.bootstrapServers={kafka.Server.UsersBootstrap}", "kafka.common.security.protocol=SASL_PLAINTEXT", "kafka.common.sasl.mechanism=PLAIN",
-                $"kafka.common.sasl.username={User}", $"kafka.common.sasl.password={User}",
-            ]);
+        await SharedKafka.GrantOnlyGroupAsync(admin);
+        return await Cluster.StartOnAsync(kafka.Server, settings: kafka.UserSettings);
     }
 
     private static Task IsHealthyAsync(Cluster cluster, Cluster.ClusterNode node) => Wait.UntilAsync(
