@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs missing test dependencies, builds the solution and runs one tier of tests. docs/testing.md describes the tiers.
+# Installs missing test dependencies, builds the solution and runs one tier of tests. CONTRIBUTING.md describes the tiers.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 usage() {
@@ -9,8 +9,8 @@ Build the solution and run the tests. The last line is: N passed, N failed, N sk
 Usage: test.sh [--quick | --full | --performance]
 
   (no option)    Run the unit tests, one end-to-end test per feature, and a short simulation.
-  --quick        Run only the unit tests of the default tier.
-  --full         Also run all long tests: fault tests, large property tests, analyzers, linters, packaging, systemd and real Kafka.
+  --quick        Run only the short unit tests that need no node, broker or database server. Install nothing.
+  --full         Also run all long tests: fault tests, large property tests, analyzers, linters, packaging, systemd, real Kafka and upgrades.
   --performance  Run only the tests that assert a time or a rate, one at a time. Use an idle machine.
 END
 }
@@ -24,25 +24,41 @@ cd "$root" || exit 2
 # shellcheck source=deploy/scripts/requirements.sh
 . "$root/deploy/scripts/requirements.sh"
 require_dotnet
-require_postgresql
+# The quick tier installs nothing.
+[ "$tier" != quick ] || command -v python3 >/dev/null || fail_missing "the command python3 (Debian package python3)."
 require_command python3 python3
 # Many tests start Python. A version manager's wrapper script makes each start five times slower, so the real interpreter goes first.
 [ "$(head -c 2 "$(command -v python3)")" != '#!' ] || PATH=$(dirname "$(python3 -c 'import sys; print(sys.executable)')"):$PATH
-for shell in zsh fish; do (require_command "$shell" "$shell") || echo "The completion tests for $shell will be skipped." >&2; done
-(require_command chromium chromium) || echo "The dashboard tests will be skipped." >&2
-if [ "$tier" = full ] || [ "$tier" = performance ]; then
-  [ -z "${ANALYTICS_TEST_KAFKA-}${ANALYTICS_TEST_OLD_KAFKA-}" ] || [ -n "${JAVA_HOME-}" ] || require_command java default-jre-headless
-fi
-[ "$tier" != full ] || (require_command ip iproute2) || echo "The tests with network namespaces will be skipped." >&2
-python3 -c 'import numpy' 2>/dev/null || /usr/bin/python3 -c 'import numpy' 2>/dev/null || (install_packages python3-numpy) \
-  || echo "The NumPy tests will be skipped." >&2
-# The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
-[ "$tier" != full ] || /usr/bin/python3 -c 'import sklearn' 2>/dev/null || install_packages python3-sklearn
-[ "$tier" != full ] || require_venv
-[ "$tier" != full ] || [ -x /usr/sbin/pgbouncer ] || require_command pgbouncer pgbouncer
 
-# Background steps install further packages, and cannot ask for a password.
-[ "$tier" != full ] || [ "$(id -u)" -eq 0 ] || ! command -v sudo >/dev/null || sudo -n true 2>/dev/null || [ ! -t 0 ] || sudo -v
+install_components() {
+  local shell
+  require_postgresql
+  for shell in zsh fish; do (require_command "$shell" "$shell") || echo "The completion tests for $shell will be skipped." >&2; done
+  (require_command chromium chromium) || echo "The dashboard tests will be skipped." >&2
+  python3 -c 'import numpy' 2>/dev/null || /usr/bin/python3 -c 'import numpy' 2>/dev/null || (install_packages python3-numpy) \
+    || echo "The NumPy tests will be skipped." >&2
+}
+
+install_kafka() {
+  local variable variables
+  variables=$(tests/get-kafka.sh) || echo "The tests on a missing Kafka will be skipped${ANALYTICS_ALLOWED_SKIPS:+, which fails this run}." >&2
+  while read -r variable; do [ -z "$variable" ] || export "${variable?}"; done <<<"$variables"
+  [ -n "${JAVA_HOME-}" ] || require_command javac default-jdk-headless
+}
+
+install_for_full_tier() {
+  (require_command ip iproute2) || echo "The tests with network namespaces will be skipped." >&2
+  # The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
+  /usr/bin/python3 -c 'import sklearn' 2>/dev/null || install_packages python3-sklearn
+  require_venv
+  [ -x /usr/sbin/pgbouncer ] || require_command pgbouncer pgbouncer
+  # Background steps install further packages, and cannot ask for a password.
+  [ "$(id -u)" -eq 0 ] || ! command -v sudo >/dev/null || sudo -n true 2>/dev/null || [ ! -t 0 ] || sudo -v
+}
+
+[ "$tier" = quick ] || install_components
+[ "$tier" = quick ] || [ "$tier" = default ] || install_kafka
+[ "$tier" != full ] || install_for_full_tier
 
 # Each step leaves its output, its exit code and its test results in this folder. tests/summarize.py reads them.
 results=$(mktemp -d)
@@ -115,11 +131,17 @@ packaging() {
   [ ! -x "$results/venv/bin/analytics" ] || export ANALYTICS_TEST_VENV=$results/venv
 }
 
-# These checks compile nothing and have no timeouts, so they use the CPU time that other steps leave idle.
+# A second call waits for the first one, and reuses its build.
+last_release() { [ -n "${ANALYTICS_TEST_RELEASE-}" ] || nice -n 19 tests/build-release.sh; }
+
+python_tests() { nice -n 19 python3 -B -m unittest discover -v "$1"; }
+
+# These checks have no timeouts, so they use the CPU time that other steps leave idle.
 simulator_and_python() {
   local simulator=(nice -n 19 dotnet tests/Analytics.Actors.Simulation/bin/Release/net10.0/Analytics.Actors.Simulation.dll)
-  step python "tests of the shipped Python modules" nice -n 19 python3 -B -m unittest discover -q cluster-config/modules
+  step python "tests of the shipped Python modules" python_tests cluster-config/modules
   if [ "$tier" = full ]; then
+    step release "build of the last release" last_release
     step seeds "simulator: 300 seeds" "${simulator[@]}" --seeds 300
     step bugs "simulator: all planted bugs" "${simulator[@]}" --bugs
   else
@@ -130,7 +152,9 @@ simulator_and_python() {
 
 static_checks() {
   step deploy "deployment files and shell scripts" deploy/check.sh
-  step wheel "tests of the wheel's tags" python3 -B -m unittest discover -q deploy/wheel
+  step wheel "tests of the wheel's tags" python_tests deploy/wheel
+  step scripts "tests of the test scripts" python_tests tests
+  step manual "the manual as a website" deploy/manual/check.sh
   step lint "linters for Python and JavaScript" .ci/lint/run.sh
 }
 
@@ -144,6 +168,8 @@ packaging_and_tests() {
   side_by_side fresh_clone packaging
   optimize_later
   side_by_side service unit_tests
+  ANALYTICS_TEST_RELEASE=${ANALYTICS_TEST_RELEASE:-$(last_release)}
+  export ANALYTICS_TEST_RELEASE
   integration_tests
 }
 
@@ -151,14 +177,16 @@ packaging_and_tests() {
 run_settings=()
 case $tier in
   quick)
-    filter='Tier!=Full&Tier!=Performance'
-    build -p:RunAnalyzers=false
+    filter='Tier!=Component&Tier!=Full&Tier!=Performance'
+    # These tests never wait, so more threads than processors would only slow them.
+    run_settings=(-- "xUnit.MaxParallelThreads=$(nproc)")
+    build -p:RunAnalyzers=false -p:LargeGen0=true
     optimize_later
     unit_tests
     ;;
   default)
     filter='Tier!=Full&Tier!=Performance'
-    build -p:RunAnalyzers=false
+    build -p:RunAnalyzers=false -p:LargeGen0=true
     optimize_later
     unit_tests
     side_by_side simulator_and_python integration_tests

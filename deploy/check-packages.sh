@@ -73,6 +73,14 @@ has_documentation() {
   done
 }
 
+# The module's assembly then needs a part of ASP.NET Core that the program itself never loads.
+use_mvc_in_module() {
+  local folder=cluster-config/modules/TopPower
+  sed -i 's|</Project>|<ItemGroup><FrameworkReference Include="Microsoft.AspNetCore.App" /></ItemGroup></Project>|' "$folder/TopPower.csproj" \
+    && sed -i 's|"peakKw", peak|"status", new Microsoft.AspNetCore.Mvc.OkResult().StatusCode|' "$folder/TopPower.cs" \
+    && dotnet build "$folder" --nologo -v quiet
+}
+
 tool_has_notices() { # tool_has_notices PACKAGE: takes the package id in lower case
   has_notices "$work/tools/.store/$1"/*/"$1.$runtime"/*/tools/*/"$runtime"
 }
@@ -101,6 +109,10 @@ check "shell completion" complete_by "$work/tools/analytics"
 check "install the workshop tool" install_workshop
 check "the workshop tool has a notice for each library" tool_has_notices analytics.actors.workshop
 check "forward a benchmark to the workshop tool" has "records" analytics bench decode --runs 1
+check "use ASP.NET Core MVC in the C# module" use_mvc_in_module
 unset NUGET_PACKAGES
-"$root/deploy/check-wheel.sh" "$work/packages" "${venv:-$work/venv}" || failed=1
+venv=${venv:-$work/venv}
+"$root/deploy/check-wheel.sh" "$work/packages" "$venv" || failed=1
+echo '{"realTimeData": [{"stationId": "S1", "sendTime": "2025-11-04T10:00:00Z", "gunPower": {"gunNo": ["01"], "outputPowerPerGunMax": [60]}}]}' >one.jsonl
+check "run that module with the wheel" has "status: 200" "$venv/bin/analytics" modules try top_power --records one.jsonl
 exit "$failed"

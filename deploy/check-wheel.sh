@@ -52,6 +52,16 @@ wheel_has_notices() {
     && grep -q librdkafka "$venv"/lib/python*/site-packages/analytics_actors-*.dist-info/THIRD-PARTY-NOTICES.txt
 }
 
+# A C# module gets these assemblies from the node.
+has_frameworks() {
+  (cd "$venv"/lib/python*/site-packages/analytics_actors/bin && alone python -c '
+import json, os, sys
+libraries = [library for target in json.load(open("analytics.deps.json"))["targets"].values() for library in target.items()]
+files = [file for name, library in libraries if name.startswith("runtimepack.") for file in library["runtime"]]
+missing = [file for file in files if not os.path.exists(file)]
+sys.exit(f"Missing: {missing}" if missing or not files else 0)')
+}
+
 run_first_command() {
   local words
   read -ra words < <(grep -m 1 '^analytics ' "$root/README.md")
@@ -59,11 +69,13 @@ run_first_command() {
 }
 
 mkdir "$work/empty" && cd "$work/empty" || exit 2
-check "the wheel is smaller than 100 MB" test "$(wc -c <"$wheel")" -lt 100000000
+check "the wheel is at least 2 MB below PyPI's limit of 100 MB" test "$(wc -c <"$wheel")" -lt 98000000
 check "the manual states the wheel's glibc" states_glibc
 check "install the wheel" pip_install "$venv" "$wheel"
 check "the wheel has the version of the NuGet packages" has_version
 check "the wheel has a notice for each library" wheel_has_notices
+check "the wheel has every assembly of .NET and ASP.NET Core" has_frameworks
+check "send an e-mail" has "To: ops@example.com" alone python -B "$root/deploy/wheel/check_mail.py" "$venv/bin/analytics"
 check "run the demo" has passed alone analytics demo --duration 3s --stations 20
 check "run the first command of the README" run_first_command
 check "copy the samples" has sessions.csv alone analytics samples

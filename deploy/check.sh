@@ -9,7 +9,8 @@ Check the files in deploy/ and every shell script in the repository.
 
 The script installs any missing Debian packages among shellcheck, yamllint, prometheus, nginx, jq and openssl. If systemd is running,
 Debian then starts the nginx and Prometheus services. Kubernetes manifests are checked if kubectl is installed, and Compose files if
-docker compose is installed. Exit codes: 0 success, 1 a check failed, 2 invalid arguments or a package could not be installed.
+docker compose is installed. The GitHub workflows are checked with actionlint, which micromamba installs into .run if necessary.
+Exit codes: 0 success, 1 a check failed, 2 invalid arguments or a package could not be installed.
 END
 }
 
@@ -22,6 +23,8 @@ esac
 cd "$root" || exit 2
 # shellcheck source=deploy/scripts/requirements.sh
 . "$root/deploy/scripts/requirements.sh"
+# Debian puts nginx only on root's PATH.
+PATH=$PATH:/usr/sbin
 require_command shellcheck shellcheck
 require_command yamllint yamllint
 require_command promtool prometheus
@@ -129,6 +132,15 @@ if command -v kubectl >/dev/null 2>&1; then
   for overlay in production autoscaling; do check "manifests: $overlay (kustomize)" kustomized "$overlay"; done
 else
   skip "Kubernetes manifests" "kubectl is not installed"
+fi
+# Debian 12 has no package of actionlint, but conda-forge has one.
+PATH=$PATH:$root/.run/actionlint/bin
+command -v actionlint >/dev/null 2>&1 || ! command -v micromamba >/dev/null 2>&1 \
+  || micromamba create --quiet --yes --prefix "$root/.run/actionlint" --channel conda-forge actionlint >&2
+if command -v actionlint >/dev/null 2>&1; then
+  check "GitHub workflows (actionlint)" actionlint .github/workflows/*.yml
+else
+  skip "GitHub workflows" "actionlint is not installed"
 fi
 if docker compose version >/dev/null 2>&1; then
   compose=(docker compose -f deploy/containers/compose.yaml)

@@ -2,15 +2,19 @@
 
 Usage: summarize.py RESULTS TIER SECONDS
 
+If ANALYTICS_ALLOWED_SKIPS names a file, a skipped test is a failure unless a line of that file is its reason.
+
 The folder RESULTS holds the file `steps` with one line per step: its id, a tab and its title. Each step has these files:
 
-- ID.log: its output. A line "skipped  WHAT: WHY" reports a skipped check.
+- ID.log: its output. A line "skipped  WHAT: WHY" reports a skipped check, and so does the verbose output of unittest.
 - ID.exit: its exit code and its duration in seconds.
 - ID.trx: its test results, if the id starts with "tests-".
 """
 
 from __future__ import annotations
 
+import os
+import re
 import sys
 from collections import defaultdict
 from dataclasses import dataclass, field
@@ -18,14 +22,16 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 TRX = {"": "http://microsoft.com/schemas/VisualStudio/TeamTest/2010"}
+UNITTEST_SKIP = re.compile(r"\((?P<name>\S+)\)(?:\n.*)? \.\.\. skipped ['\"](?P<reason>.*)['\"]$", re.MULTILINE)
+NO_REASON = "no reason given"
 
 # CI keeps only the end of the output, so the summary repeats the start of each failure's message.
 MESSAGE_LINES = 8
 
-FULL = "long tests, analyzers, linters, deployment files, packaging, systemd, network namespaces, real Kafka (./test.sh --full)"
+FULL = "long tests, analyzers, linters, the manual, deployment files, packaging, systemd, network namespaces, real Kafka, upgrades (./test.sh --full)"
 PERFORMANCE = "tests that assert a time or a rate (./test.sh --performance)"
 NOT_RUN = {
-    "quick": ["integration tests, Python tests, the simulator (./test.sh)", FULL, PERFORMANCE],
+    "quick": ["component tests, integration tests, Python tests, the simulator (./test.sh)", FULL, PERFORMANCE],
     "default": [FULL, PERFORMANCE],
     "full": [PERFORMANCE],
     "performance": ["tests that do not assert a time or a rate (./test.sh --full)"],
@@ -54,16 +60,29 @@ class Summary:
             self.add_check(results / f"{step}.log", title, exit_code)
 
     def add_check(self, log: Path, title: str, exit_code: int) -> None:
-        lines = log.read_text(encoding="utf-8", errors="replace").splitlines()
+        text = log.read_text(encoding="utf-8", errors="replace")
+        self.add_unittest_skips(text, title)
+        lines = text.splitlines()
         skips = [line.removeprefix("skipped").strip() for line in lines if line.startswith("skipped ")]
         for skip in skips:
             name, _, reason = skip.partition(": ")
-            self.skipped_by_reason[reason].append(name)
+            self.skipped_by_reason[reason or NO_REASON].append(name)
         if exit_code != 0:
             self.failed.append(f"{title}: exit code {exit_code}")
             self.messages[self.failed[-1]] = log_excerpt(lines)
         elif not skips or any(line.startswith("ok ") for line in lines):
             self.passed += 1
+
+    def add_unittest_skips(self, output: str, title: str) -> None:
+        skips = list(UNITTEST_SKIP.finditer(output))
+        for skip in skips:
+            self.skipped_by_reason[skip["reason"] or NO_REASON].append(skip["name"])
+        # A test's own output can separate its name from its result, but the last line counts every skip.
+        total = re.search(r"^(?:OK|FAILED) \(.*skipped=(\d+)", output, re.MULTILINE)
+        for _ in range(len(skips), int(total[1]) if total else 0):
+            self.skipped_by_reason[NO_REASON].append(f"one of the {title}")
+        if re.search(r"^Ran 0 tests", output, re.MULTILINE):
+            self.failed.append(f"{title}: no test was found")
 
     def add_tests(self, trx: Path, title: str, exit_code: int) -> None:
         tests = ElementTree.parse(trx).findall("Results/UnitTestResult", TRX) if trx.exists() else []
@@ -72,7 +91,7 @@ class Summary:
             name = test.attrib["testName"].removeprefix("Analytics.Actors.")
             if test.attrib["outcome"] == "NotExecuted":
                 reason = test.findtext("Output/ErrorInfo/Message", "", TRX) or test.findtext("Output/StdOut", "", TRX)
-                self.skipped_by_reason[reason.strip() or "no reason given"].append(name)
+                self.skipped_by_reason[reason.strip() or NO_REASON].append(name)
                 continue
             hours, minutes, seconds = map(float, test.get("duration", "0:0:0").split(":"))
             self.test_seconds.append((3600 * hours + 60 * minutes + seconds, name))
@@ -87,6 +106,13 @@ class Summary:
             log = trx.with_suffix(".log")
             if log.exists():
                 self.messages[self.failed[-1]] = log_excerpt(log.read_text(encoding="utf-8", errors="replace").splitlines())
+
+    def reject_skips(self, allowed: Path) -> None:
+        reasons = allowed.read_text(encoding="utf-8").splitlines()
+        for reason, names in self.skipped_by_reason.items():
+            if reason not in reasons:
+                self.failed.append(f"unexpected skip: {reason}")
+                self.messages[self.failed[-1]] = [f"Skipped tests: {len(names)}. Provide what they need, or add the reason to {allowed}."]
 
     def failure_lines(self) -> list[str]:
         return [line for name in self.failed for line in (name, *(f"    {detail}" for detail in self.messages.get(name, [])))]
@@ -122,6 +148,8 @@ def main(results: Path, tier: str, total_seconds: int) -> int:
     for line in (results / "steps").read_text(encoding="utf-8").splitlines():
         step, title = line.split("\t")
         summary.add_step(results, step, title)
+    if allowed := os.environ.get("ANALYTICS_ALLOWED_SKIPS"):
+        summary.reject_skips(Path(allowed))
 
     print("== summary")
     longest = sorted(summary.test_seconds, reverse=True)

@@ -232,3 +232,18 @@ tests:
             exp_annotations:
               summary: The state of 98% of the connectors is unknown. The OCPP backend may be down, or a new installation has no statuses yet and needs a warm start
               command: analytics cluster status
+
+  - name: a notification target keeps failing while shard 0 moves to another node
+    interval: 1m
+    input_series:
+      - { series: 'data_analysis_notification_blocked{job="analytics", instance="a", target="ops"}', values: 1x6 0x20 }
+      - { series: 'data_analysis_notification_blocked{job="analytics", instance="b", target="ops"}', values: 0x6 1x20 }
+      - { series: 'data_analysis_notification_blocked{job="analytics", instance="b", target="mail"}', values: 0x6 1x3 0x16 }
+    alert_rule_test:
+      - alertname: AnalyticsNotificationsBlocked
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { job: analytics, target: ops, severity: page }
+            exp_annotations:
+              summary: Notifications to ops are failing or paused, so outages are not reported
+              command: analytics cluster status

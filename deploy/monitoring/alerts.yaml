@@ -144,6 +144,14 @@ groups:
           summary: "{{ $labels.instance }}: the 95th percentile of the checkpoint duration is {{ $value | humanizeDuration }}"
           command: analytics store show
 
+      - alert: AnalyticsNotificationsBlocked
+        expr: max by (job, target) (data_analysis_notification_blocked{job="analytics"}) > 0
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: "Notifications to {{ $labels.target }} are failing or paused, so outages are not reported"
+          command: analytics cluster status
+
       - alert: AnalyticsRecordsMissing
         expr: data_analysis_missing_records_total{job="analytics"} > 0
         labels: { severity: page }

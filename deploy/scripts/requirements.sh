@@ -7,7 +7,7 @@ fail_missing() {
 }
 
 require_dotnet() {
-  command -v dotnet >/dev/null 2>&1 || fail_missing "the .NET SDK 10 (dotnet is not on the PATH). On Debian, run: apt-get install dotnet-sdk-10.0"
+  command -v dotnet >/dev/null 2>&1 || fail_missing "the .NET SDK 10 (dotnet is not on the PATH). See https://learn.microsoft.com/dotnet/core/install/linux"
   case "$(cd "${root:-.}" && dotnet --version 2>/dev/null)" in
     10.*) ;;
     *) fail_missing "the .NET SDK 10. Installed SDKs: $(dotnet --list-sdks 2>/dev/null | tr '\n' ' ')" ;;

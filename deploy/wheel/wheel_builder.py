@@ -30,11 +30,9 @@ RUNTIMES = {
 
 # The manual, the service scripts, and native libraries that are never loaded. They need musl, LTTng or a newer system than the other files.
 OMITTED: Tuple[str, ...] = ("docs/", "deploy/", "alpine-librdkafka.", "libcoreclrtraceptprovider.", "liblmdb.")
-# PyPI accepts at most 100 MB. These parts of ASP.NET Core serve web applications, and the program never loads them.
-OMITTED += (
-    *(f"Microsoft.AspNetCore.{part}." for part in ("Components", "Identity", "Mvc", "Razor", "Server.HttpSys", "SignalR")),
-    "Microsoft.Extensions.Identity.", "Microsoft.JSInterop.",
-)
+# PyPI accepts at most 100 MB. Only S/MIME and PGP need BouncyCastle, and only DOTNET_GCName selects another garbage collector.
+# Never omit an assembly of .NET or ASP.NET Core, because C# modules get those from the node.
+OMITTED += ("BouncyCastle.", "libclrgc.", "libclrgcexp.")
 
 # The license files of the program. Tools that collect licenses look for them in the wheel's metadata.
 LICENSES = {"LICENSE": "LICENSE.txt", "THIRD-PARTY-NOTICES.txt": "THIRD-PARTY-NOTICES.txt"}
@@ -68,7 +66,7 @@ def write_wheel(program: Path, runtime: str, output: Path) -> Path:
     """Write the wheel for a program that build.sh has built, and return its path."""
     version = _product_version(program, runtime)
     files = {path.relative_to(program).as_posix(): path for path in sorted(program.rglob("*")) if path.is_file()}
-    files = {name: path for name, path in files.items() if not name.startswith(OMITTED)}
+    files = {name: path for name, path in files.items() if _is_included(name)}
     tag = f"py3-none-{platform_tag(runtime, files.values())}"
     info = f"{PACKAGE}-{version}.dist-info"
     wheel = output / f"{PACKAGE}-{version}-{tag}.whl"
@@ -85,6 +83,11 @@ def write_wheel(program: Path, runtime: str, output: Path) -> Path:
         rows.writerow([f"{info}/RECORD", "", ""])
         _add(archive, f"{info}/RECORD", record.getvalue().encode(), False)
     return wheel
+
+
+def _is_included(name: str) -> bool:
+    is_api_documentation = name.endswith(".xml") and "/" not in name
+    return not name.startswith(OMITTED) and not is_api_documentation
 
 
 def _product_version(program: Path, runtime: str) -> str:
@@ -120,7 +123,7 @@ def _entries(files: Dict[str, Path], info: str, version: str, tag: str) -> Itera
 def _add(archive: zipfile.ZipFile, name: str, content: bytes, is_executable: bool) -> None:
     entry = zipfile.ZipInfo(name)
     entry.external_attr = (stat.S_IFREG | (0o755 if is_executable else 0o644)) << 16
-    archive.writestr(entry, content, zipfile.ZIP_DEFLATED)
+    archive.writestr(entry, content, zipfile.ZIP_DEFLATED, compresslevel=9)
 
 
 if __name__ == "__main__":

@@ -107,7 +107,13 @@ def convert_uptime(guns: list[tuple[Port, Row]]) -> list[list[str]]:
     # A report ends at its last record, so it can be slightly shorter than the requested year.
     warn("Module 3 requires twelve months, but these ports have another period",
          [port[1] for port, gun in known if not timedelta(days=364) <= span(gun["from"], gun["to"]) <= timedelta(days=367)])
-    return [[*port, gun["from"], gun["to"], rounded(Decimal(gun["uptime"]) * 100, ROUND_DOWN), gun["outage_minutes"], "0"] for port, gun in known]
+    return [[*port, gun["from"], gun["to"], *uptime_cells(gun)] for port, gun in known]
+
+
+def uptime_cells(gun: Row) -> list[str]:
+    # The reports of release 0.6 have no adjusted figures.
+    uptime = Decimal(gun.get("adjusted_uptime") or gun["uptime"])
+    return [rounded(uptime * 100, ROUND_DOWN), gun.get("adjusted_outage_minutes", gun["outage_minutes"]), gun.get("excluded_minutes", "0")]
 
 
 def without_data(ports: Iterable[Port], present: list[tuple[Port, Row]], columns: list[str]) -> list[list[str]]:
@@ -143,7 +149,9 @@ def main() -> None:
     warn("Ports that the report of the quarter lacks were omitted", sorted(port[1] for port in set(ports.values()) - {port for port, _ in guns}))
     sessions = read_report(options.quarter / "sessions.csv", ports)
     outages = read_report(options.quarter / "outages.csv", ports)
-    session_rows = convert_sessions(sessions, options.payment_method) + without_data((port for port, _ in guns), sessions, SESSION_COLUMNS)
+    # A history of statuses does not show that a port had no sessions.
+    ports_with_sessions = [port for port, gun in guns if gun["sessions"]]
+    session_rows = convert_sessions(sessions, options.payment_method) + without_data(ports_with_sessions, sessions, SESSION_COLUMNS)
     uptime_rows = convert_uptime(read_report(options.year / "guns.csv", ports))
     outage_rows = [[*port, outage["start"], outage["minutes"]] for port, outage in outages]
     outage_rows += without_data((port for port, gun in guns if gun["uptime"]), outages, OUTAGE_COLUMNS)

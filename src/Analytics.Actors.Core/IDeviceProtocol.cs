@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 
@@ -36,6 +37,12 @@ internal interface IDeviceProtocol
 
     /// <summary>Reads the <see cref="FormatKeys"/>. For a format that is a transform, adds that to the section and returns null.</summary>
     public EntryFormat? ReadFormat(ConfigurationObject section);
+
+    /// <summary>Returns the expression to run for a declared transform. It differs only for a format whose backend has changed.</summary>
+    public string CurrentTransformOf(string declared);
+
+    /// <summary>Reads the section <c>fleet</c>. Returns its validated tables as JSON, or null without the section.</summary>
+    public string? ReadFleet(ConfigurationObject root, IEnumerable<TopicConfiguration> topics, LocalClock timeZone, IdCase idCase);
 
     /// <summary>Reports the conflicts between the views of one source.</summary>
     public void ValidateViews(IReadOnlyList<(TopicConfiguration Topic, ConfigurationObject Section)> views, bool isKeyed);

@@ -1,3 +1,4 @@
+using Analytics.Actors.Kafka.Lookups;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 
@@ -53,13 +54,8 @@ internal sealed class AclCheck(IAdminClient admin, TimeSpan timeout)
     {
         try
         {
-            var options = new DescribeTopicsOptions { RequestTimeout = timeout < ResponseTimeout ? timeout : ResponseTimeout,
-                IncludeAuthorizedOperations = true };
-            return (await admin.DescribeTopicsAsync(TopicCollection.OfTopicNames(topics), options).ConfigureAwait(false)).TopicDescriptions;
-        }
-        catch (DescribeTopicsException refused)
-        {
-            return refused.Results.TopicDescriptions;
+            var limit = timeout < ResponseTimeout ? timeout : ResponseTimeout;
+            return await TopicDescriptions.ReadAsync(admin.Handle, topics, limit, withOperations: true).ConfigureAwait(false);
         }
         catch (KafkaException)
         {

@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Confluent.Kafka;
+using Confluent.Kafka.Admin;
 
 namespace Analytics.Actors.Kafka;
 
@@ -150,6 +151,48 @@ internal static unsafe partial class KafkaNative
 
     [LibraryImport(LibraryName)]
     internal static partial void rd_kafka_DescribeConsumerGroups(IntPtr client, byte** groups, nuint count, IntPtr options, IntPtr queue);
+
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    internal static partial IntPtr rd_kafka_TopicCollection_of_topic_names(string[] topics, nuint count);
+
+    [LibraryImport(LibraryName)]
+    internal static partial void rd_kafka_TopicCollection_destroy(IntPtr topics);
+
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_AdminOptions_new(IntPtr client, int operation);
+
+    [LibraryImport(LibraryName)]
+    internal static partial int rd_kafka_AdminOptions_set_request_timeout(IntPtr options, int timeoutMs, byte* error, nuint errorSize);
+
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_AdminOptions_set_include_authorized_operations(IntPtr options, int isIncluded);
+
+    [LibraryImport(LibraryName)]
+    internal static partial void rd_kafka_AdminOptions_destroy(IntPtr options);
+
+    [LibraryImport(LibraryName)]
+    internal static partial void rd_kafka_DescribeTopics(IntPtr client, IntPtr topics, IntPtr options, IntPtr queue);
+
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr* rd_kafka_DescribeTopics_result_topics(IntPtr result, out nuint count);
+
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_TopicDescription_name(IntPtr topic);
+
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_TopicDescription_error(IntPtr topic);
+
+    [LibraryImport(LibraryName)]
+    internal static partial IntPtr rd_kafka_TopicDescription_topic_id(IntPtr topic);
+
+    [LibraryImport(LibraryName)]
+    internal static partial AclOperation* rd_kafka_TopicDescription_authorized_operations(IntPtr topic, out nuint count);
+
+    [LibraryImport(LibraryName)]
+    internal static partial long rd_kafka_Uuid_most_significant_bits(IntPtr id);
+
+    [LibraryImport(LibraryName)]
+    internal static partial long rd_kafka_Uuid_least_significant_bits(IntPtr id);
 
     [LibraryImport(LibraryName)]
     internal static partial void rd_kafka_queue_destroy(IntPtr queue);

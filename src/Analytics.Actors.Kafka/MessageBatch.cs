@@ -11,8 +11,7 @@ namespace Analytics.Actors.Kafka;
 
 /// <summary>
 /// Consumes messages in batches directly from librdkafka, because Confluent.Kafka allocates a dozen objects per message and copies each
-/// message twice. Rebalance and error callbacks run inside <see cref="Take"/>, so a batch may contain messages of a partition that the same
-/// call revoked. The caller must check the assignment afterwards. Only <see cref="Wake"/> is thread-safe.
+/// message twice. Error callbacks run inside <see cref="Take"/>. Only <see cref="Wake"/> is thread-safe.
 /// </summary>
 internal sealed unsafe class MessageBatch : IDisposable
 {

@@ -10,13 +10,18 @@ internal static class MockCluster
     public const int DefaultPartitions = 4;
 
     /// <summary>Returns whether the client is connected to a mock cluster, or null if the brokers do not respond in time.</summary>
-    public static bool? IsMock(Handle client, TimeSpan limit)
+    public static bool? IsMock(Handle client, TimeSpan limit) => ClusterIdOf(client, limit) is { } id ? IsMock(id) : null;
+
+    public static bool IsMock(string? clusterId) => clusterId?.StartsWith("mockCluster", StringComparison.Ordinal) == true;
+
+    /// <summary>Returns null if the brokers do not report an id in time. Each start of a mock cluster has another id.</summary>
+    public static string? ClusterIdOf(Handle client, TimeSpan limit)
     {
         var pointer = ClientOf(client).DangerousGetHandle();
         var name = rd_kafka_clusterid(pointer, (int)limit.TotalMilliseconds);
         if (name == IntPtr.Zero) return null;
-        var isMock = NativeClient.Text(name).StartsWith("mockCluster", StringComparison.Ordinal);
+        var id = NativeClient.Text(name);
         rd_kafka_mem_free(pointer, name);
-        return isMock;
+        return id;
     }
 }

@@ -25,6 +25,9 @@ internal sealed class PositionLookup : IDisposable
     // The timeout is short, because the next commit follows soon and other queries wait meanwhile.
     private static readonly TimeSpan CommitLimit = TimeSpan.FromSeconds(2);
 
+    // Two requests with this timeout must end before the shards conclude that they have lost all brokers.
+    private static readonly TimeSpan EndsLimit = TimeSpan.FromSeconds(4);
+
     // The special timestamps that ListOffsets accepts.
     private const long FirstOffset = -2, EndOffset = -1;
 
@@ -43,6 +46,9 @@ internal sealed class PositionLookup : IDisposable
 
     // The admin client is reused, because disposing one takes about 100 ms.
     private readonly IAdminClient admin;
+
+    // The leader of each partition as of the last metadata request, or -1.
+    private volatile Dictionary<TopicPartition, int> leaders = [];
     private bool? isEmbedded;
     private bool isDisposed;
 
@@ -92,6 +98,33 @@ internal sealed class PositionLookup : IDisposable
     /// <summary>Returns the end offsets of the partitions. Partitions whose broker reports no offset are omitted.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync(IReadOnlyList<TopicPartition> partitions) =>
         QueryAsync<IReadOnlyDictionary<TopicPartition, long>>("fetch the end offsets", () => Offsets(partitions, EndOffset));
+
+    /// <summary>
+    /// Returns the last stable offsets of the partitions whose leaders respond. It does not wait for other queries, and an unavailable broker or
+    /// partition does not fail the others. Do not call this method after disposal.
+    /// </summary>
+    /// <param name="mayRefresh">True to look up the leaders again if some partitions have no result.</param>
+    public async Task<IReadOnlyDictionary<TopicPartition, long>> ReachableEndsAsync(IReadOnlyList<TopicPartition> partitions, bool mayRefresh)
+    {
+        var requests = ByLeader(partitions).Select(led => TryAsync(() => Offsets(led.Partitions, EndOffset, EndsLimit)));
+        var responses = await Task.WhenAll(requests).ConfigureAwait(false);
+        var ends = responses.SelectMany(response => response ?? []).ToDictionary();
+        if (mayRefresh && ends.Count < partitions.Count)
+            _ = PartitionCountsAsync().ContinueWith(static refreshed => refreshed.Exception, TaskScheduler.Default);
+        return ends;
+
+        static Task<Dictionary<TopicPartition, long>?> TryAsync(Func<Dictionary<TopicPartition, long>> query) => Task.Run(() =>
+        {
+            try
+            {
+                return query();
+            }
+            catch (KafkaException)
+            {
+                return null;
+            }
+        });
+    }
 
     /// <summary>Resolves a user-specified position to an offset: earliest, latest, a timestamp, or another group's offset.</summary>
     public Task<long> FindAsync(TopicPartition partition, StartPosition place) =>
@@ -177,6 +210,9 @@ internal sealed class PositionLookup : IDisposable
             "fetch the cluster metadata", () => MockCluster.IsMock(reader.Handle, timeout) ?? throw new KafkaException(ErrorCode.Local_TimedOut))
         .ConfigureAwait(false);
 
+    /// <inheritdoc cref="MockCluster.ClusterIdOf"/>
+    public Task<string?> ClusterIdAsync() => QueryAsync("fetch the cluster metadata", () => MockCluster.ClusterIdOf(reader.Handle, timeout));
+
     /// <summary>Returns whether any broker responds in time. Do not call this method after disposal.</summary>
     /// <param name="topic">An existing topic. A metadata request for a missing topic may auto-create it.</param>
     public Task<bool> IsReachableAsync(string topic, TimeSpan limit) => Task.Run(() =>
@@ -228,22 +264,9 @@ internal sealed class PositionLookup : IDisposable
 
     private Dictionary<TopicPartition, PartitionLogInfo> Read(IReadOnlyDictionary<TopicPartition, long?> records)
     {
-        var leaders = new Dictionary<int, List<TopicPartition>>();
-        var counts = new Dictionary<string, int>();
-        foreach (var topic in Describe())
-        {
-            counts[topic.Topic] = topic.Partitions.Count;
-            foreach (var partition in topic.Partitions)
-            {
-                var named = new TopicPartition(topic.Topic, partition.PartitionId);
-                if (!records.ContainsKey(named) || partition.Leader < 0) continue;
-                if (!leaders.TryGetValue(partition.Leader, out var led)) leaders.Add(partition.Leader, led = []);
-                led.Add(named);
-            }
-        }
-
+        var counts = Describe().ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count);
         var ranges = new Dictionary<TopicPartition, LogRange>();
-        foreach (var (leader, partitions) in leaders)
+        foreach (var (leader, partitions) in ByLeader(records.Keys))
         {
             try
             {
@@ -267,13 +290,13 @@ internal sealed class PositionLookup : IDisposable
             .ToDictionary(range => range.Key, range => new PartitionLogInfo(range.Value, found.GetValueOrDefault(range.Key), counts[range.Key.Topic]));
     }
 
-    private Dictionary<TopicPartition, long> Offsets(IReadOnlyList<TopicPartition> partitions, long place)
+    private Dictionary<TopicPartition, long> Offsets(IReadOnlyList<TopicPartition> partitions, long place, TimeSpan? limit = null)
     {
         var requested = partitions.Select(partition => new TopicPartitionTimestamp(partition.ToClient(), new Timestamp(place, TimestampType.CreateTime)));
         List<TopicPartitionOffsetError> responses;
         try
         {
-            responses = reader.OffsetsForTimes(requested, timeout).ConvertAll(response => new TopicPartitionOffsetError(response, ErrorCode.NoError));
+            responses = reader.OffsetsForTimes(requested, limit ?? timeout).ConvertAll(response => new TopicPartitionOffsetError(response, ErrorCode.NoError));
         }
         catch (TopicPartitionOffsetException partialFailure)
         {
@@ -331,12 +354,7 @@ internal sealed class PositionLookup : IDisposable
         List<TopicDescription> described;
         try
         {
-            described = (await admin.DescribeTopicsAsync(TopicCollection.OfTopicNames(topics), new DescribeTopicsOptions { RequestTimeout = timeout })
-                .ConfigureAwait(false)).TopicDescriptions;
-        }
-        catch (DescribeTopicsException partialFailure)
-        {
-            described = partialFailure.Results.TopicDescriptions;
+            described = await TopicDescriptions.ReadAsync(reader.Handle, topics, timeout, withOperations: false).ConfigureAwait(false);
         }
         catch (KafkaException failed)
         {
@@ -357,8 +375,14 @@ internal sealed class PositionLookup : IDisposable
     {
         var topics = admin.GetMetadata(timeout).Topics;
         Replicas = ReplicationFactors.Of(topics);
+        leaders = topics.SelectMany(topic => topic.Partitions, (topic, partition) => (new TopicPartition(topic.Topic, partition.PartitionId), partition.Leader))
+            .ToDictionary();
         return topics;
     }
+
+    // A request with a partition that has no leader would wait for its whole timeout.
+    private IEnumerable<(int Leader, List<TopicPartition> Partitions)> ByLeader(IEnumerable<TopicPartition> partitions) =>
+        partitions.GroupBy(partition => leaders.GetValueOrDefault(partition, -1)).Where(led => led.Key >= 0).Select(led => (led.Key, led.ToList()));
 
     private Task<T> QueryOffsetAsync<T>(TopicPartition partition, Func<T> query) => QueryAsync($"look up an offset of {partition}", () =>
     {

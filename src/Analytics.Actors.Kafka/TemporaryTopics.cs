@@ -16,12 +16,6 @@ internal sealed class TemporaryTopics(KafkaClientOptions options, Action<string>
     /// <summary>The admin client, for queries.</summary>
     public TopicAdmin Admin => admin;
 
-    /// <summary>Returns an existing topic regardless of its partition count, or creates the topic with this count.</summary>
-    public async Task<TopicState> GetOrCreateAsync(string topic, int partitions, CancellationToken cancellation) =>
-        await admin.GetPartitionCountAsync(topic).ConfigureAwait(false) is { } count
-            ? new TopicState(topic, count, false)
-            : await EnsureAsync(topic, partitions, cancellation).ConfigureAwait(false);
-
     /// <summary>Ensures that the topic exists with this partition count. Throws <see cref="TopicException"/> if it exists with another count.</summary>
     public async Task<TopicState> EnsureAsync(string topic, int partitions, CancellationToken cancellation)
     {

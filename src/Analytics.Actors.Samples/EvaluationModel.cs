@@ -16,7 +16,7 @@ public sealed record EvaluationSettings(
     IReadOnlyDictionary<string, string>? TariffKinds = null, IReadOnlyDictionary<string, string>? WorkStates = null);
 
 /// <summary>The evaluation_model module. It computes a station's key figures over the window of its <see cref="StationGrid"/>.</summary>
-/// <remarks>docs/shipped-modules.md describes the inputs and the fields of the result.</remarks>
+/// <remarks>docs/reference/module-settings.md describes the inputs and the fields of the result.</remarks>
 public sealed class EvaluationModel(EvaluationSettings settings) : SynchronousModule
 {
     public const string ModuleName = "evaluation_model";

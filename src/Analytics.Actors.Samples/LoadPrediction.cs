@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Modules;
 namespace Analytics.Actors.Samples;
 
 /// <summary>The load_prediction module. It forecasts the station's average power for each of the next 24 hours.</summary>
-/// <remarks>The method is <see cref="AnalogDays"/>. docs/shipped-modules.md describes the inputs and the fields of the result.</remarks>
+/// <remarks>The method is <see cref="AnalogDays"/>. docs/reference/module-settings.md describes the inputs and the fields of the result.</remarks>
 public sealed class LoadPrediction : SynchronousModule
 {
     public const string ModuleName = "load_prediction";

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Samples.Outages;
 
@@ -12,10 +14,7 @@ public sealed class Reliability(ReliabilitySettings settings) : SynchronousModul
 {
     public const string ModuleName = "reliability";
 
-    private readonly UptimeRule rule = UptimeRule.Parse(settings.Rule);
-    private readonly Exclusions exclusions = new(settings.Excluded ?? []);
-    private readonly PortGroups portGroups = new(settings.Ports ?? []);
-    private readonly OpeningHours openingHours = new(settings.OpeningHours ?? [], UptimeRule.Parse(settings.Rule));
+    private readonly UptimePolicy policy = UptimePolicy.Parse(JsonSerializer.Serialize(settings, JsonSerializerOptions.Web));
 
     public override string Name => ModuleName;
 
@@ -24,19 +23,17 @@ public sealed class Reliability(ReliabilitySettings settings) : SynchronousModul
         if (AvailabilityInput.Read(input) is not { } view)
             return ModuleResult.NoResult(
                 "the input has no connectors in availability; the module needs a topic with \"ocpp\": \"availability\"");
-        var ports = portGroups.Of(input.Station, view.Guns);
+        var uptime = policy.Apply(input.Station, view.Timelines, view.TimeZone, view.AsOfMs);
+        var ports = uptime.Ports.Select(port => port.Guns.Select(AvailabilityInput.GunOf).ToArray());
         var state = AlertState.Read(input);
-        var changes = state.TakeAlerts([.. ports.SelectMany(port => port.Select(gun => PortGroups.ForAlerts(gun, port)))], view.AsOfMs);
+        var changes = state.TakeAlerts([.. ports.SelectMany(port => port.Select(gun => PortAlerts.TimelineOf(gun, port)))], view.AsOfMs);
         var completedDays = state.TakeCompletedDays(view);
 
         var result = changes.Count == 0 && completedDays is null
             ? NothingToReport(view, state)
-            : ModuleResult.Write(new ReliabilityResult(view, AttemptCounts.Read(input), rule, state, changes, completedDays, ports, TimeOf).Write);
+            : ModuleResult.Write(new ReliabilityResult(view, AttemptCounts.Read(input), policy.Rule, state, changes, completedDays, uptime).Write);
         var stateJson = state.ToJson();
         return input.State.Span.SequenceEqual(stateJson) ? result : result.WithState(stateJson);
-
-        PortTime TimeOf(GunTimeline[] guns) =>
-            new(guns, rule, gun => exclusions.Of(input.Station, gun), openingHours.BoundsOf(input.Station, guns[0].Charger, view));
     }
 
     private static ModuleResult NothingToReport(AvailabilityInput view, AlertState state) =>

@@ -5,7 +5,11 @@ namespace Analytics.Actors.Samples;
 /// <param name="OpeningHours">The hours that count under the rule <c>uk</c>. A charger without a matching period is always open.</param>
 public sealed record ReliabilitySettings(
     string Rule = "nevi", IReadOnlyList<ExcludedPeriod>? Excluded = null, IReadOnlyList<PortConnectors>? Ports = null,
-    IReadOnlyList<OpeningPeriod>? OpeningHours = null);
+    IReadOnlyList<OpeningPeriod>? OpeningHours = null)
+{
+    /// <summary>The tables of the pipeline's section <c>fleet</c>. The pipeline sets this value.</summary>
+    public string? Fleet { get; init; }
+}
 
 /// <summary>A weekly period in which chargers are open. Only the periods with the most specific matching filter apply.</summary>
 /// <param name="From">A time in the view's time zone, such as <c>07:00</c>.</param>

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Samples;
 public sealed record GuidanceSettings(IReadOnlyDictionary<string, string>? GunStates = null);
 
 /// <summary>The station_guidance module. It scores how well the station can serve a driver who leaves now.</summary>
-/// <remarks>docs/shipped-modules.md describes the inputs, the result and the points of each reason.</remarks>
+/// <remarks>docs/reference/module-settings.md describes the inputs, the result and the points of each reason.</remarks>
 public sealed class StationGuidance(GuidanceSettings? settings = null) : SynchronousModule
 {
     public const string ModuleName = "station_guidance";

@@ -1,20 +1,21 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Storage.ChangeLog;
+using Analytics.Actors.Storage.Patches;
 
 namespace Analytics.Actors.Storage;
 
-/// <summary>Reads entities from their table, and applies the changes in the shard's change log.</summary>
+/// <summary>Reads entities from their table, and applies their patches and the changes in the shard's change log.</summary>
 internal abstract partial class CheckpointStore
 {
-    private delegate ValueTask<IReadOnlyList<EntityState>> EntityQuery(StoreSession session, List<EntityState> changed);
+    private delegate ValueTask<IReadOnlyList<EntityState>> EntityQuery(StoreSession session, PatchReader patches, List<EntityState> changed);
 
     public ValueTask<IReadOnlyList<EntityState>> ReadEntitiesAsync(
         ShardId shard, EntityKind kind, IReadOnlyList<string>? keys, CancellationToken cancellation) => ReadWithChangesAsync(
         shard, kind, keys,
-        async (session, changed) =>
+        async (session, patches, changed) =>
         {
-            var stored = await ShardStateReader.ReadEntitiesAsync(session, shard, kind, keys).ConfigureAwait(false);
+            var stored = await ShardStateReader.ReadEntitiesAsync(session, patches, shard, kind, keys).ConfigureAwait(false);
             if (keys is null || changed.Count == 0) return ShardChanges.Merge(stored, changed);
             Dictionary<string, EntityState> found = new(StringComparer.Ordinal);
             foreach (var entity in stored.Concat(changed)) found[entity.Key] = entity;
@@ -25,12 +26,12 @@ internal abstract partial class CheckpointStore
     public ValueTask<IReadOnlyList<EntityState>> ReadPageAsync(
         ShardId shard, EntityKind kind, string? after, int limit, CancellationToken cancellation) => ReadWithChangesAsync(
         shard, kind, keys: null,
-        async (session, changed) =>
+        async (session, patches, changed) =>
         {
             if (after is not null) changed.RemoveAll(entity => Utf8Order.Instance.Compare(entity.Key, after) <= 0);
             // The page must still be full if every deletion in the log removes one of its rows.
             var wanted = (int)Math.Min(int.MaxValue, (long)limit + changed.Count(entity => entity.State is null));
-            var stored = await ShardStateReader.ReadPageAsync(session, shard, kind, after, wanted).ConfigureAwait(false);
+            var stored = await ShardStateReader.ReadPageAsync(session, patches, shard, kind, after, wanted).ConfigureAwait(false);
             return changed.Count == 0 ? stored : [.. ShardChanges.Merge(stored, changed).Take(limit)];
         },
         cancellation);
@@ -38,11 +39,11 @@ internal abstract partial class CheckpointStore
     public ValueTask<IReadOnlyList<EntityState>> ReadBySuffixAsync(
         ShardId shard, EntityKind kind, IReadOnlyList<string> suffixes, CancellationToken cancellation) => ReadWithChangesAsync(
         shard, kind, keys: null,
-        async (session, changed) =>
+        async (session, patches, changed) =>
         {
             changed.RemoveAll(entity => !suffixes.Any(suffix => entity.Key.EndsWith(suffix, StringComparison.Ordinal)));
             return ShardChanges.Merge(
-                await ShardStateReader.ReadBySuffixAsync(session, shard, kind, suffixes).ConfigureAwait(false), changed);
+                await ShardStateReader.ReadBySuffixAsync(session, patches, shard, kind, suffixes).ConfigureAwait(false), changed);
         },
         cancellation);
 
@@ -50,7 +51,7 @@ internal abstract partial class CheckpointStore
         ShardId shard, EntityKind kind, IReadOnlyList<string>? keys, EntityQuery query, CancellationToken cancellation)
     {
         RequireShard(shard);
-        if (ChangeLogs is null) return await ReadAsync(session => query(session, []), cancellation).ConfigureAwait(false);
+        if (ChangeLogs is null) return await ReadAsync(session => query(session, new PatchReader(shard), []), cancellation).ConfigureAwait(false);
         if (ChangeLogs.Find(shard) is { } log
             && await ReadAsync(session => ReadAsOwnerAsync(session, log), cancellation).ConfigureAwait(false) is { } entities)
             return entities;
@@ -60,22 +61,25 @@ internal abstract partial class CheckpointStore
         // between.
         async ValueTask<IReadOnlyList<EntityState>?> ReadAsOwnerAsync(StoreSession session, OwnedChangeLog owned)
         {
-            var (changed, number, tableVersion) = owned.Read(kind, keys);
-            var hasChanges = changed.Count > 0;
+            var (logged, number, tableVersion) = owned.Read(kind, keys);
+            var (hasChanges, patches) = (logged.Count > 0, new PatchReader(shard));
             // Without changes, the check shares the round trip of the entities.
             var rows = hasChanges ? null : QueryShard(session);
-            var found = await query(session, changed).ConfigureAwait(false);
+            var found = await query(session, patches, logged.FindAll(entity => entity.Kind == kind)).ConfigureAwait(false);
             rows ??= QueryShard(session);
             await session.SendAsync().ConfigureAwait(false);
             return owned.IsOnlyWriter(rows[0].Epoch, rows[0].Number, number) && (!hasChanges || owned.AreTablesUnchanged(tableVersion))
-                ? found : null;
+                ? patches.ApplyTo(found, logged) : null;
         }
 
         List<(Epoch Epoch, long Number)> QueryShard(StoreSession session) => session.Query(
             "SELECT epoch, checkpoint FROM shard WHERE shard = $1", row => (new Epoch(row.Integer(0)), row.Integer(1)), shard.Value);
 
-        async ValueTask<IReadOnlyList<EntityState>> ReadStoredLogAsync(StoreSession session) =>
-            await query(session, (await ChangeLogRows.ReadAsync(session, shard).ConfigureAwait(false)).Entities(kind, keys))
-                .ConfigureAwait(false);
+        async ValueTask<IReadOnlyList<EntityState>> ReadStoredLogAsync(StoreSession session)
+        {
+            var logged = (await ChangeLogRows.ReadAsync(session, shard).ConfigureAwait(false)).Entities(kind, keys);
+            var patches = new PatchReader(shard);
+            return patches.ApplyTo(await query(session, patches, logged.FindAll(entity => entity.Kind == kind)).ConfigureAwait(false), logged);
+        }
     }
 }

@@ -4,6 +4,7 @@ using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Storage.ChangeLog;
+using Analytics.Actors.Storage.Patches;
 
 namespace Analytics.Actors.Storage;
 
@@ -20,6 +21,7 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
         /// <summary>
         /// Node registration and membership. A long checkpoint or read must not delay it, or the node would appear to have vanished.
+        /// On SQLite, it must still wait for the running transaction.
         /// </summary>
         Nodes,
     }
@@ -160,15 +162,16 @@ internal abstract partial class CheckpointStore : ICheckpointStore, IClusterStor
 
     private async ValueTask<RecoveredShard> RecoverAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedGracefully)
     {
-        if (ChangeLogs is null) return await ShardStateReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
+        var patches = new PatchReader(shard);
+        if (ChangeLogs is null) return await ShardStateReader.ReadAsync(session, patches, shard, epoch, releasedGracefully).ConfigureAwait(false);
         var decode = ChangeLogRows.Query(session, shard);
         var earlierNodes = MembershipQueries.QueryNodesWithoutChangeLog(session);
-        var stored = await ShardStateReader.ReadAsync(session, shard, epoch, releasedGracefully).ConfigureAwait(false);
+        var stored = await ShardStateReader.ReadAsync(session, patches, shard, epoch, releasedGracefully).ConfigureAwait(false);
         var changes = decode();
         var recovered = changes.ApplyTo(stored);
         ChangeLogs.HasEarlierNodes = earlierNodes.Count > 0;
         ChangeLogs.TakenOver(recovered, changes);
-        return recovered;
+        return recovered with { Entities = patches.ApplyTo(recovered.Entities, changes.Entities(EntityKind.Global, null)) };
     }
 
     private async ValueTask<(Epoch Epoch, bool ReleasedGracefully)> RaiseEpochAsync(StoreSession session, ShardId shard, string owner)

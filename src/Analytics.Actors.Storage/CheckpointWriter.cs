@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Storage.ChangeLog;
+using Analytics.Actors.Storage.Patches;
 
 namespace Analytics.Actors.Storage;
 
@@ -11,6 +12,9 @@ namespace Analytics.Actors.Storage;
 /// </summary>
 internal static class CheckpointWriter
 {
+    private const string DeleteEntity = "DELETE FROM entity WHERE shard = $1 AND kind = $2 AND key = $3";
+
+    /// <param name="writes">On return, it holds the checkpoints as they were written, with patches in place of windows.</param>
     /// <param name="logs">Null if the store uses no change logs.</param>
     public static async ValueTask<CheckpointOutcome[]> WriteAsync(StoreSession session, PlannedWrite[] writes, OwnedChangeLogs? logs)
     {
@@ -18,8 +22,10 @@ internal static class CheckpointWriter
         // These logs are read before the fence changes the shard rows that they are checked against.
         var storedLogs = writes.Where(write => logs is not null && write.Log is null)
             .ToDictionary(write => write.Checkpoint.Shard, write => ChangeLogRows.Query(session, write.Checkpoint.Shard));
+        var patches = new PatchWriter(session, writes);
         var outcomes = await PassFencesAsync(session, writes).ConfigureAwait(false);
         CrashPoint.Reached(CrashPoint.CheckpointAfterFence);
+        patches.Replace(writes, outcomes);
         var passedWrites = writes.Where((_, index) => outcomes[index] == CheckpointOutcome.Committed).ToList();
         var passed = passedWrites.ConvertAll(write => write.Checkpoint);
         try
@@ -139,16 +145,19 @@ internal static class CheckpointWriter
 
     private static void WriteEntities(StoreSession session, IReadOnlyList<ShardCheckpoint> checkpoints)
     {
+        // A compacted log can hold a new base and a patch for it, so the earlier patches are deleted first.
+        var deletePatch = session.HasPatches ? session.Each(DeleteEntity) : null;
         var upsert = session.Each("""
             INSERT INTO entity (shard, kind, key, state) VALUES ($1, $2, $3, $4)
             ON CONFLICT (shard, kind, key) DO UPDATE SET state = excluded.state
             """);
-        var delete = session.Each("DELETE FROM entity WHERE shard = $1 AND kind = $2 AND key = $3");
+        var delete = session.Each(DeleteEntity);
         foreach (var checkpoint in checkpoints)
         {
             var shard = checkpoint.Shard.Value;
             foreach (var entity in session.LastPerKey(checkpoint.Entities, entity => (entity.Kind, entity.Key)))
             {
+                if (PatchRows.MayHavePatch(entity.Kind)) deletePatch?.Add(shard, (int)PatchRows.PatchKindOf(entity.Kind), SqlValue.Key(entity.Key));
                 if (entity.State is null) delete.Add(shard, (int)entity.Kind, SqlValue.Key(entity.Key));
                 else upsert.Add(shard, (int)entity.Kind, SqlValue.Key(entity.Key), entity.State);
             }

@@ -52,10 +52,10 @@ internal static class MembershipQueries
     public static ValueTask<List<string>> ReadEarlierNodesAsync(StoreSession session) =>
         session.ReadAsync($"SELECT node FROM cluster_node WHERE {Alive(session)} ORDER BY node", row => row.Text(0));
 
-    /// <summary>Queues a query for the running nodes whose release cannot read a change log.</summary>
+    /// <summary>Queues a query for the running nodes whose release cannot read a change log with patches.</summary>
     public static List<string> QueryNodesWithoutChangeLog(StoreSession session) =>
         session.Query(
-            $"SELECT node FROM cluster_node WHERE supported_schema < {Migrations.ChangeLog} AND {Alive(session, EarlierNodeGraceMs)}", row => row.Text(0));
+            $"SELECT node FROM cluster_node WHERE supported_schema < {Migrations.Patches} AND {Alive(session, EarlierNodeGraceMs)}", row => row.Text(0));
 
     /// <summary>Returns the SQL condition for a node that has sent a recent heartbeat and has neither left nor been declared down.</summary>
     private static string Alive(StoreSession session, long silentMs = NodeRow.VanishedAfterMs) =>

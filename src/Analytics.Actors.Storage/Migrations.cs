@@ -322,6 +322,11 @@ internal static class Migrations
             // The rows are already compressed, and moving one to the TOAST table would cost more WAL.
             PostgreSqlSuffix = "ALTER TABLE change_log ALTER COLUMN changes SET STORAGE EXTERNAL, SET (toast_tuple_target = 8160);",
         },
+        new(14, "patches",
+            // Lets the table entity hold patches, which only change logs bring there. No log is started while a node with a lower
+            // supported_schema is alive. If one appears later, the constraint rejects its takeover of a shard that has written a patch. Any
+            // later migration that raises the epochs must therefore raise patch_epoch too.
+            Sql: "ALTER TABLE shard ADD COLUMN patch_epoch Long CONSTRAINT upgrade_this_node_to_read_patches CHECK (patch_epoch = epoch);"),
     ];
 
     /// <summary>The first schema version that records previous store ids.</summary>
@@ -337,6 +342,9 @@ internal static class Migrations
 
     /// <summary>The first schema version with a change log.</summary>
     public const int ChangeLog = 13;
+
+    /// <summary>The first schema version with patches.</summary>
+    public const int Patches = 14;
 
     /// <summary>The schema version that this binary reads and writes.</summary>
     public static int Latest => All[^1].Number;

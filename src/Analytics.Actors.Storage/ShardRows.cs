@@ -1,5 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Storage.Patches;
 
 namespace Analytics.Actors.Storage;
 
@@ -22,9 +23,12 @@ internal sealed class ShardRows(StoreSession session) : IShardRows
         return new StoredShards(store.Single().Group, store.Single().Count, shards, positions, dedupOffsets, waiting.Single(), rules);
     }
 
-    public IReadOnlyList<EntityState> ReadPage(ShardId shard, EntityKind kind, string? after, int limit) =>
-        ShardStateReader.ReadPageAsync(session, shard, kind, after, limit, withState: kind != EntityKind.Window).AsTask()
-            .GetAwaiter().GetResult();
+    public IReadOnlyList<EntityState> ReadPage(ShardId shard, EntityKind kind, string? after, int limit)
+    {
+        var patches = kind == EntityKind.Window ? null : new PatchReader(shard);
+        var page = ShardStateReader.ReadPageAsync(session, patches, shard, kind, after, limit).AsTask().GetAwaiter().GetResult();
+        return patches?.ApplyTo(page, []) ?? page;
+    }
 
     public void Move(ShardId from, IReadOnlyList<MovedEntity> moved)
     {
@@ -33,6 +37,9 @@ internal sealed class ShardRows(StoreSession session) : IShardRows
             "UPDATE entity SET shard = $1, state = coalesce($5, state) WHERE shard = $2 AND kind = $3 AND key = $4 RETURNING 1",
             row => 1, found);
         foreach (var row in moved) move.Add(row.To.Value, from.Value, (int)row.Kind, SqlValue.Key(row.Key), row.State);
+        var movePatch = session.Each("UPDATE entity SET shard = $1 WHERE shard = $2 AND kind = $3 AND key = $4");
+        foreach (var row in moved.Where(row => PatchRows.MayHavePatch(row.Kind)))
+            movePatch.Add(row.To.Value, from.Value, (int)PatchRows.PatchKindOf(row.Kind), SqlValue.Key(row.Key));
         Send();
         if (found.Count != moved.Count)
             throw new InvalidOperationException($"Shard {from} contains only {found.Count} of the {moved.Count} entities to move.");
@@ -42,11 +49,11 @@ internal sealed class ShardRows(StoreSession session) : IShardRows
     {
         session.Add("DELETE FROM position");
         session.Add("DELETE FROM mark");
-        session.Add("DELETE FROM entity WHERE kind = $1", (int)EntityKind.Global);
+        session.Add("DELETE FROM entity WHERE kind IN ($1, $2)", (int)EntityKind.Global, (int)PatchRows.PatchKindOf(EntityKind.Global));
         var upsert = session.Each("""
             INSERT INTO shard (shard, epoch, checkpoint, owner, released, rules, state) VALUES ($1, $2, $3, '', $4, $5, $6)
             ON CONFLICT (shard) DO UPDATE SET epoch = excluded.epoch, checkpoint = excluded.checkpoint, owner = '', released = excluded.released,
-                rules = excluded.rules, state = excluded.state
+                rules = excluded.rules, state = excluded.state, patch_epoch = NULL
             """);
         foreach (var shard in shards.Shards)
             upsert.Add(shard.Shard.Value, shard.Epoch.Value, shard.CheckpointNumber, shard.ReleasedGracefully, shard.Rules, shard.State);

@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Storage.Patches;
 
 namespace Analytics.Actors.Storage;
 
@@ -14,15 +15,15 @@ internal static class ShardStateReader
     /// <summary>
     /// Reads a shard, including its checkpoint number, from one snapshot that the caller holds. If another owner has taken over and
     /// committed since <paramref name="epoch"/> was raised, the snapshot is still consistent, and the first checkpoint under this epoch is
-    /// fenced.
+    /// fenced. Like the other methods, it returns entities without their patches.
     /// </summary>
-    public static async ValueTask<RecoveredShard> ReadAsync(StoreSession session, ShardId shard, Epoch epoch, bool releasedGracefully)
+    public static async ValueTask<RecoveredShard> ReadAsync(StoreSession session, PatchReader patches, ShardId shard, Epoch epoch, bool releasedGracefully)
     {
         var rows = session.Query(
             "SELECT checkpoint, state, rules FROM shard WHERE shard = $1",
             row => (Number: row.Integer(0), State: row.Blob(1), Rules: row.Integer(2)), shard.Value);
         var entities = session.Query(
-            "SELECT kind, key, state FROM entity WHERE shard = $1 AND kind IN ($2, $3, $4) ORDER BY kind, key", Entity,
+            $"SELECT {EntityColumns(session, EntityKind.Global)} FROM entity WHERE shard = $1 AND kind IN ($2, $3, $4) ORDER BY kind, key", patches.Read,
             shard.Value, (int)EntityKind.Batch, (int)EntityKind.Global, (int)EntityKind.HandlerCall);
         var positions = session.Query(
             $"SELECT {PositionColumns} FROM position WHERE shard = $1 ORDER BY topic, partition", Position, shard.Value);
@@ -47,28 +48,29 @@ internal static class ShardStateReader
     }
 
     public static async ValueTask<IReadOnlyList<EntityState>> ReadEntitiesAsync(
-        StoreSession session, ShardId shard, EntityKind kind, IReadOnlyList<string>? keys)
+        StoreSession session, PatchReader patches, ShardId shard, EntityKind kind, IReadOnlyList<string>? keys)
     {
         if (keys is null)
         {
             return await session.ReadAsync(
-                "SELECT kind, key, state FROM entity WHERE shard = $1 AND kind = $2 ORDER BY key", Entity, shard.Value, (int)kind)
-                .ConfigureAwait(false);
+                $"SELECT {EntityColumns(session, kind)} FROM entity WHERE shard = $1 AND kind = $2 ORDER BY key", patches.Read,
+                shard.Value, (int)kind).ConfigureAwait(false);
         }
 
         var found = new List<EntityState>(keys.Count);
-        var read = session.QueryEach("SELECT kind, key, state FROM entity WHERE shard = $1 AND kind = $2 AND key = $3", Entity, found);
+        var read = session.QueryEach(
+            $"SELECT {EntityColumns(session, kind)} FROM entity WHERE shard = $1 AND kind = $2 AND key = $3", patches.Read, found);
         foreach (var key in keys) read.Add(shard.Value, (int)kind, SqlValue.Key(key));
         await session.SendAsync().ConfigureAwait(false);
         return found;
     }
 
-    /// <param name="withState">False to leave the state of each entity empty.</param>
+    /// <param name="patches">Null to leave the state of each entity empty.</param>
     public static async ValueTask<IReadOnlyList<EntityState>> ReadPageAsync(
-        StoreSession session, ShardId shard, EntityKind kind, string? after, int limit, bool withState = true)
+        StoreSession session, PatchReader? patches, ShardId shard, EntityKind kind, string? after, int limit)
     {
-        var columns = $"kind, key{(withState ? ", state" : "")}";
-        Func<ISqlRow, EntityState> entity = withState ? Entity : row => new EntityState((EntityKind)row.Integer(0), row.Key(1), []);
+        var columns = patches is null ? "kind, key" : EntityColumns(session, kind);
+        Func<ISqlRow, EntityState> entity = patches is not null ? patches.Read : row => new EntityState((EntityKind)row.Integer(0), row.Key(1), []);
         // The first page needs its own statement, because a comparison with "" would skip the empty key.
         return after is null
             ? await session.ReadAsync(
@@ -80,13 +82,13 @@ internal static class ShardStateReader
     }
 
     public static async ValueTask<IReadOnlyList<EntityState>> ReadBySuffixAsync(
-        StoreSession session, ShardId shard, EntityKind kind, IReadOnlyList<string> suffixes)
+        StoreSession session, PatchReader patches, ShardId shard, EntityKind kind, IReadOnlyList<string> suffixes)
     {
         if (suffixes.Count == 0) return [];
         var conditions = string.Join(" OR ", suffixes.Select((_, index) => session.KeyEndsWith($"${index + 3}")));
         SqlValue[] values = [shard.Value, (int)kind, .. suffixes.Select(suffix => (SqlValue)Encoding.UTF8.GetBytes(suffix))];
         return await session.ReadAsync(
-            $"SELECT kind, key, state FROM entity WHERE shard = $1 AND kind = $2 AND ({conditions}) ORDER BY key", Entity, values)
+            $"SELECT {EntityColumns(session, kind)} FROM entity WHERE shard = $1 AND kind = $2 AND ({conditions}) ORDER BY key", patches.Read, values)
             .ConfigureAwait(false);
     }
 
@@ -108,7 +110,7 @@ internal static class ShardStateReader
         $"SELECT {DedupColumns}, shard FROM mark ORDER BY shard, log_topic, log_partition, source",
         row => new ShardDedup(row.Shard(8), ToDedupState(row)));
 
-    private static EntityState Entity(ISqlRow row) => new((EntityKind)row.Integer(0), row.Key(1), row.Blob(2));
+    private static string EntityColumns(StoreSession session, EntityKind kind) => PatchReader.Columns(session.HasPatches && PatchRows.MayHavePatch(kind));
 
     private static PartitionPosition Position(ISqlRow row) =>
         new(Partition(row), row.Integer(2), row.Integer(3), (uint)row.Integer(4), (int)row.Integer(5));

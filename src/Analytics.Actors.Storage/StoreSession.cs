@@ -22,6 +22,9 @@ internal abstract class StoreSession
     /// <summary>A query that returns a row if the <c>schema_version</c> table exists.</summary>
     public abstract string VersionTableQuery { get; }
 
+    /// <summary>False if the database stores every entity whole. SQLite writes whole pages, so a patch would save nothing.</summary>
+    public virtual bool HasPatches => false;
+
     /// <summary>Returns a SQL condition that holds if the column <c>key</c> ends with the UTF-8 bytes in a parameter.</summary>
     public abstract string KeyEndsWith(string parameter);
 
@@ -33,7 +36,7 @@ internal abstract class StoreSession
 
     /// <summary>
     /// Queues a statement that runs once per row of parameters. PostgreSQL receives it once, with all rows as a table that is inserted before the
-    /// first WHERE or replaces VALUES.
+    /// first WHERE outside parentheses, or replaces VALUES.
     /// </summary>
     public abstract ISqlRows Each(string sql);
 

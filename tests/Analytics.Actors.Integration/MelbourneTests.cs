@@ -5,8 +5,8 @@ using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Samples;
 using Analytics.Actors.Tests;
-using Analytics.Actors.Tests.Modules;
-using Analytics.Actors.Tests.Replay;
+using Analytics.Actors.Tests.Core.Modules;
+using Analytics.Actors.Tests.Workshop.Replay;
 using Analytics.Actors.Workshop.Replay;
 
 namespace Analytics.Actors.Integration;

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Simulation;
 internal static class CommandLine
 {
     private const string Workloads =
-        "[--telemetry | --forecasts | --warm | --handlers | --liveness | --reliability | --sessions | --transactions]";
+        "[--telemetry | --forecasts | --warm | --handlers | --liveness | --reliability | --sessions | --transactions | --backlog]";
 
     private const string Usage = $"--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] {Workloads} [--all] "
         + $"| --torture [--seeds N] [--seed S] | --bugs [N] [--sample K] {Workloads} [--seeds N] [--seed S] [--nodes K]";
@@ -21,7 +21,7 @@ internal static class CommandLine
     private const int RepeatEvery = 50;
 
     // Each of the other workloads runs for one seed in this many, in addition to the standard workload.
-    private const int WorkloadEvery = 8;
+    private const int WorkloadEvery = 9;
 
     public static int Run(string[] args)
     {
@@ -133,7 +133,9 @@ internal static class CommandLine
             while (Interlocked.Increment(ref next) is var index && index < hunted.Count)
             {
                 var bug = hunted[index]();
-                var found = Enumerable.Range(options.First, most).Select(seed => Simulator.Run(seed, hunted[index](), options.Nodes))
+                var seeds = Enumerable.Range(options.First, most);
+                var found = PlantedBugs.KnownSeedsOf(bug.Name).Intersect(seeds).Union(seeds)
+                    .Select(seed => Simulator.Run(seed, hunted[index](), options.Nodes))
                     .FirstOrDefault(result => result.Verdict != Verdict.Right);
                 needed[index] = found is null ? null : found.Seed - options.First + 1;
                 var what = found is null ? $"NOT FOUND in {most} seeds" : $"found by seed {found.Seed}: {found.Findings[0].Text.Split('\n')[0]}";
@@ -229,7 +231,7 @@ internal static class CommandLine
                     "--sample" => options with { Sample = Number(0) },
                     "--torture" => options with { Tortures = true },
                     "--telemetry" or "--forecasts" or "--warm" or "--handlers" or "--liveness" or "--reliability" or "--sessions"
-                        or "--transactions" =>
+                        or "--transactions" or "--backlog" =>
                         options with { Workload = Enum.Parse<WorkloadKind>(name[2..], ignoreCase: true) },
                     "--all" => options with { ShowsAll = true },
                     "--bug" => options with { Bug = Value() is { } bug && PlantedBugs.Find(bug) is not null

@@ -28,6 +28,7 @@ internal sealed record Scenario
     public required int RetainedStationsMax { get; init; }
     public required int ArrivalsMax { get; init; }
     public required long CheckpointIntervalMs { get; init; }
+    public long DeferralMaxMs => 5 * CheckpointIntervalMs;
     public required long UrgentIntervalMs { get; init; }
     public required long ReleaseLimitMs { get; init; }
 

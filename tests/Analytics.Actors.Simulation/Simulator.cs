@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Routing;
 namespace Analytics.Actors.Simulation;
 
 /// <summary>The records, pipeline and final checks of a run. The command line option of a workload is its name in lower case.</summary>
-internal enum WorkloadKind { Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions }
+internal enum WorkloadKind { Standard, Telemetry, Warm, Handlers, Forecasts, Liveness, Reliability, Sessions, Transactions, Backlog }
 
 internal enum Verdict { Right = 0, Crash = 3, WrongData = 4, NoProgress = 5 }
 
@@ -33,6 +33,7 @@ internal static class Simulator
         WorkloadKind.Liveness => LivenessSimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Reliability => ReliabilitySimulator.Run(seed, bug, nodes, keepsHistory),
         WorkloadKind.Sessions => SessionSimulator.Run(seed, bug, nodes, keepsHistory),
+        WorkloadKind.Backlog => BacklogSimulator.Run(seed, bug, nodes, keepsHistory),
         _ => RunStandard(seed, bug, nodes, keepsHistory),
     };
 
@@ -78,6 +79,7 @@ internal static class Simulator
         DetailedEvents = true,
         EnvelopeBytesMax = scenario.EnvelopeBytesMax,
         CallsMax = scenario.CallsMax,
+        CallBytesMax = 2 * scenario.OutboxBytesMax,
         WriteAheadCheckpoints = scenario.WriteAheadCheckpoints,
         OutboxBytesMax = scenario.OutboxBytesMax,
         StationsMax = scenario.StationsMax,
@@ -139,9 +141,10 @@ internal static class Simulator
         return true;
     }
 
-    internal static bool Fail(Cluster cluster)
+    /// <param name="awaited">Describes what the workload waited for in addition to <see cref="Cluster.PendingWork"/>.</param>
+    internal static bool Fail(Cluster cluster, IEnumerable<string>? awaited = null)
     {
-        var pending = cluster.PendingWork.ToList();
+        var pending = cluster.PendingWork.Concat(awaited ?? []).ToList();
         cluster.Checkers.Report(
             new Finding(NotIdle,
                 pending.Select(line => line.Split(' ')).Where(words => words.Length > 2 && words[1] == "shard").Select(words => "shard " + words[2]).Distinct()

@@ -1,14 +1,21 @@
 namespace Analytics.Actors.Tests;
 
-/// <summary>Locates the published data sets and the reference vectors, which are stored beside the repository and may be absent.</summary>
+/// <summary>Locates the published data sets and the reference vectors, which are stored outside the repository and may be absent.</summary>
 public static class SharedData
 {
     /// <summary>The root of the checkout that these tests were built in; null where they run elsewhere.</summary>
     public static string? Checkout { get; } = FindCheckout();
 
-    /// <summary>A path below ../shared. Mark a test that reads it with <see cref="SharedDataFactAttribute"/>.</summary>
-    public static string Path(params string[] parts) =>
-        System.IO.Path.GetFullPath(System.IO.Path.Combine([Checkout ?? AppContext.BaseDirectory, "..", "shared", .. parts]));
+    /// <summary>A path in one of the two folders. Mark a test that reads it with <see cref="SharedDataFactAttribute"/>.</summary>
+    /// <param name="folder">"data" or "golden". Without its variable, the folder is in ../shared beside the checkout.</param>
+    public static string Path(string folder, params string[] parts)
+    {
+        var location = Environment.GetEnvironmentVariable(Variable(folder)) is { Length: > 0 } value ? value : $"../shared/{folder}";
+        return System.IO.Path.GetFullPath(System.IO.Path.Combine([Checkout ?? AppContext.BaseDirectory, location, .. parts]));
+    }
+
+    /// <summary>The environment variable that names a folder.</summary>
+    public static string Variable(string folder) => $"ANALYTICS_TEST_{folder.ToUpperInvariant()}";
 
     private static string? FindCheckout()
     {
@@ -18,7 +25,7 @@ public static class SharedData
     }
 }
 
-/// <summary>A fact that needs a folder of ../shared. If the folder is absent, the test is skipped with a reason that names the folder.</summary>
+/// <summary>A fact that needs a folder of <see cref="SharedData"/>. A wrong path in its variable fails the test instead of skipping it.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class SharedDataFactAttribute : FactAttribute
 {
@@ -32,7 +39,9 @@ public sealed class SharedDataFactAttribute : FactAttribute
             "golden" => "the reference vectors",
             _ => throw new ArgumentOutOfRangeException(nameof(folder), folder, "Put other test inputs into tests/inputs."),
         };
-        if (!Directory.Exists(SharedData.Path(folder))) Skip = $"needs {contents} in ../shared/{folder}";
+        var variable = SharedData.Variable(folder);
+        if (string.IsNullOrEmpty(Environment.GetEnvironmentVariable(variable)) && !Directory.Exists(SharedData.Path(folder)))
+            Skip = $"needs {contents}: set {variable} to their folder";
     }
 
     public string Folder { get; }

@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Batches;
 
@@ -32,6 +33,9 @@ internal sealed class BatchRegister(
     private const int OverdueCountMax = 10_000;
     private const long OverdueMs = 1_000;
 
+    // A batch of a backlog times out if neither a record nor an outcome of that backlog has arrived for this long.
+    private const long BacklogStalledMs = 35_000;
+
     private readonly Dictionary<BatchKey, Batch> batches = [];
     private readonly Dictionary<BatchKey, Batch> finished = [];
     private readonly BatchTimers timers = new();
@@ -40,6 +44,7 @@ internal sealed class BatchRegister(
     // The finished batches, oldest first, and the number of stations that they retain.
     private readonly SortedSet<(long EndedMs, BatchKey Key)> retained = new(BatchesByTime.Instance);
     private int retainedStations;
+    private long backlogOutcomeMs;
     private readonly SortedDictionary<string, WindowClock> clocks = new(StringComparer.Ordinal);
     private readonly List<EntityState> deletedRows = [];
     private readonly HashSet<Batch> dirty = [];
@@ -175,6 +180,7 @@ internal sealed class BatchRegister(
             return;
         }
 
+        if (batch.HasManifest && IsOfBacklog(batch, outputs.Clocks.Of(module))) backlogOutcomeMs = nowMs;
         if (batch.IsFinished) AfterLate(batch, module, nowMs);
         else if (IsComplete(batch, module)) End(batch, module, false, nowMs);
     }
@@ -201,7 +207,7 @@ internal sealed class BatchRegister(
                 if (module is null || !batch.IsAwaited(nowMs)) Remove(batch);
                 else Schedule(batch);
             }
-            else if (module is not null && MustWait(batch, nowMs))
+            else if (module is not null && MustWait(batch, module, nowMs))
             {
                 // The extension is not persisted. A new owner re-evaluates the original deadline.
                 batch.Hold(nowMs + OverdueMs);
@@ -290,17 +296,27 @@ internal sealed class BatchRegister(
         End(batch, module, false, nowMs);
     }
 
-    // Shards catch up at different speeds after an outage. A station whose shard has not reached the record must not time out.
-    private bool MustWait(Batch batch, long nowMs)
+    private bool MustWait(Batch batch, ModuleConfiguration module, long nowMs)
     {
-        var waits = (overdue.Count < OverdueCountMax || overdue.Contains(batch.Key)) && !batch.HasAllOutcomes
-            && batch.Expected.Any(member => member.IsAwaited
-                && progress.IsApproaching(new ShardId(Murmur2.Partition(member.Station, settings.ShardCount)),
-                    batch.Opening.Source, batch.Opening.Offset, nowMs));
+        var waits = (overdue.Count < OverdueCountMax || overdue.Contains(batch.Key)) && (IsCatchingUp(batch, module, nowMs) || AwaitsShard(batch, nowMs));
         if (waits) overdue.Add(batch.Key);
         else overdue.Remove(batch.Key);
         return waits;
     }
+
+    // The calls of a backlog queue behind each other, and its timers wait for further records. A window may also get further stations.
+    private bool IsCatchingUp(Batch batch, ModuleConfiguration module, long nowMs)
+    {
+        var clock = outputs.Clocks.Of(module);
+        return IsOfBacklog(batch, clock) && (!batch.HasAllOutcomes || clock.IsLagging)
+            && nowMs - Math.Max(clock.BacklogMs, backlogOutcomeMs) is >= 0 and < BacklogStalledMs;
+    }
+
+    private static bool IsOfBacklog(Batch batch, GroupClock clock) => clock.BacklogMs > 0 && batch.OpenedMs <= clock.BacklogMs + OverdueMs;
+
+    // Shards catch up at different speeds after an outage. A station whose shard has not reached the record must not time out.
+    private bool AwaitsShard(Batch batch, long nowMs) => !batch.HasAllOutcomes && batch.Expected.Any(member => member.IsAwaited
+        && progress.IsApproaching(new ShardId(Murmur2.Partition(member.Station, settings.ShardCount)), batch.Opening.Source, batch.Opening.Offset, nowMs));
 
     private void Opened(Batch batch)
     {

@@ -9,7 +9,7 @@ internal enum ChargerWarningKind
         UnusedReading,
     MissingStart, MissingStop, UnmatchedStop, ForeignId, OverlappingTransactions, OverlappingIntervals, UnknownEnergy, LateCorrection,
         WrongClock, ClockLag,
-    AmbiguousGun, HeartbeatInterval, BootLoop, ChargingWhileDown, TooManyEvents,
+    AmbiguousGun, HeartbeatInterval, BootLoop, ChargingWhileDown, TooManyEvents, MeterAfterFault, BootNotAccepted,
 }
 
 /// <summary>Something that a charger sent and that was ignored, corrected or found doubtful.</summary>

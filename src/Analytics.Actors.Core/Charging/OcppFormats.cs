@@ -38,6 +38,11 @@ internal static class OcppFormats
         return null;
     }
 
+    /// <summary>After version 1.8, CitrineOS has renamed the charger id. The declared text stays, because stores have it as a routing rule.</summary>
+    public static string CurrentTransformOf(string declared) => Transforms.Contains(("citrineos", declared))
+        ? declared.Replace("$context.stationId", "not_null($context.stationId, $context.ocppConnectionName)", StringComparison.Ordinal)
+        : declared;
+
     private static ChargerPattern? ReadPattern(ConfigurationValue? value)
     {
         if (value?.Text("a regular expression", ChargerPattern.LengthMax) is not { } text) return null;

@@ -1,12 +1,14 @@
 using Analytics.Actors.Core.Charging.Chargers;
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
 
@@ -35,6 +37,11 @@ internal sealed class OcppProtocol : IDeviceProtocol
     public ProtocolView? ReadView(ConfigurationObject section) => OcppPresets.Read(section) is { } kind ? new DeclaredView(kind) : null;
 
     public EntryFormat? ReadFormat(ConfigurationObject section) => OcppFormats.Read(section);
+
+    public string CurrentTransformOf(string declared) => OcppFormats.CurrentTransformOf(declared);
+
+    public string? ReadFleet(ConfigurationObject root, IEnumerable<TopicConfiguration> topics, LocalClock timeZone, IdCase idCase) =>
+        FleetSection.Read(root, topics, timeZone, idCase);
 
     public void ValidateViews(IReadOnlyList<(TopicConfiguration Topic, ConfigurationObject Section)> views, bool isKeyed)
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Analytics.Actors.Core.Pipeline;
 
 namespace Analytics.Actors.Core.Checkpoints;
 
@@ -16,6 +17,13 @@ internal static class MessageChannel
 
     /// <summary>Returns the name of the channel for the messages that a source partition causes.</summary>
     public static string Of(string kind, TopicPartition source) => string.Create(CultureInfo.InvariantCulture, $"{kind}{source.Topic}/{source.Partition}");
+
+    /// <summary>Returns the name of the channel for all events that the devices of a group forward. The group takes the place of a source partition.</summary>
+    public static string Of(TopicGroup devices) => Of(Events, SourceOf(devices));
+
+    public static TopicPartition SourceOf(TopicGroup devices) => SourceOfGroup(devices.Name);
+
+    public static TopicPartition SourceOfGroup(string name) => new(name, 0);
 
     /// <summary>Returns true if the destination is a shard and not a topic.</summary>
     public static bool Is(TopicPartition destination) => destination.Topic.Contains('/', StringComparison.Ordinal);

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Core.Checkpoints;
 internal sealed class MessageSender
 {
     // Limit of in-flight bytes per channel. A single larger entry is sent alone.
-    private const int InFlightBytesMax = 64 * 1024;
+    private const int InFlightBytesMax = 256 * 1024;
 
     // Resends can start early because the receiver is normally close. A receiver that is being taken over requests a resend when it is
     // ready.
@@ -18,6 +18,9 @@ internal sealed class MessageSender
 
     private readonly SortedDictionary<TopicPartition, OutboundChannel> channels = [];
     private readonly List<OutboundChannel> touched = [];
+
+    // The last acknowledged entry of each channel. A fenced owner of the receiver lacks it, and must not continue with later entries.
+    private readonly Dictionary<TopicPartition, long> acknowledged = [];
 
     /// <summary>When the next resend is due, in ms; null if nothing is in flight.</summary>
     public long? DueMs { get; private set; }
@@ -38,6 +41,7 @@ internal sealed class MessageSender
         var count = 0;
         while (count < channel.Waiting.Count && channel.Waiting[count].Sequence <= upToSequence) count++;
         if (count == 0) return;
+        acknowledged[name] = channel.Waiting[count - 1].Sequence;
         channel.Waiting.RemoveRange(0, count);
         channel.InFlight = Math.Max(0, channel.InFlight - count);
         channel.RepeatMs = null;
@@ -57,6 +61,12 @@ internal sealed class MessageSender
             Touch(channel);
         }
     }
+
+    /// <summary>Returns the unacknowledged entries of a channel, oldest first.</summary>
+    public IReadOnlyList<OutboxEntry> PendingIn(TopicPartition name) => channels.GetValueOrDefault(name)?.Waiting ?? [];
+
+    /// <summary>Returns the sequence number of a channel's last entry, or 0 if this sender has had none.</summary>
+    public long LastIn(TopicPartition name) => PendingIn(name) is [.., var last] ? last.Sequence : acknowledged.GetValueOrDefault(name);
 
     /// <summary>Collects the entries that are due to be sent.</summary>
     public void Take(long nowMs, List<(ShardId To, MessageEntry Message)> messages)
@@ -87,8 +97,9 @@ internal sealed class MessageSender
         touched.Clear();
     }
 
-    private static void Take(OutboundChannel channel, long nowMs, List<(ShardId To, MessageEntry Message)> messages)
+    private void Take(OutboundChannel channel, long nowMs, List<(ShardId To, MessageEntry Message)> messages)
     {
+        var afterAcknowledged = acknowledged.GetValueOrDefault(channel.Name, -1) + 1;
         var bytes = 0L;
         for (var index = 0; index < channel.InFlight; index++) bytes += channel.Waiting[index].Value.Length;
         for (; channel.InFlight < channel.Waiting.Count; channel.InFlight++)
@@ -100,7 +111,7 @@ internal sealed class MessageSender
             {
                 Channel = channel.Name.Topic,
                 Sequence = entry.Sequence,
-                After = channel.InFlight > 0 ? channel.Waiting[channel.InFlight - 1].Sequence + 1 : 0,
+                After = channel.InFlight > 0 ? channel.Waiting[channel.InFlight - 1].Sequence + 1 : afterAcknowledged,
                 Value = UnsafeByteOperations.UnsafeWrap(entry.Value),
             }));
         }

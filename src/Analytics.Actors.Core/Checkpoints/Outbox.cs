@@ -69,6 +69,17 @@ internal sealed class Outbox
     public bool IsFull(TopicPartition source) =>
         waitingOf.Count > 0 && waitingOf.TryGetValue(source, out var bytes) && bytes > BytesOfSourceMax;
 
+    /// <summary>Returns the size of the pending messages that a source partition caused.</summary>
+    public long PendingBytesOf(TopicPartition source) => waitingOf.GetValueOrDefault(source);
+
+    /// <summary>Returns the last pending entry of each channel of station events.</summary>
+    public IEnumerable<OutboxEntry> LastPendingEvents() =>
+        from pair in channels
+        where pair.Value.Entries.Count > 0 && pair.Key.Topic.StartsWith(MessageChannel.Events, StringComparison.Ordinal)
+        select pair.Value.Entries.Last().Entry;
+
+    public bool IsAcknowledged(OutboxEntry entry) => channels[entry.Destination].AcknowledgedUpTo >= entry.Sequence;
+
     /// <summary>True if entries wait for a checkpoint, because they are new or because they follow a rejected entry.</summary>
     public bool IsWaiting => added.Count > 0 || held.Count > 0;
 

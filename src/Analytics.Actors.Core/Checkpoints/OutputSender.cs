@@ -26,6 +26,9 @@ internal enum SendStatus
 
     /// <summary>The broker rejected the entry or the produce batch that contained it.</summary>
     Refused,
+
+    /// <summary>The entry was not sent, because another entry of its transaction cannot be.</summary>
+    NotAttempted,
 }
 
 /// <summary>What a shard must do after a send has completed.</summary>

@@ -9,9 +9,12 @@ namespace Analytics.Actors.Core.Fetching;
 /// <remarks>Invariant: the buffered runs are consecutive and end at <see cref="Next"/>.</remarks>
 internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, List<FetchReader> readers, FetchLimits limits)
 {
+    private const long ShowProgressMs = 10_000;
+
     private readonly Queue<RoutedRun> buffer = new();
     private readonly FetchDelay delay = new(limits);
     private long bufferBytes;
+    private long? shownMs;
     private bool isOrdered, isPaused, isRepositioned;
 
     // The end of the runs that arrived ahead of Next, and since when no run has arrived at Next.
@@ -40,10 +43,11 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     }
 
     /// <summary>Offers a fetched run to the readers, and takes ownership of it.</summary>
-    public void Receive(RoutedRun run, List<NodeEffect> effects)
+    public void Receive(RoutedRun run, long nowMs, List<NodeEffect> effects)
     {
         // A run further ahead was usually fetched before the last seek. It must not move the fetch, or the readers would lag again.
         var isNext = run.From <= Next && Next < run.To;
+        if (isNext) ShowProgress(run, nowMs, effects);
         Offer(run, effects);
         if (isNext)
         {
@@ -83,7 +87,7 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
     /// <param name="lag">The number of offsets between this fetch and the log end.</param>
     public void LimitWait(bool isAwaited, long lag, long nowMs)
     {
-        if (!delay.Update(IsFull && isAwaited, nowMs) || delay.TryExtend(PatienceEndMs(nowMs), lag, nowMs)) return;
+        if (!delay.Update(IsFull && isAwaited && IsAnyStarved(), nowMs) || delay.TryExtend(PatienceEndMs(nowMs), lag, nowMs)) return;
         var from = Start;
         while (bufferBytes > limits.BufferBytes / 2) Drop();
         foreach (var reader in readers)
@@ -139,6 +143,16 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         }
     }
 
+    // The readers ahead wait while the fetch has gone back for another one. An occasional run, which they ignore, shows that the partition has not stalled.
+    private void ShowProgress(RoutedRun run, long nowMs, List<NodeEffect> effects)
+    {
+        if (nowMs - (shownMs ??= nowMs) < ShowProgressMs) return;
+        shownMs = nowMs;
+        var firstDelivery = effects.Count;
+        foreach (var reader in readers)
+            if (reader.IsReady && reader.Position >= run.To) DeliveryTo(reader.Executor, run, effects, firstDelivery).Shards.Add(reader.Shard);
+    }
+
     // The shards of one executor share one delivery of a run.
     private DeliverRun DeliveryTo(int executor, RoutedRun run, List<NodeEffect> effects, int firstDelivery)
     {
@@ -159,6 +173,16 @@ internal sealed class BufferedFetch(SourceOpening opening, FetchStream stream, L
         foreach (var reader in readers)
         {
             if (reader.IsReady && reader.Position >= Start && reader.Position < Next) return true;
+        }
+
+        return false;
+    }
+
+    private bool IsAnyStarved()
+    {
+        foreach (var reader in readers)
+        {
+            if (reader is { IsReady: true, CanWait: false } && reader.Position >= Next) return true;
         }
 
         return false;

@@ -25,7 +25,7 @@ internal sealed class FetchHub(FetchLimits limits)
     {
         switch (message)
         {
-            case RunFetched fetched: Receive(fetched, effects); break;
+            case RunFetched fetched: Receive(fetched, nowMs, effects); break;
             case ReadersReported reported:
                 foreach (var report in reported.Reports) Apply(reported.Executor, report, nowMs);
                 break;
@@ -52,9 +52,9 @@ internal sealed class FetchHub(FetchLimits limits)
         timed.Remove(fetch);
     }
 
-    private void Receive(RunFetched fetched, List<NodeEffect> effects)
+    private void Receive(RunFetched fetched, long nowMs, List<NodeEffect> effects)
     {
-        if (Change(fetched.Run.Opening) is { } fetch) fetch.Receive(fetched.Run, fetched.Stream, effects);
+        if (Change(fetched.Run.Opening) is { } fetch) fetch.Receive(fetched.Run, fetched.Stream, nowMs, effects);
         else fetched.Run.Release();
     }
 
@@ -68,7 +68,11 @@ internal sealed class FetchHub(FetchLimits limits)
                 Change(started.Opening)?.Add(new FetchReader(executor, shard, PaceOf(executor, shard)) { Position = started.From }, nowMs);
                 break;
             case ReaderStopped stopped: Change(stopped.Partition)?.Remove(executor, shard); break;
-            case ReadinessChanged readiness: Change(readiness.Partition)?.Find(executor, shard)?.IsReady = readiness.IsReady; break;
+            case ReadinessChanged readiness:
+                if (Change(readiness.Partition)?.Find(executor, shard) is not { } reader) break;
+                reader.IsReady = readiness.IsReady;
+                reader.CanWait = readiness.CanWait;
+                break;
             case ShardEnded: paces.Remove((executor, shard)); break;
             case ReaderProgressed: PaceOf(executor, shard).Progressed(nowMs); break;
             default: throw new ArgumentOutOfRangeException(nameof(report), report, "Unknown reader report type.");

@@ -20,7 +20,8 @@ internal sealed record ReaderStarted(ShardId Shard, SourceOpening Opening, long 
 internal sealed record ReaderStopped(ShardId Shard, TopicPartition Partition) : ReaderReport(Shard);
 
 /// <summary>Delivered runs of a partition wait at the shard, or the shard has taken all of them and is ready again.</summary>
-internal sealed record ReadinessChanged(ShardId Shard, TopicPartition Partition, bool IsReady) : ReaderReport(Shard);
+/// <param name="CanWait">See <see cref="FetchReader.CanWait"/>.</param>
+internal sealed record ReadinessChanged(ShardId Shard, TopicPartition Partition, bool IsReady, bool CanWait = false) : ReaderReport(Shard);
 
 /// <summary>The shard has taken another <see cref="FetchLimits.ProgressBytes"/> from all its partitions together.</summary>
 internal sealed record ReaderProgressed(ShardId Shard) : ReaderReport(Shard);

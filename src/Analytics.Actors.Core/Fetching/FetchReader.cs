@@ -15,6 +15,9 @@ internal sealed class FetchReader(int executor, ShardId shard, ReaderPace pace)
     /// <summary>False while delivered runs wait at the shard.</summary>
     public bool IsReady { get; set; } = true;
 
+    /// <summary>True if the shard is ready, but still has records to work on or prefers to wait for slower shards.</summary>
+    public bool CanWait { get; set; }
+
     public bool Needs(RoutedRun run) => Position >= run.From && Position < run.To;
 }
 

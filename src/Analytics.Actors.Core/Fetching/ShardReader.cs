@@ -1,260 +1,244 @@
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching.Merging;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Fetching;
 
 /// <summary>
-/// Passes delivered runs to one shard, and divides the shard's capacity among the partitions. A run that does not fit waits for a turn. Topics take
-/// turns, and so do the partitions of a topic.
+/// Passes delivered runs and forwarded events to the merges of one shard, and divides the shard's capacity among them. Merges take turns.
 /// </summary>
 /// <remarks>
 /// Invariants: A turn can end within a run, because one run can trigger more calls than the shard may hold, or exceed the shard's budget of work. The turns
-/// of one topic stop before the shard is full, so a slow or blocked module leaves capacity for other topics. The shard can still be full of one topic's
-/// calls, for example after a takeover.
-/// The hub delivers nothing for a partition whose runs wait, so only the runs that were already on their way can queue here.
+/// of one group stop before the shard is full, so a slow or blocked module leaves capacity for unrelated topics. The shard can still be full of one
+/// group's calls, for example after a takeover.
+/// Each partition has its own readiness, so a partition that a merge awaits is fetched however many runs of other partitions wait.
 /// </remarks>
-/// <param name="reports">Receives the reports for the hub.</param>
-internal sealed class ShardReader(Shard shard, FetchLimits limits, List<ReaderReport> reports)
+internal sealed class ShardReader
 {
-    // A topic may occupy this many times the free capacity. One topic thus gets 80% of the shard, and several busy topics get equal shares.
-    private const double ShareFactor = 4;
+    private readonly Shard shard;
+    private readonly FetchLimits limits;
+    private readonly ReaderRequests requests;
+    private readonly Dictionary<TopicPartition, PartitionInput> partitions = [];
+    private readonly Dictionary<string, TopicLoad> ungroupedLoads = new(StringComparer.Ordinal);
+    private readonly List<GroupMerge> groups = [];
+    private readonly List<ProgressReporter> reporters = [];
 
-    private readonly Dictionary<TopicPartition, Inbox> inboxes = [];
+    // For each group with devices, the channels by their sender.
+    private readonly List<ChannelInput[]> channels = [];
 
-    // An inbox with runs is in one of these two lists. It waits for capacity in its topic's queue, or is blocked until the shard may read its partition.
-    private readonly List<TopicQueue> turnOrder = [];
-    private readonly List<Inbox> blocked = [];
+    // The merges that wait or have changed, in the order of their turns.
+    private readonly List<GroupMerge> active = [];
 
-    // The inboxes whose state may differ from their last report.
-    private readonly Queue<Inbox> unreported = new();
-    private (int Outbox, int Warming) blockingVersions;
+    // The partitions whose state may differ from their last report.
+    private readonly Queue<PartitionInput> unreported = new();
     private long takenBytes;
 
-    /// <summary>True if fetched records wait for capacity in the shard. One topic may wait although the shard is not full.</summary>
-    public bool HasWaitingRuns => turnOrder.Count > 0;
-
-    public void Open(SourceOpening opening)
+    public ShardReader(Shard shard, FetchLimits limits, ReaderRequests requests, long nowMs)
     {
-        Remove(opening.Partition);
-        if (!opening.IsReadBy(shard.Id)) return;
+        this.shard = shard;
+        this.limits = limits;
+        this.requests = requests;
+        foreach (var group in shard.Outputs.Clocks.Groups?.All ?? [])
+        {
+            var merge = new GroupMerge(shard, group, groups.Find(earlier => earlier.Group == group.Devices), null, nowMs);
+            groups.Add(merge);
+            if (group.Devices is not { } devices) continue;
+            reporters.Add(new ProgressReporter(shard, devices, merge.Devices!, requests));
+            channels.Add([.. Enumerable.Range(0, shard.Settings.ShardCount)
+                .Select(from => new ChannelInput(merge, shard, shard.Messages.ChannelFrom(from, MessageChannel.Of(devices)), requests))]);
+            foreach (var channel in channels[^1]) merge.Add(channel, nowMs);
+        }
+
+        active.AddRange(groups);
+    }
+
+    /// <summary>True if fetched records wait for capacity in the shard. One group may wait although the shard is not full.</summary>
+    public bool HasWaitingRuns => active.Exists(static merge => merge.Wait == WaitReason.Capacity);
+
+    /// <summary>What the shard's merges wait for.</summary>
+    public IEnumerable<MergeWait> Waits => groups.Union(active).Select(merge => merge.Describe()).OfType<MergeWait>();
+
+    public void Open(SourceOpening opening, long nowMs)
+    {
+        if (!opening.IsReadBy(shard.Id))
+        {
+            Close(opening.Partition);
+            return;
+        }
+
+        var input = InputOf(opening.Partition, nowMs);
+        StopFetching(input);
+        input.Reset(opening);
         shard.Open(opening);
-        var inbox = new Inbox(opening);
-        inboxes.Add(opening.Partition, inbox);
-        unreported.Enqueue(inbox);
+        Update(input, nowMs);
     }
 
     public void Close(TopicPartition partition)
     {
-        Remove(partition);
         shard.Warming.Remove(partition);
+        if (!partitions.Remove(partition, out var input)) return;
+        StopFetching(input);
+        input.Merge.Remove(input);
+        input.Reset(null);
     }
 
     /// <summary>Stops reading all partitions and releases the waiting runs.</summary>
     public void Stop()
     {
-        foreach (var partition in inboxes.Keys.ToList()) Remove(partition);
+        foreach (var partition in partitions.Keys.ToList()) Close(partition);
     }
 
     /// <summary>Passes a run to the shard, or retains it for a later turn. Ignores a run that does not contain the next offset.</summary>
     public void Receive(RoutedRun run, long nowMs)
     {
-        if (!inboxes.TryGetValue(run.Partition, out var inbox) || !ReferenceEquals(inbox.Opening, run.Opening)) return;
-        unreported.Enqueue(inbox);
-        var next = NextOffset(inbox);
+        if (!partitions.TryGetValue(run.Partition, out var input) || !ReferenceEquals(input.Opening, run.Opening)) return;
+        unreported.Enqueue(input);
+        var next = input.NextOffset;
         // The hub takes the shard to be further ahead than it is, and would never deliver the missing records by itself.
-        if (next < run.From) inbox.IsStarted = false;
+        if (next < run.From) input.Reported = null;
+        // The fetch is on its way to this shard's position.
+        if (next >= run.To) input.AwaitedSinceMs = null;
         if (!(next >= run.From && next < run.To)) return;
-
-        if (inbox.Runs.Count > 0)
-        {
-            inbox.Add(run);
-            return;
-        }
-
-        var mayRead = shard.MayRead(inbox.Opening);
-        var mustQueue = FindQueue(run.Partition.Topic) is not null;
-        if (mayRead && TryTake(run, mustQueue ? 0 : FullnessMaxOf(run), nowMs)) return;
-
-        inbox.Add(run);
-        if (mayRead) Enqueue(inbox);
-        else blocked.Add(inbox);
+        shard.IsBusy = true;
+        input.Add(run, nowMs);
+        Update(input, nowMs);
+        if (!IsQueued(input.Merge.Load)) GiveTurn(input.Merge, nowMs);
+        shard.IsBusy = false;
     }
 
-    /// <summary>Gives turns while the shard has capacity, and reports the changes. Returns true if a partition had a turn.</summary>
+    /// <summary>Handles the progress in a message, and the entries that the shard has queued for a merge.</summary>
+    public void Receive(ShardMessage message, long nowMs)
+    {
+        if (message.StoreId != shard.Settings.StoreId || (uint)message.From >= shard.Settings.ShardCount) return;
+        foreach (var bySender in channels)
+            if (bySender[message.From].Receive(message, nowMs)) Update(bySender[message.From], nowMs);
+        if (message.ProgressRequest is not { } request) return;
+        foreach (var reporter in reporters) reporter.Respond(message.From, request, nowMs);
+    }
+
+    public void Receive(LogEnds ends, long nowMs)
+    {
+        if (ends.Version < shard.ConfigurationVersion) return;
+        foreach (var (partition, end) in ends.Offsets)
+        {
+            if (GroupOf(partition) is null || (shard.Settings.ReaderOf(partition) ?? shard.Id) != shard.Id || ends.Unread.Contains(partition.Topic)) continue;
+            var input = InputOf(partition, nowMs);
+            input.SetEnd(end, ends.AskedMs);
+            input.Merge.Update(input, nowMs);
+            if (input.Reported != input.Readiness) unreported.Enqueue(input);
+        }
+
+        foreach (var (partition, input) in partitions)
+            if (input.Opening is null && (!ends.Offsets.ContainsKey(partition) || ends.Unread.Contains(partition.Topic))) Close(partition);
+        foreach (var channel in channels.SelectMany(bySender => bySender)) channel.Refresh(nowMs);
+        foreach (var merge in groups)
+        {
+            merge.EndsSeen(ends);
+            Activate(merge);
+        }
+    }
+
+    public void ClockSetBack(long byMs, long nowMs)
+    {
+        foreach (var merge in groups) merge.ClockSetBack(byMs, nowMs);
+    }
+
+    /// <summary>Gives turns while the shard has capacity, and reports the changes. Returns true if the shard may have changed.</summary>
     public bool Settle(long nowMs)
     {
-        var hadTurn = false;
-        while (NextTurn() is var (inbox, fullnessMax))
-        {
-            GiveTurn(inbox, fullnessMax, nowMs);
-            hadTurn = true;
-        }
-
+        var mayHaveChanged = active.Count > 0;
+        shard.IsBusy = true;
+        // A merge that has had its turn moves to the end of the list, or leaves it.
+        for (var index = 0; index < active.Count;)
+            if (!GiveTurn(active[index], nowMs)) index++;
+        shard.ReaderDueMs = null;
+        foreach (var merge in active) shard.ReaderDueMs = DueTimes.Earlier(shard.ReaderDueMs, merge.DueMs);
+        foreach (var reporter in reporters) reporter.Settle(nowMs);
+        shard.IsBusy = false;
         while (unreported.TryDequeue(out var changed)) Report(changed);
-        return hadTurn;
+        return mayHaveChanged;
     }
 
-    // Returns null if the shard has no capacity for any waiting partition.
-    private (Inbox Inbox, double FullnessMax)? NextTurn()
+    // Returns false if the merge keeps its place.
+    private bool GiveTurn(GroupMerge merge, long nowMs)
     {
-        Unblock();
-        for (var index = 0; index < turnOrder.Count; index++)
-        {
-            var queue = turnOrder[index];
-            var inbox = queue.Inboxes[0];
-            var fullnessMax = FullnessMaxOf(inbox.Runs.Peek());
-            if (fullnessMax == 0) continue;
-            queue.Inboxes.RemoveAt(0);
-            turnOrder.RemoveAt(index);
-            if (queue.Inboxes.Count > 0) turnOrder.Add(queue);
-            return (inbox, fullnessMax);
-        }
-
-        return null;
-    }
-
-    private void GiveTurn(Inbox inbox, double fullnessMax, long nowMs)
-    {
-        if (!shard.MayRead(inbox.Opening))
-        {
-            blocked.Add(inbox);
-            return;
-        }
-
-        while (inbox.Runs.TryPeek(out var run) && shard.MayRead(inbox.Opening))
-        {
-            if (shard.FetchOffset(inbox.Opening) is null) inbox.Clear();
-            else if (TryTake(run, fullnessMax, nowMs)) inbox.Runs.Dequeue().Release();
-            else break;
-        }
-
-        // Even a partition that is now blocked goes to the end of the queue first, so that the other partitions are unblocked before it.
-        if (inbox.Runs.Count > 0) Enqueue(inbox);
-        else unreported.Enqueue(inbox);
-    }
-
-    // Returns false if the shard stopped before the end of the run.
-    private bool TryTake(RoutedRun run, double fullnessMax, long nowMs)
-    {
-        if (!shard.Receive(run, fullnessMax, nowMs)) return false;
-        takenBytes += run.Weight;
-        if (takenBytes < limits.ProgressBytes) return true;
-        takenBytes = 0;
-        reports.Add(new ReaderProgressed(shard.Id));
+        var fullness = shard.Fullness;
+        var capacity = shard.CapacityFor(merge.Load, merge.HasBacklog);
+        var hasTaken = merge.Run(capacity > 0 ? fullness + capacity + (limits.TurnShare * (1 - fullness)) : 0, nowMs);
+        if (!hasTaken && merge.Wait != WaitReason.None) return false;
+        active.Remove(merge);
+        if (merge.Wait != WaitReason.None) active.Add(merge);
         return true;
     }
 
-    // Returns the fullness at which a turn of the run's topic would end, or 0 if the topic must wait.
-    private double FullnessMaxOf(RoutedRun run)
+    private bool IsQueued(TopicLoad load)
     {
-        if (shard.IsTurnOver) return 0;
-        var fullness = shard.Fullness;
-        var free = 1 - fullness;
-        var ofTopic = shard.FullnessOf(run.Partition.Topic, limits.IsBacklog(run.Behind));
-        // What the topic adds also reduces the free capacity.
-        var capacity = ((ShareFactor * free) - ofTopic) / (ShareFactor + 1);
-        return capacity > 0 ? fullness + capacity + (limits.TurnShare * free) : 0;
+        foreach (var merge in active)
+            if (merge.Load == load && merge.Wait == WaitReason.Capacity) return true;
+        return false;
     }
 
-    private void Unblock()
+    private void Update(MergeInput input, long nowMs)
     {
-        if (blocked.Count == 0) return;
-        var versions = (shard.Outputs.Outbox.BackpressureVersion, shard.Warming.Version);
-        if (versions == blockingVersions) return;
-        blockingVersions = versions;
-        for (var index = 0; index < blocked.Count; index++)
+        input.Merge.Update(input, nowMs);
+        Activate(input.Merge);
+    }
+
+    private void Activate(GroupMerge merge)
+    {
+        if (!active.Contains(merge)) active.Add(merge);
+    }
+
+    private GroupMerge? GroupOf(TopicPartition partition) =>
+        shard.Outputs.Clocks.Groups?.OfSource(partition.Topic) is { } group ? groups[group.Index - 1] : null;
+
+    private PartitionInput InputOf(TopicPartition partition, long nowMs)
+    {
+        if (partitions.TryGetValue(partition, out var input)) return input;
+        if (GroupOf(partition) is not { } merge)
         {
-            if (!shard.MayRead(blocked[index].Opening)) continue;
-            Enqueue(blocked[index]);
-            blocked.RemoveAt(index--);
-        }
-    }
-
-    private void Enqueue(Inbox inbox)
-    {
-        var topic = inbox.Opening.Partition.Topic;
-        var queue = FindQueue(topic);
-        if (queue is null) turnOrder.Add(queue = new TopicQueue(topic));
-        queue.Inboxes.Add(inbox);
-    }
-
-    private TopicQueue? FindQueue(string topic)
-    {
-        foreach (var queue in turnOrder)
-        {
-            if (queue.Topic == topic) return queue;
+            ungroupedLoads.TryAdd(partition.Topic, new TopicLoad());
+            merge = new GroupMerge(shard, null, null, ungroupedLoads[partition.Topic], nowMs);
         }
 
-        return null;
+        partitions.Add(partition, input = new PartitionInput(merge, shard, partition, limits, requests, Changed));
+        merge.Add(input, nowMs);
+        return input;
     }
 
-    // Returns the offset that the next delivery must contain, or null if the shard cannot read on.
-    private long? NextOffset(Inbox inbox)
+    private void Changed(PartitionInput input, long finishedBytes)
     {
-        if (shard.FetchOffset(inbox.Opening) is not { } offset) return null;
-        return inbox.Runs.Count > 0 ? inbox.End : offset;
+        unreported.Enqueue(input);
+        takenBytes += finishedBytes;
+        if (takenBytes < limits.ProgressBytes) return;
+        takenBytes = 0;
+        requests.Reports.Add(new ReaderProgressed(shard.Id));
     }
 
-    private void Report(Inbox inbox)
+    private void Report(PartitionInput input)
     {
-        if (inbox.IsRemoved) return;
-        var partition = inbox.Opening.Partition;
-        if (NextOffset(inbox) is not { } next)
+        if (input.NextOffset is not { } next)
         {
-            Remove(partition);
+            StopFetching(input);
             return;
         }
 
-        var isReady = inbox.Runs.Count == 0;
-        var wasReady = inbox.WasReady || !inbox.IsStarted;
-        if (!inbox.IsStarted) reports.Add(new ReaderStarted(shard.Id, inbox.Opening, next));
-        if (isReady != wasReady) reports.Add(new ReadinessChanged(shard.Id, partition, isReady));
-        inbox.IsStarted = true;
-        inbox.WasReady = isReady;
+        if (input.Reported is null) requests.Reports.Add(new ReaderStarted(shard.Id, input.Opening!, next));
+        var readiness = input.Readiness;
+        if (readiness != (input.Reported ?? (IsReady: true, CanWait: false)))
+            requests.Reports.Add(new ReadinessChanged(shard.Id, input.Partition, readiness.IsReady, readiness.CanWait));
+        input.Reported = readiness;
+        input.IsFetched = true;
     }
 
-    private void Remove(TopicPartition partition)
+    private void StopFetching(PartitionInput input)
     {
-        if (!inboxes.Remove(partition, out var inbox)) return;
-        reports.Add(new ReaderStopped(shard.Id, partition));
-        inbox.IsRemoved = true;
-        inbox.Clear();
-        blocked.Remove(inbox);
-        FindQueue(partition.Topic)?.Inboxes.Remove(inbox);
-        turnOrder.RemoveAll(static queue => queue.Inboxes.Count == 0);
-    }
-
-    /// <summary>The consecutive runs of one partition that the shard has not completely taken.</summary>
-    private sealed class Inbox(SourceOpening opening)
-    {
-        public SourceOpening Opening => opening;
-        public Queue<RoutedRun> Runs { get; } = new();
-
-        /// <summary>The offset after the last run.</summary>
-        public long End { get; private set; }
-
-        public bool IsRemoved { get; set; }
-
-        // The state that was last reported to the hub.
-        public bool IsStarted { get; set; }
-        public bool WasReady { get; set; }
-
-        public void Add(RoutedRun run)
-        {
-            run.Retain();
-            Runs.Enqueue(run);
-            End = run.To;
-        }
-
-        public void Clear()
-        {
-            while (Runs.TryDequeue(out var run)) run.Release();
-        }
-    }
-
-    /// <summary>The partitions of one topic that wait for a turn, in order.</summary>
-    private sealed record TopicQueue(string Topic)
-    {
-        public List<Inbox> Inboxes { get; } = [];
+        if (input.IsFetched) requests.Reports.Add(new ReaderStopped(shard.Id, input.Partition));
+        input.IsFetched = false;
+        input.Reported = null;
     }
 }

@@ -1,5 +1,8 @@
+using Analytics.Actors.Core.Fetching.Merging;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Fetching;
 
@@ -8,19 +11,23 @@ internal sealed class ShardReaders(FetchLimits limits)
 {
     private readonly SortedList<TopicPartition, SourceOpening> openings = [];
     private readonly SortedList<ShardId, ShardReader> readers = [];
-    private readonly List<ReaderReport> reports = [];
+    private readonly ReaderRequests requests = new();
+    private LogEnds? ends;
 
     public IEnumerable<SourceOpening> Openings => openings.Values;
 
     /// <inheritdoc cref="ShardReader.HasWaitingRuns"/>
     public bool HasWaitingRuns(ShardId shard) => readers.TryGetValue(shard, out var reader) && reader.HasWaitingRuns;
 
+    /// <inheritdoc cref="ShardReader.Waits"/>
+    public IReadOnlyList<MergeWait> WaitsOf(ShardId shard) => [.. readers.GetValueOrDefault(shard)?.Waits ?? []];
+
     /// <summary>Starts reading a partition, or continues with a new incarnation or new routing rules.</summary>
-    public void Open(SourceOpening opening)
+    public void Open(SourceOpening opening, long nowMs)
     {
         if (openings.GetValueOrDefault(opening.Partition)?.Incarnation > opening.Incarnation) return;
         openings[opening.Partition] = opening;
-        foreach (var reader in readers.Values) reader.Open(opening);
+        foreach (var reader in readers.Values) reader.Open(opening, nowMs);
     }
 
     public void Close(TopicPartition partition)
@@ -29,18 +36,35 @@ internal sealed class ShardReaders(FetchLimits limits)
         foreach (var reader in readers.Values) reader.Close(partition);
     }
 
-    public void Started(Shard shard)
+    public void Started(Shard shard, long nowMs)
     {
-        var reader = new ShardReader(shard, limits, reports);
+        var reader = new ShardReader(shard, limits, requests, nowMs);
         readers.Add(shard.Id, reader);
-        foreach (var opening in openings.Values) reader.Open(opening);
+        foreach (var opening in openings.Values) reader.Open(opening, nowMs);
+        if (nowMs - ends?.AskedMs <= GroupClock.LiveMs) reader.Receive(ends!, nowMs);
+        else requests.NeedsEnds |= shard.Settings.ReportsLogEnds;
+    }
+
+    public void Receive(LogEnds seen, long nowMs)
+    {
+        if (seen.AskedMs < ends?.AskedMs) return;
+        ends = seen;
+        foreach (var reader in readers.Values) reader.Receive(seen, nowMs);
+    }
+
+    public void Receive(ShardMessage message, long nowMs) => readers.GetValueOrDefault(new ShardId(message.To))?.Receive(message, nowMs);
+
+    public void ClockSetBack(long byMs, long nowMs)
+    {
+        ends = null;
+        foreach (var reader in readers.Values) reader.ClockSetBack(byMs, nowMs);
     }
 
     public void Ended(ShardId shard)
     {
         if (!readers.Remove(shard, out var reader)) return;
         reader.Stop();
-        reports.Add(new ShardEnded(shard));
+        requests.Reports.Add(new ShardEnded(shard));
     }
 
     /// <summary>Passes a run to these shards, or to all shards if the list is null. Takes ownership of the run.</summary>
@@ -56,13 +80,12 @@ internal sealed class ShardReaders(FetchLimits limits)
         run.Release();
     }
 
-    /// <summary>Offers the waiting runs to their shards, and emits the reports. Returns true if a shard had a turn.</summary>
-    public bool Settle(long nowMs, List<NodeEffect> effects)
+    /// <summary>Offers the waiting records to their shards, and emits the requests.</summary>
+    /// <param name="changed">Receives the shards that may have changed.</param>
+    public void Settle(long nowMs, List<NodeEffect> effects, List<ShardId> changed)
     {
-        var hadTurn = false;
-        for (var index = 0; index < readers.Count; index++) hadTurn |= readers.GetValueAtIndex(index).Settle(nowMs);
-        if (reports.Count > 0) effects.Add(new ReportReaders([.. reports]));
-        reports.Clear();
-        return hadTurn;
+        for (var index = 0; index < readers.Count; index++)
+            if (readers.GetValueAtIndex(index).Settle(nowMs)) changed.Add(readers.GetKeyAtIndex(index));
+        requests.Take(effects);
     }
 }

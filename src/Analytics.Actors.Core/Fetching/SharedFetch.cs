@@ -9,7 +9,8 @@ namespace Analytics.Actors.Core.Fetching;
 /// While the leading readers have a backlog themselves, the front fetch goes back for a reader that lags, so that the backlog is read once.
 /// Otherwise the lagging readers share a catch-up fetch.
 /// </summary>
-/// <remarks>Invariants: A reader that makes no progress delays the others for at most <see cref="FetchLimits.WaitMs"/> at a time. A duplicate, late or
+/// <remarks>Invariants: A reader that makes no progress delays the others for at most <see cref="FetchLimits.WaitMs"/> at a time, once they
+/// cannot wait (<see cref="FetchReader.CanWait"/>). A duplicate, late or
 /// stale run is harmless, because each reader accepts only the records at its position.</remarks>
 internal sealed class SharedFetch
 {
@@ -63,10 +64,10 @@ internal sealed class SharedFetch
     }
 
     /// <summary>Handles a fetched run, and takes ownership of it.</summary>
-    public void Receive(RoutedRun run, FetchStream stream, List<NodeEffect> effects)
+    public void Receive(RoutedRun run, FetchStream stream, long nowMs, List<NodeEffect> effects)
     {
         logEnd = Math.Max(logEnd, run.To + run.Behind);
-        (stream == FetchStream.Front ? front : behind).Receive(run, effects);
+        (stream == FetchStream.Front ? front : behind).Receive(run, nowMs, effects);
     }
 
     /// <summary>Delivers buffered runs to the readers that have become ready. Then starts, moves, pauses, resumes or stops the two fetches.</summary>

@@ -4,7 +4,11 @@ using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Nodes;
 
-/// <summary>Schedules a node's group commits. One commit is in progress at a time, and it includes every shard that has changes.</summary>
+/// <summary>
+/// Schedules a node's group commits. One commit is in progress at a time. An urgent shard starts a commit after a short pause, and any other
+/// change starts one after the checkpoint interval. While records keep arriving, a shard that <see cref="Shard.MayDefer"/> joins no commit
+/// until its deferral ends.
+/// </summary>
 /// <param name="drawPauseMs">Returns the delay before a retry.</param>
 internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, ShardSlot> slots, Func<int> drawPauseMs)
 {
@@ -30,12 +34,15 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
     // With more pending calls, outcomes are still arriving, and a commit would soon be followed by another.
     private const int DrainedCallsMax = 64;
 
+    // All deferrals end after this many checkpoint intervals without records, because a longer wait would gather nothing.
+    private const int QuietIntervals = 2;
+
     private readonly HashSet<TopicPartition> sampledPartitions = [];
     private IReadOnlyList<ShardCheckpoint>? inFlight;
 
     // Why the last commit failed. Each reason is logged once, because the store may be unavailable for hours.
     private string? loggedFailure;
-    private long lastMs;
+    private long lastMs, recordsMs;
 
     // The minimum pause after the last commit while results are waiting, in ms.
     private long pauseMs = settings.UrgentIntervalMs;
@@ -57,23 +64,26 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         {
             if (inFlight is not null) return null;
             var hasUrgent = false;
-            var hasOther = false;
+            long? otherMs = null;
             for (var index = 0; index < slots.Count; index++)
             {
                 if (slots.GetValueAtIndex(index) is not { IsDirty: true, Shard: not null } slot) continue;
                 hasUrgent |= slot.IsUrgent;
-                hasOther |= !slot.IsUrgent;
+                if (!slot.IsUrgent) otherMs = DueTimes.Earlier(otherMs, slot.MayDefer ? DeferralEndMs(slot) : lastMs);
             }
 
             long? urgentMs = !hasUrgent ? null : IsDraining() ? lastMs : Math.Max(lastMs + pauseMs, largePauseEndMs);
-            return DueTimes.Earlier(urgentMs, hasOther ? lastMs + settings.CheckpointIntervalMs : null);
+            return DueTimes.Earlier(urgentMs, otherMs is { } readyMs ? Math.Max(readyMs, lastMs + settings.CheckpointIntervalMs) : null);
         }
     }
+
+    public void RecordsArrived(long nowMs) => recordsMs = nowMs;
 
     /// <summary>Shifts the timers after the clock was set back by this amount.</summary>
     public void SetBack(long ms)
     {
         lastMs -= ms;
+        recordsMs -= ms;
         RetryMs -= ms;
         if (largePauseEndMs > long.MinValue) largePauseEndMs -= ms;
     }
@@ -99,7 +109,15 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
             // The final checkpoint reverts the attempts of running calls, so the next owner does not count them.
             if (release) slot.CallsUnfinished = shard.Calls.RunningCount;
             var isIntervalOver = slot.CheckpointMs + settings.CheckpointIntervalMs <= nowMs;
-            if (!release && !shard.IsDirty && !(shard.HasAcknowledged && isIntervalOver)) continue;
+            var isDeferralOver = DeferralEndMs(slot) <= nowMs;
+            var hasReason = release || (shard.IsDirty && (isDeferralOver || !shard.MayDefer)) || (shard.HasAcknowledged && isIntervalOver);
+            if (!hasReason) continue;
+            if (isDeferralOver)
+            {
+                shard.EndDeferral();
+                slot.DeferredSinceMs = nowMs;
+            }
+
             slot.CheckpointMs = nowMs;
             checkpoints.Add(shard.TakeCheckpoint(release, nowMs));
             slot.IsEnding |= release;
@@ -161,6 +179,9 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         return [.. TakeInFlight().Select(SlotOf).OfType<ShardSlot>()];
     }
 
+    private long DeferralEndMs(ShardSlot slot) =>
+        Math.Min(slot.DeferredSinceMs + settings.DeferralMaxMs, recordsMs + (QuietIntervals * settings.CheckpointIntervalMs));
+
     private IReadOnlyList<ShardCheckpoint> TakeInFlight()
     {
         var taken = inFlight!;
@@ -179,8 +200,9 @@ internal sealed class NodeCommits(NodeSettings settings, SortedList<ShardId, Sha
         var pending = 0;
         for (var index = 0; index < slots.Count; index++)
         {
-            if (slots.GetValueAtIndex(index).Shard is not { } shard) continue;
-            if (shard.HasUnsavedRecords || (pending += shard.Calls.PendingCount) > DrainedCallsMax) return false;
+            if (slots.GetValueAtIndex(index) is not { Shard: { } shard } slot) continue;
+            var isDeferred = slot.MayDefer && DeferralEndMs(slot) > lastMs;
+            if ((shard.HasUnsavedRecords && !isDeferred) || (pending += shard.Calls.PendingCount) > DrainedCallsMax) return false;
         }
 
         return true;

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
@@ -14,8 +15,11 @@ internal sealed record NodeSettings
 {
     public required ShardSettings Shards { get; init; }
 
-    /// <summary>The maximum interval between checkpoints of a shard that has changes.</summary>
+    /// <summary>The maximum interval between checkpoints of a shard that has changes which it may not defer.</summary>
     public long CheckpointIntervalMs { get; init; } = 1_000;
+
+    /// <summary>How long a shard defers its changes while records keep arriving, if it <see cref="Shard.MayDefer"/>.</summary>
+    public long DeferralMaxMs { get; init; }
 
     /// <summary>The pause between commits while results are waiting, unless the last commit wrote a lot of state. At most 100.</summary>
     public long UrgentIntervalMs { get; init; } = 10;
@@ -81,6 +85,7 @@ internal sealed class NodeCore
     private bool isAnyTouched = true;
     private readonly List<OutboxEntry> sendable = [];
     private readonly ShardReaders sources;
+    private readonly List<ShardId> reading = [];
     private readonly ShardProgress progress = new();
     private readonly Dictionary<string, long> appliedBefore = new(StringComparer.Ordinal);
 
@@ -154,6 +159,9 @@ internal sealed class NodeCore
     /// <inheritdoc cref="ShardReader.HasWaitingRuns"/>
     public bool HasWaitingRuns(ShardId shard) => sources.HasWaitingRuns(shard);
 
+    /// <inheritdoc cref="ShardReader.Waits"/>
+    public IReadOnlyList<MergeWait> WaitsOf(ShardId shard) => sources.WaitsOf(shard);
+
     /// <summary>
     /// Returns the number of station events applied since the node started, by topic. It includes shards that the node has given up.
     /// </summary>
@@ -207,13 +215,23 @@ internal sealed class NodeCore
         switch (message)
         {
             case RunArrived read: Read(read, nowMs); break;
-            case MessageArrived arrived: Touch(new ShardId(arrived.Message.To))?.Receive(arrived.Message, nowMs); break;
-            case SourceOpened opened: sources.Open(opened.Opening); break;
+            case MessageArrived arrived:
+                Touch(new ShardId(arrived.Message.To))?.Receive(arrived.Message, nowMs);
+                sources.Receive(arrived.Message, nowMs);
+                break;
+            case SourceOpened opened: sources.Open(opened.Opening, nowMs); break;
             case PositionsSeen seen: progress.Update(seen.Positions, nowMs); break;
-            case LogEndsSeen seen:
+            case EpochsSeen seen:
+                // A lower epoch was read before the takeover.
+                foreach (var slot in slots.Values.Where(slot => slot.Shard?.Epoch.Value < seen.Epochs.GetValueOrDefault(slot.Id).Value).ToList())
+                    Fenced(slot, nowMs, effects);
+                break;
+            case LogEndsSeen(var ends, var isPeriodic):
                 // The clock was set back during the request, so the response would look like the end of an outage.
-                if (seen.AskedMs > nowMs) break;
-                foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(seen.Ends, seen.AskedMs, nowMs);
+                if (ends.AskedMs > nowMs) break;
+                sources.Receive(ends, nowMs);
+                if (!isPeriodic) break;
+                foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(ends.Offsets, ends.AskedMs, nowMs);
                 break;
             case SourceClosed closed: sources.Close(closed.Partition); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(
@@ -270,11 +288,13 @@ internal sealed class NodeCore
         clockMs = nowMs;
         if (back <= 0) return;
         commits.SetBack(back);
+        sources.ClockSetBack(back, nowMs);
         isAnyTouched = true;
         foreach (var slot in slots.Values)
         {
             slot.DueMs -= back;
             slot.CheckpointMs -= back;
+            slot.DeferredSinceMs -= back;
             slot.LoadRetryMs -= back;
             if (slot.Phase == ShardPhase.Running) Enter(slot).Shard!.ClockSetBack(back, nowMs);
         }
@@ -397,7 +417,7 @@ internal sealed class NodeCore
         slot.IsReloading = false;
         slot.LoggedFailure = null;
         effects.Add(new AnnounceShard(slot.Id));
-        sources.Started(shard);
+        sources.Started(shard, nowMs);
         if (shardSettings.IsExactlyOnce) effects.Add(new OpenOutputs(slot.Id, shard.Epoch, shard.Outputs.Claim.Writer, TakeSendable(shard)));
     }
 
@@ -441,6 +461,7 @@ internal sealed class NodeCore
 
     private void Read(RunArrived read, long nowMs)
     {
+        commits.RecordsArrived(nowMs);
         for (var index = 0; index < slots.Count; index++)
         {
             var slot = slots.GetValueAtIndex(index);
@@ -483,7 +504,7 @@ internal sealed class NodeCore
     private void Execute(StationCommandIssued request, long nowMs, List<NodeEffect> effects)
     {
         if (slots.TryGetValue(request.Shard, out var slot) && slot.Phase == ShardPhase.Running && slot.Shard!.Epoch == request.Epoch)
-            Enter(slot).Shard!.Commands.Take(new StationRequest(request.Number, request.Station, request.Command, request.By), nowMs);
+            Enter(slot).Shard!.Commands.OnRequest(new StationRequest(request.Number, request.Station, request.Command, request.By), nowMs);
         else effects.Add(new StationCommandEnded(request.Number, StationCommandOutcome.NotCarriedOut));
     }
 
@@ -519,7 +540,10 @@ internal sealed class NodeCore
     {
         ObserveClock(nowMs);
         // This runs first, because waiting runs change the shards.
-        isAnyTouched |= sources.Settle(nowMs, effects);
+        sources.Settle(nowMs, effects, reading);
+        foreach (var shard in reading) Touch(shard);
+        reading.Clear();
+        entered = null;
         isAnyTouched |= isolation.Settle(nowMs, effects);
         if (isAnyTouched)
         {

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
@@ -52,6 +53,9 @@ internal sealed record SourceOpened(SourceOpening Opening) : NodeMessage;
 
 /// <summary>The committed positions of all shards in the cluster.</summary>
 internal sealed record PositionsSeen(IReadOnlyList<ShardPosition> Positions) : NodeMessage;
+
+/// <summary>The epochs of the shards in the store. A shard that neither commits nor loads would otherwise never notice that it was fenced.</summary>
+internal sealed record EpochsSeen(IReadOnlyDictionary<ShardId, Epoch> Epochs) : NodeMessage;
 
 /// <summary>A source partition is closed because its topic is not in the configuration.</summary>
 internal sealed record SourceClosed(TopicPartition Partition) : NodeMessage;
@@ -108,9 +112,8 @@ internal sealed record TimePassed : NodeMessage;
 internal sealed record StationCommandIssued(long Number, ShardId Shard, Epoch Epoch, string Station, StationCommand Command, string By) : NodeMessage;
 
 /// <summary>The brokers have reported the log end offsets of the source partitions.</summary>
-/// <param name="Ends">The end offset of each partition, or <see cref="long.MaxValue"/> if its broker did not report one.</param>
-/// <param name="AskedMs">The time of the request, by the node's clock. Every record produced before that time lies below these offsets.</param>
-internal sealed record LogEndsSeen(IReadOnlyDictionary<TopicPartition, long> Ends, long AskedMs) : NodeMessage;
+/// <param name="IsPeriodic">False for the response to <see cref="RequestLogEnds"/>. Idle timers use only the periodic reports.</param>
+internal sealed record LogEndsSeen(LogEnds Ends, bool IsPeriodic = true) : NodeMessage;
 
 /// <summary>The node must stop gracefully and release every shard.</summary>
 internal sealed record StopRequested : NodeMessage;

@@ -20,6 +20,9 @@ internal sealed class ShardSlot(ShardId id)
     /// <summary>The time of the shard's latest checkpoint, in ms.</summary>
     public long CheckpointMs { get; set; }
 
+    /// <summary>The time of the checkpoint that ended the shard's last deferral, in ms.</summary>
+    public long DeferredSinceMs { get; set; }
+
     /// <summary>The number of calls that were running when the final checkpoint was taken.</summary>
     public int CallsUnfinished { get; set; }
 
@@ -39,10 +42,11 @@ internal sealed class ShardSlot(ShardId id)
     /// <summary>True if the slot has changed since the last <see cref="NodeCore.Settle"/>.</summary>
     public bool IsTouched { get; set; }
 
-    /// <summary>The time of the slot's next timer, in ms. <see cref="Refresh"/> updates this value and the two flags below.</summary>
+    /// <summary>The time of the slot's next timer, in ms. <see cref="Refresh"/> updates this value and the flags below.</summary>
     public long? WakeMs { get; private set; }
     public bool IsDirty { get; private set; }
     public bool IsUrgent { get; private set; }
+    public bool MayDefer { get; private set; }
 
     /// <summary>True if the shard's turn is over. The next turn is due immediately, but starts only with <see cref="TimePassed"/>.</summary>
     public bool AwaitsTurn => Phase == ShardPhase.Running && Shard!.IsTurnOver;
@@ -55,5 +59,6 @@ internal sealed class ShardSlot(ShardId id)
         WakeMs = Phase is ShardPhase.Waiting or ShardPhase.Releasing ? DueMs : null;
         if (Phase == ShardPhase.Running && Shard is { } running) WakeMs = DueTimes.Earlier(DueTimes.Earlier(WakeMs, running.NextDueMs), LoadRetryMs);
         (IsDirty, IsUrgent) = Shard is { } shard ? (shard.IsDirty || shard.HasAcknowledged, shard.IsUrgent) : (false, false);
+        MayDefer = IsDirty && !IsUrgent && Shard is { HasAcknowledged: false, MayDefer: true };
     }
 }

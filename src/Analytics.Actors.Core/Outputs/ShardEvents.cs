@@ -58,6 +58,9 @@ internal sealed record StationsPassivated(ShardId Shard, int Count) : ShardEvent
 internal sealed record CallEnded(
     ShardId Shard, string Station, string Module, CallOutcomeKind Outcome, string Reason, bool IsFinal, long InputMs) : ShardEvent(Shard)
 {
+    /// <summary>The time in the module's input. In a backlog, it is earlier than <see cref="InputMs"/>, which is the node's time.</summary>
+    public long InputTimeMs { get; init; } = InputMs;
+
     /// <summary>The event-time window that the module was called for; null if the call was not for a window.</summary>
     public EventSpan? Span { get; init; }
 }
@@ -151,3 +154,14 @@ internal sealed record ViewItemDiverted(
 
 /// <summary>An upload or a single result was added to the outbox.</summary>
 internal sealed record Uploaded(ShardId Shard, string Topic, string Key, ReadOnlyMemory<byte> Value) : ShardEvent(Shard);
+
+/// <summary>Records of a topic were applied after related records with a later timestamp.</summary>
+internal sealed record RecordsOutOfOrder(ShardId Shard, string Topic, int Count) : ShardEvent(Shard);
+
+/// <summary>Records or timers of a backlog were applied although their stations' calls of a dependency had not returned.</summary>
+/// <param name="Topics">The related topics.</param>
+internal sealed record ResultsNotAwaited(ShardId Shard, IReadOnlyList<string> Topics, int Count) : ShardEvent(Shard);
+
+/// <summary>A group of related topics continues without a partition or a shard that has delivered nothing for too long.</summary>
+/// <param name="Input">The name of the partition or of the shard.</param>
+internal sealed record InputStalled(ShardId Shard, string Input) : ShardEvent(Shard);

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Binary;
@@ -34,6 +35,9 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     public List<ModuleCall> Calls { get; } = [];
     public List<ShardEvent> Events { get; } = [];
     public RecentOutcomes Recent { get; } = new();
+
+    /// <summary>The clocks that time the shard's module inputs and forwarded events.</summary>
+    public GroupClocks Clocks { get; } = new(settings.ReportsLogEnds ? settings.Pipeline.Groups : null);
 
     /// <summary>True if outputs wait to be sent, which makes the next checkpoint urgent.</summary>
     public bool IsWaiting => outcomes.Count > 0 || manifests.Count > 0 || forwarded.Count > 0 || Outbox.IsWaiting;
@@ -71,6 +75,26 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
     {
         ForwardedBytes += events.CalculateSize();
         Waiting(forwarded, MessageChannel.Events, events.Topic, events.Partition, to).Add(events);
+    }
+
+    /// <summary>Queues the event of a device in the channel that the receiver merges by <see cref="RecordEvents.Order"/>.</summary>
+    public void Forward(int to, RecordEvents events, TopicGroup devices)
+    {
+        ForwardedBytes += events.CalculateSize();
+        var source = MessageChannel.SourceOf(devices);
+        var waiting = Waiting(forwarded, MessageChannel.Events, source.Topic, source.Partition, to);
+        var key = events.Order?.Key ?? default;
+        var at = waiting.Count;
+        // The events of one record are not produced in the order of their indexes.
+        while (at > 0 && waiting[at - 1].Order?.Key is { } before && before.Index > key.Index && before with { Index = key.Index } == key) at--;
+        waiting.Insert(at, events);
+    }
+
+    /// <summary>Queues the event of a device in a channel that an earlier pipeline has merged.</summary>
+    public void Forward(int to, RecordEvents events, TopicPartition source)
+    {
+        ForwardedBytes += events.CalculateSize();
+        Waiting(forwarded, MessageChannel.Events, source.Topic, source.Partition, to).Add(events);
     }
 
     /// <summary>Adds an output record to the outbox and returns its origin. If the record is too large, writes a dead letter and returns null.</summary>
@@ -207,7 +231,8 @@ internal sealed class ShardOutputs(ShardId shard, Epoch epoch, ShardSettings set
                 for (; end < waiting.Count; end++)
                 {
                     var size = waiting[end].CalculateSize() + PieceOverhead;
-                    if (end > from && bytes + size > settings.EnvelopeBytesMax) break;
+                    // A receiver applies an entry as a whole, so each event that it merges needs its own entry.
+                    if (end > from && (bytes + size > settings.EnvelopeBytesMax || waiting[end] is RecordEvents { Order: not null })) break;
                     bytes += size;
                 }
 

@@ -28,6 +28,10 @@ internal sealed record ModuleDraft(ConfigurationObject Section, ModuleConfigurat
 /// <summary>Reads the module declarations of the pipeline file.</summary>
 internal static class ModuleReader
 {
+    public const string UptimeModule = "reliability";
+
+    public static readonly ModuleCode UptimeCode = new(ModuleLanguage.CSharp, "Analytics.Actors.Samples.dll", "Analytics.Actors.Samples.Reliability");
+
     private const string OutputPrefix = "MODULE-OUTPUT-";
     private const int RetriesMax = 100, DefaultMaxStations = 1_000, MaxStationsMax = 100_000;
 
@@ -180,10 +184,24 @@ internal static class ModuleReader
         return (false, null);
     }
 
+    /// <summary>Passes the tables of the section <c>fleet</c> as a setting, so that a changed table re-creates the module.</summary>
+    public static IReadOnlyDictionary<string, ModuleConfiguration> WithFleet(IReadOnlyDictionary<string, ModuleConfiguration> declared, string? fleet)
+    {
+        if (fleet is null) return declared;
+        var modules = new OrderedDictionary<string, ModuleConfiguration>(declared, StringComparer.Ordinal);
+        foreach (var module in declared.Values.Where(module => module.CalculatesUptime))
+        {
+            var others = JsonElement.Parse(module.Settings ?? "{}").EnumerateObject().Where(setting => setting.Name != "fleet");
+            var settings = string.Join(',', others.Select(setting => setting.ToString()).Append($"\"fleet\":{JsonSerializer.Serialize(fleet)}"));
+            modules[module.Name] = module with { Code = module.Code ?? UptimeCode, Settings = $"{{{settings}}}" };
+        }
+
+        return modules;
+    }
+
     // A built-in module is created without settings. With settings, the shipped code is loaded and reloaded like a user's code.
-    private static ModuleCode? ShippedCode(string name, ConfigurationObject section) => name == "reliability" && section.Has("settings")
-        ? new ModuleCode(ModuleLanguage.CSharp, "Analytics.Actors.Samples.dll", "Analytics.Actors.Samples.Reliability")
-        : null;
+    private static ModuleCode? ShippedCode(string name, ConfigurationObject section) =>
+        name == UptimeModule && section.Has("settings") ? UptimeCode : null;
 
     private static string? ReadSettings(ConfigurationObject section)
     {

@@ -23,6 +23,9 @@ internal sealed record PipelineConfiguration
     /// <summary>How the letter case of station ids is treated.</summary>
     public IdCase IdCase { get; init; }
 
+    /// <summary>The validated tables of the section <c>fleet</c> as JSON, or null. The engine only passes them on.</summary>
+    public string? Fleet { get; init; }
+
     /// <summary>All topics by name, in file order: first the declared topics, then the output topics of modules.</summary>
     public required IReadOnlyDictionary<string, TopicConfiguration> Topics { get; init; }
 
@@ -66,9 +69,13 @@ internal sealed record PipelineConfiguration
         new Dictionary<string, IReadOnlyDictionary<string, string>>();
 
     private ExecutionPlans? plans;
+    private TopicGroups? groups;
 
     /// <summary>The execution plans, which define the modules that each topic triggers and their order.</summary>
     public ExecutionPlans Plans => plans?.BelongTo(this) == true ? plans : plans = new ExecutionPlans(this);
+
+    /// <summary>The groups of related topics.</summary>
+    public TopicGroups Groups => groups?.BelongTo(this) == true ? groups : groups = new TopicGroups(this);
 
     /// <summary>
     /// True if the topic is the output of an enabled module whose results go directly into the window of the producing station, without
@@ -138,6 +145,9 @@ internal enum RegistryUse { None = 0, Key = 1, Value = 2, Both = Key | Value }
 
 /// <summary>Whether a topic's records belong to individual stations or apply to all stations.</summary>
 internal enum TopicScope { Station, Global }
+
+/// <summary>Whether a topic is merged with its related topics by Kafka timestamp, or is applied as soon as it is fetched.</summary>
+internal enum RecordOrder { Timestamp, Arrival }
 
 /// <summary>How a station event updates its window.</summary>
 internal enum UpdateMode
@@ -470,6 +480,8 @@ internal sealed record TopicConfiguration
     public bool AllowsZeroId { get; init; }
     public StartPosition OutOfRange { get; init; } = new(StartKind.Stop);
 
+    public RecordOrder Order { get; init; }
+
     /// <summary>
     /// Set if this configuration describes the window that collects entries into a module's event-time windows. See
     /// <see cref="PipelineConfiguration.Spans"/>.
@@ -599,6 +611,9 @@ internal sealed record ModuleConfiguration
 
     /// <summary>The module's settings as a JSON object, or null if it has none.</summary>
     public string? Settings { get; init; }
+
+    /// <summary>True for the shipped module <c>reliability</c>, whose settings apply to every uptime.</summary>
+    public bool CalculatesUptime => Code is null ? Name == ModuleReader.UptimeModule : Code.Name == ModuleReader.UptimeCode.Name;
 
     /// <summary>The data files that the module's code reads, such as a trained model. They are part of the module's version.</summary>
     public IReadOnlyList<string> Files { get; init; } = [];

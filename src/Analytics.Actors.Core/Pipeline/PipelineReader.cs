@@ -72,6 +72,7 @@ internal static class PipelineReader
         }
 
         var (sources, deviceWindows) = SourceGrouping.Resolve(topics, lookups, declarations, root.Section("lookups"));
+        var fleet = IDeviceProtocol.Instance.ReadFleet(root, topics.Values, timeZone, idCase);
         root.Close();
         if (topics.Count == 0 && problems.Errors.Count == 0) root.ReportMissing("topics", "must declare at least one topic");
         var resolved = PipelineRules.Resolve(modules, outputs, topics, problems);
@@ -81,10 +82,11 @@ internal static class PipelineReader
             StationTimeZone = stationTimeZone,
             IdCase = idCase,
             CodeTables = codeTables,
+            Fleet = fleet,
             Topics = topics,
             Sources = sources,
             DeviceWindows = deviceWindows,
-            Modules = ArrayFields.AddTo(resolved, topics),
+            Modules = ModuleReader.WithFleet(ArrayFields.AddTo(resolved, topics), fleet),
             Spans = problems.Errors.Count > 0 ? new Dictionary<string, TopicConfiguration>() : PipelineRules.Spans(resolved, topics),
         };
     }

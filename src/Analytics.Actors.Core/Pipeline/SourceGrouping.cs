@@ -36,6 +36,7 @@ internal static class SourceGrouping
                 Start = Shared("start", topic => topic.Start),
                 WarmMs = Shared("warm", topic => topic.WarmMs),
                 OutOfRange = Shared("outOfRange", topic => topic.OutOfRange),
+                Order = Shared("order", topic => topic.Order),
                 Registry = Shared("schemaRegistry", topic => topic.Registry),
             };
             if (settings.Start.Kind == StartKind.Earliest)

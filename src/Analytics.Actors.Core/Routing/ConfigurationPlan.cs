@@ -35,6 +35,8 @@ internal sealed record ConfigurationPlan(
                 "applies to new records. A station whose stored id has another letter case keeps its windows, and a new station receives its records"));
         if (!SameTables(from.CodeTables, to.CodeTables))
             changes.Add(new("pipeline", whole.Of("codeTables"), "modules that use the code tables are re-created"));
+        if (from.Fleet != to.Fleet)
+            changes.Add(new("pipeline", "fleet", "the tables apply to every uptime, also of the past, and to notifications. Stored states do not change"));
         foreach (var name in from.Topics.Keys.Union(to.Topics.Keys))
         {
             var (before, after) = (from.Topics.GetValueOrDefault(name), to.Topics.GetValueOrDefault(name));
@@ -61,7 +63,13 @@ internal sealed record ConfigurationPlan(
             var isRemoved = after.ValueKind == JsonValueKind.Undefined;
             if (!isAdded && !isRemoved && JsonElement.DeepEquals(before, after)) continue;
             changes.Add(new($"lookup {window.Lookup.Name}", isAdded ? "added" : isRemoved ? "removed" : "changed",
-                "applies to new records, and to the items that devices hold"));
+                "applies to new records, and to the items that devices hold" + DescribeMoves(from, to, window)));
+        }
+
+        foreach (var source in to.Topics.Values.Where(topic => topic.View is { HasTimers: true }).Select(view => view.SourceName).Distinct())
+        {
+            if (HasLookup(from, source) && !HasLookup(to, source))
+                changes.Add(new($"topic {source}", "last lookup removed", "apply this only without a backlog. Otherwise states and attempts can be wrong"));
         }
 
         foreach (var topic in to.KafkaTopics.Where(topic => from.FindKafkaTopic(topic.Name) is { } before && before.Keyed != topic.Keyed))
@@ -131,7 +139,7 @@ internal sealed record ConfigurationPlan(
         {
             var protocol = IDeviceProtocol.Instance;
             changes.Add(new(what, written.Of(["source", "transform", .. protocol.FormatKeys, protocol.Key, "station"]),
-                "takes effect at a specific offset in each partition"));
+                "takes effect at a specific offset in each partition" + DescribeLookupChange(before, after)));
         }
 
         if ((before.IdField, before.LatenessMs, before.IncludesOpenPeriod, before.TriggersOnPeriod, before.ClosesByClock)
@@ -165,12 +173,39 @@ internal sealed record ConfigurationPlan(
         if (before.OutOfRange != after.OutOfRange || before.Start != after.Start)
             changes.Add(new(
                 what, written.Of("start", "outOfRange"), "applies when a partition has no stored offset or its offset is out of range"));
+        if (before.Order != after.Order) changes.Add(new(what, written.Of("order"), "applies to the records that are not processed yet"));
         if (before.WarmMs != after.WarmMs)
             changes.Add(new(what, written.Of("warm"),
                 "applies only if the topic has no stored offset. A topic that is already consumed reads no history"));
         if (ShapeText(before) != ShapeText(after))
             changes.Add(new(what, written.Of(["fields", "fill", "pad", "absent", "orderBy", .. isOtherShape ? [] : new[] { "shape" }]),
                 "applies from the next module call. Windows keep the data that is still compatible"));
+    }
+
+    private static bool HasLookup(PipelineConfiguration pipeline, string source) =>
+        pipeline.Topics.Values.Any(topic => topic.SourceName == source && topic.Lookup is not null);
+
+    private static string DescribeMoves(PipelineConfiguration from, PipelineConfiguration to, TopicConfiguration window)
+    {
+        var hasHistory = to.Topics.Values.Any(view => view.View is { HasTimers: true } && view.Lookup?.WindowName == window.Name);
+        var before = from.DeviceWindows.GetValueOrDefault(window.Name)?.Lookup?.Entries;
+        var after = to.DeviceWindows.GetValueOrDefault(window.Name)?.Lookup?.Entries;
+        if (!hasHistory || before is null || after is null) return "";
+        var moved = before.Count(entry => after.GetValueOrDefault(entry.Key, entry.Value) != entry.Value);
+        return moved == 0 ? "" : FormattableString.Invariant($". Chargers that change their site and lose their history: {moved}");
+    }
+
+    private static string DescribeLookupChange(TopicConfiguration before, TopicConfiguration after)
+    {
+        if (after.View is not { HasTimers: true } || before.View?.Name != after.View.Name || before.Lookup?.Name == after.Lookup?.Name)
+            return "";
+        const string Stays = "A charger without an entry stays at its station until it gets one";
+        return (before.Lookup, after.Lookup) switch
+        {
+            (null, _) => $". Each charger moves to its site, with its history. {Stays}",
+            (_, null) => ". Each charger becomes its own station, with about the last 24 hours. Older history is lost",
+            _ => $". A charger whose site changes keeps about the last 24 hours. Its older history is lost. {Stays}",
+        };
     }
 
     private static void CompareModules(
@@ -190,10 +225,13 @@ internal sealed record ConfigurationPlan(
         if (before.OutputTopic != after.OutputTopic)
             changes.Add(new(what, written.Of("output"),
                 "new results are written to the new topic. Results in the outbox still go to the previous topic"));
-        if (before.Code != after.Code || before.Python != after.Python)
+        // A built-in module gets implicit code together with its first settings.
+        var hasOtherCode = before.Code != after.Code && written.Differs("code");
+        if (hasOtherCode || before.Python != after.Python)
             changes.Add(new(what, written.Of("code", "python"), "subsequent calls use the new code or interpreter"));
         // The values of settings may be secret, so they are not shown.
-        if (before.Settings != after.Settings) changes.Add(new(what, "settings", "subsequent calls use the new settings"));
+        if (before.Settings != after.Settings && written.Differs("settings"))
+            changes.Add(new(what, "settings", "subsequent calls use the new settings"));
         if (!HasSameCallOptions(before, after))
             changes.Add(new(what,
                 written.Except("enabled", "topics", "batch", "output", "code", "python", "settings", "vectorized", "arrays", "history"),

@@ -28,6 +28,8 @@ internal sealed class SectionDiff(JsonElement before, JsonElement after)
         string.Join(", ",
             keys.SelectMany(key => Changed(key, Field(before, key), Field(after, key))).DefaultIfEmpty(string.Join(", ", keys)));
 
+    public bool Differs(string key) => Changed(key, Field(before, key), Field(after, key)).Any();
+
     /// <summary>Describes the changes of all keys except the given ones.</summary>
     public string Except(params IReadOnlyList<string> keys) => Of([.. Names(before).Union(Names(after)).Except(keys)]);
 

@@ -55,6 +55,9 @@ internal sealed record ShardSettings
     /// <summary>The number of pending calls at which a shard applies backpressure.</summary>
     public int CallsMax { get; init; } = 10_000;
 
+    /// <summary>The estimated size of the inputs of pending calls at which a shard applies backpressure.</summary>
+    public long CallBytesMax { get; init; } = long.MaxValue;
+
     /// <summary>For this many checkpoints after a crash, each call attempt is persisted before it starts. At least 1.</summary>
     public int WriteAheadCheckpoints { get; init; } = 500;
 
@@ -99,8 +102,8 @@ internal sealed record ShardSettings
     public long ArrivalBytesMax { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>
-    /// True if the host periodically reports log end offsets. The event-time window of an idle station then closes only after the shard has
-    /// read everything that the station could have sent. If false, the shard assumes that it is caught up.
+    /// True if the host reports log end offsets, periodically and on request. Shards then merge related topics by timestamp, and idle timers wait for
+    /// unread records. If false, a shard applies records as they arrive and assumes that it is caught up.
     /// </summary>
     public bool ReportsLogEnds { get; init; }
 

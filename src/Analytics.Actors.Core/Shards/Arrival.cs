@@ -2,6 +2,7 @@ using System.Text;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
 
@@ -96,11 +97,13 @@ internal sealed class Arrival
     }
 
     /// <summary>Loads <see cref="ArrivalKind.ForwardedEvents"/>.</summary>
-    public void ReadMessage(in LogRecord record, InboundChannel channel)
+    /// <param name="envelope">The value of the record, if it has been parsed already.</param>
+    public void ReadMessage(in LogRecord record, InboundChannel channel, EventsEnvelope? envelope)
     {
         Reset(ArrivalKind.ForwardedEvents, record, 0);
         Channel = channel;
-        var envelope = WireMessages.Read(EventsEnvelope.Parser, record.Value.Span, out var failure);
+        var failure = "";
+        envelope ??= WireMessages.Read(EventsEnvelope.Parser, record.Value.Span, out failure);
         Failure = envelope is null ? failure : null;
         Read(envelope?.Records ?? []);
     }
@@ -151,7 +154,7 @@ internal sealed class Arrival
     }
 
     /// <summary>Copies the record out of the reused buffers, so that it can wait for its stations to be loaded.</summary>
-    public WaitingRecord ToWaiting()
+    public WaitingRecord ToWaiting(in MergeStep step, TopicLoad? load)
     {
         // A keyed record keeps its bytes and is split again later. The other kinds keep their events.
         var isKeyed = Kind == ArrivalKind.KeyedRecord;
@@ -166,7 +169,7 @@ internal sealed class Arrival
         return new WaitingRecord(Kind, record, messages, StationIds())
         {
             IsGlobal = IsGlobal, Incarnation = Incarnation, Failure = Failure, Announced = Announced, WrittenBy = WrittenBy,
-            Channel = Channel,
+            Channel = Channel, Step = step, Load = load,
             Bytes = record.Value.Length + messages.Sum(message => (long)message.CalculateSize()),
         };
     }
@@ -208,6 +211,10 @@ internal sealed record WaitingRecord(ArrivalKind Kind, LogRecord Record, IReadOn
     public required Manifest? Announced { get; init; }
     public required Origin? WrittenBy { get; init; }
     public required InboundChannel? Channel { get; init; }
+    public required MergeStep Step { get; init; }
+
+    /// <summary>The load that the record counts towards. Null for forwarded events that are applied on arrival.</summary>
+    public required TopicLoad? Load { get; init; }
 
     /// <summary>The size of the buffered data in bytes.</summary>
     public required long Bytes { get; init; }

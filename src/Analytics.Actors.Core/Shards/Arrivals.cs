@@ -1,7 +1,9 @@
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Times;
@@ -9,159 +11,156 @@ using Analytics.Actors.Core.Times;
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>
-/// A shard's ordered intake of records from runs and from other shards. A record is applied immediately if its stations are in memory.
-/// Otherwise it is buffered while they are loaded, or until the shard's next turn. A buffered record blocks all later records of every
-/// partition, because positions and deduplication offsets must cover a prefix of the input.
+/// A shard's ordered intake of records from runs and from other shards. A record is applied immediately if its stations are in memory and the clock of
+/// its group can move to it. Otherwise it is buffered. A buffered record blocks all later records of its group, because positions and deduplication
+/// offsets must cover a prefix of the input.
 /// </summary>
 internal sealed class Arrivals(
-    ShardSettings settings, ShardOutputs outputs, ShardStations stations, ShardBacklog backlog, EventDispatcher dispatcher,
+    ShardSettings settings, StationContext context, ShardStations stations, ShardBacklog backlog, EventDispatcher dispatcher,
     BatchInbox batches, PartitionCursors cursors, ISourceObserver[] observers,
     MessageReceiver messages, Deduplicator deduplicator, RecordCursor cursor, TurnBudget turn)
 {
+    private readonly ShardOutputs outputs = context.Outputs;
     private readonly ResidentStations residents = stations.Residents;
-    private readonly KeyedSources keyed = new(outputs.Shard, settings, cursors);
-
-    // Prefetches the stations that the keys of the run's next records identify.
-    private readonly StationPrefetcher prefetcher = new(stations.Residents.Table);
+    private readonly KeyedSources keyed = new(context.Outputs.Shard, settings, cursors);
+    private readonly GroupIntake[] intakes = Array.ConvertAll(context.Outputs.Clocks.All, clock => new GroupIntake(clock, stations, context, backlog, turn));
     private readonly Arrival arrival = new();
 
-    /// <summary>
-    /// Processes the shard's share of a run from the shard's position on, if the run contains that position. The bytes are valid only
-    /// during the call. Returns false if the shard stopped before the end of the run, because its turn is over or it has reached
-    /// <paramref name="fullnessMax"/>.
-    /// </summary>
-    public bool Take(RoutedRun run, double fullnessMax, long nowMs)
+    /// <summary>The number of records and timers that wait for stations or for their clock.</summary>
+    public int WaitingCount => backlog.Count + intakes.Count(intake => intake.IsLoading);
+
+    /// <param name="group">Null for the records that are applied on arrival.</param>
+    public GroupIntake IntakeOf(TopicGroup? group) => intakes[group?.Index ?? 0];
+
+    public RunCursor NewCursor(TopicPartition partition) => new(outputs.Shard, cursors.Of(partition));
+
+    /// <summary>Starts a run at the shard's position. Returns false if the shard cannot process the run.</summary>
+    public bool Begin(RunCursor reading, RoutedRun run, long nowMs)
     {
-        if (cursors.Begin(run) is not { } partition) return true;
-        var from = partition.Received;
-        foreach (var observer in observers) observer.Observe(run, from, nowMs);
-        backlog.AttributeCalls(run.Partition.Topic);
-        var isComplete = MayContinue(fullnessMax)
-            && (run.Opening.Reader is null
-                ? TakeEvents(run, partition, fullnessMax, nowMs) : TakeRecords(run, partition, fullnessMax, nowMs));
-        backlog.AttributeCalls(null);
-        if (partition.Received > from) backlog.SourceRecordsRead();
-        partition.HasBacklog = !isComplete || run.Behind > 0;
-        if (isComplete) cursors.End(partition, run.To, run.Last, nowMs);
-        else if (partition.Received > from) cursors.End(partition, partition.Received, run.DigestAt(partition.Received - 1), nowMs);
-        return isComplete;
+        if (!cursors.MayBegin(run)) return false;
+        foreach (var observer in observers) observer.Observe(run, reading.Partition.Received, nowMs);
+        reading.Partition.HasBacklog = true;
+        reading.Begin(run);
+        return true;
+    }
+
+    /// <summary>Applies or buffers the record at the cursor, and moves the cursor to the next one.</summary>
+    public void OnRecord(RunCursor reading, GroupIntake intake, in MergeStep step, long nowMs)
+    {
+        reading.Partition.Received = reading.Offset + 1;
+        if (reading.Run.Opening.Reader is null)
+        {
+            arrival.ReadRun(reading.Run, reading.Offset, reading.Row, reading.Manifest, reading.WrittenBy);
+            ApplyOrWait(intake, step, null, nowMs);
+        }
+        else
+        {
+            OnKeyedRecord(reading, intake, step, nowMs);
+            cursor.Current = null;
+        }
+
+        backlog.SourceRecordsRead();
+        reading.Seek();
+    }
+
+    /// <summary>Records the position within a run, after records were taken from it.</summary>
+    public void Pause(RunCursor reading, long nowMs) =>
+        cursors.End(reading.Partition, reading.Partition.Received, reading.Run.DigestAt(reading.Partition.Received - 1), nowMs);
+
+    /// <summary>Records the position after a run, whose bytes may then be released.</summary>
+    public void Finish(RunCursor reading, long nowMs)
+    {
+        reading.Partition.HasBacklog = reading.Run.Behind > 0;
+        cursors.End(reading.Partition, reading.Run.To, reading.Run.Last, nowMs);
     }
 
     /// <summary>
     /// Processes station events that another shard forwarded. Returns false if they were routed by a configuration version that this shard
     /// does not have.
     /// </summary>
-    public bool Take(InboundChannel channel, MessageEntry entry, long nowMs)
+    /// <param name="envelope">The value of the entry, if it has been parsed already.</param>
+    public bool TryApplyEntry(
+        InboundChannel channel, MessageEntry entry, EventsEnvelope? envelope, GroupIntake intake, in MergeStep step, long nowMs)
     {
-        arrival.ReadMessage(new LogRecord(deduplicator.EventsLog, entry.Sequence, 0, entry.Value.Memory), channel);
+        arrival.ReadMessage(new LogRecord(deduplicator.EventsLog, entry.Sequence, 0, entry.Value.Memory), channel, envelope);
         if (!cursors.MayTake(arrival.Rules)) return false;
-        ApplyOrWait(null, nowMs);
+        ApplyOrWait(intake, step, null, nowMs);
         return true;
     }
 
-    /// <summary>
-    /// Continues after a load of stations or in a new turn. Fires the due timers first, then applies the buffered records.
-    /// </summary>
+    /// <summary>Continues after a load of stations or in a new turn. Fires the due timers first, then applies the buffered records.</summary>
     public void Resume(long nowMs)
     {
         stations.FireTimers(nowMs);
-        while (!turn.IsSpent && backlog.Oldest is { } next && (!next.IsGlobal || stations.IsScanned)
+        foreach (var intake in intakes) Resume(intake, nowMs);
+        // Stations that were loaded only for a timer may be unchanged, so no checkpoint would passivate them.
+        if (backlog.Count == 0) stations.EnforceLimit();
+    }
+
+    /// <summary>Applies the buffered records of one group, as far as they can proceed.</summary>
+    public void Resume(GroupIntake intake, long nowMs)
+    {
+        var cause = context.Calls.Cause;
+        while (!turn.IsSpent && intake.Buffered.TryPeek(out var next) && intake.MayRetry(nowMs) && (!next.IsGlobal || stations.IsScanned)
             && next.Stations.All(residents.IsResident))
         {
             if (next.Kind == ArrivalKind.KeyedRecord) keyed.Read(next.Record, next.Incarnation, arrival);
             else arrival.ReadAgain(next);
             FindStations();
-            backlog.AttributeCalls(next.Kind == ArrivalKind.ForwardedEvents ? null : next.Record.Partition.Topic);
-            Apply(nowMs);
-            backlog.AttributeCalls(null);
-            backlog.RemoveOldest();
+            context.Calls.Cause = next.Load;
+            if (!TryApply(intake, next.Step, nowMs)) break;
+            backlog.Remove(intake.Buffered.Dequeue());
             foreach (var station in next.Stations) residents.Unpin(station);
             turn.Step();
         }
 
-        // Stations that were loaded only for a timer may be unchanged, so no checkpoint would passivate them.
-        if (backlog.Count == 0) stations.EnforceLimit();
+        context.Calls.Cause = cause;
     }
 
-    private bool MayContinue(double fullnessMax) => !turn.IsSpent && backlog.Fullness < fullnessMax;
-
-    private bool TakeEvents(RoutedRun run, PartitionCursor partition, double fullnessMax, long nowMs)
+    /// <summary>Discards the buffered records. The shard's next owner reads them again.</summary>
+    public void Clear()
     {
-        var shard = outputs.Shard.Value;
-        var from = partition.Received;
-        var rows = run.RowsOf(shard);
-        var nextRow = 0;
-        var nextManifest = 0;
-        var nextOutput = 0;
-        while (true)
+        foreach (var intake in intakes)
         {
-            // A record's manifest and its station events are processed together.
-            while (nextRow < rows.Length && run.Events.Records[rows[nextRow]].Offset < from) nextRow++;
-            while (nextManifest < run.Manifests.Count
-                && (run.Manifests[nextManifest].Shard != shard || run.Manifests[nextManifest].Manifest.Offset < from))
-                nextManifest++;
-            while (nextOutput < run.Outputs.Count && run.Outputs[nextOutput].Offset < from) nextOutput++;
-            var row = nextRow < rows.Length ? rows[nextRow] : (int?)null;
-            var manifest = nextManifest < run.Manifests.Count ? run.Manifests[nextManifest].Manifest : null;
-            var output = nextOutput < run.Outputs.Count ? run.Outputs[nextOutput] : (Offset: long.MaxValue, Origin: default);
-            var offset = Math.Min(
-                Math.Min(row is { } at ? run.Events.Records[at].Offset : long.MaxValue, manifest?.Offset ?? long.MaxValue), output.Offset);
-            if (offset == long.MaxValue) return true;
-            if (!MayContinue(fullnessMax)) return false;
-            arrival.ReadRun(
-                run, offset, row is { } own && run.Events.Records[own].Offset == offset ? own : null,
-                manifest?.Offset == offset ? manifest : null,
-                output.Offset == offset ? output.Origin : null);
-            partition.Received = from = offset + 1;
-            ApplyOrWait(null, nowMs);
+            while (intake.Buffered.TryDequeue(out var record)) backlog.Remove(record);
         }
     }
 
     // No other shard reads these records, and most belong to a resident station, so it is cheapest to split them here.
-    private bool TakeRecords(RoutedRun run, PartitionCursor partition, double fullnessMax, long nowMs)
+    private void OnKeyedRecord(RunCursor reading, GroupIntake intake, in MergeStep step, long nowMs)
     {
-        var from = partition.Received;
-        var records = run.Records;
-        var index = 0;
-        while (index + StationPrefetcher.GroupSize < records.Length && records[index + StationPrefetcher.GroupSize].Offset <= from)
-            index += StationPrefetcher.GroupSize;
-        for (; index < records.Length; index++)
+        ref readonly var record = ref reading.Run.Records[reading.Index];
+        // An actor that is not counted may turn out to be a device.
+        var station = record.Key is { } key && residents.Find(key.Span) is { Entry.IsCounted: true } resident ? resident : null;
+        var isEntered = station is not null && intake.Buffered.Count == 0 && intake.TryEnter(step, [station], false, nowMs);
+        cursor.Current = new RecordAddress(record.Partition, record.Offset);
+        if (isEntered && dispatcher.TryApplyPlain(record, reading.Partition, station!, intake.Clock.At(nowMs), nowMs))
         {
-            ref readonly var record = ref records[index];
-            if (index % StationPrefetcher.GroupSize == 0)
-                prefetcher.PrefetchGroup(records, index, dispatcher.TopicOf(record.Partition.Topic)?.Configuration.Name);
-            if (record.Offset < from) continue;
-            if (!MayContinue(fullnessMax)) break;
-            cursor.Current = new RecordAddress(record.Partition, record.Offset);
-            var station = prefetcher.Find(record, index);
-            if (station is not null && backlog.Count == 0 && dispatcher.TryApplyPlain(record, partition, station, nowMs))
-            {
-                partition.Received = record.Offset + 1;
-                cursors.Advance(partition, record.Offset + 1);
-                continue;
-            }
-
-            keyed.Read(record, partition.Incarnation, arrival);
-            partition.Received = record.Offset + 1;
-            ApplyOrWait(station, nowMs);
+            cursors.Advance(reading.Partition, record.Offset + 1);
+            return;
         }
 
-        cursor.Current = null;
-        // Drops the prefetched references at the end of the run, whose bytes may then be released.
-        prefetcher.Clear();
-        return index == records.Length;
+        keyed.Read(record, reading.Partition.Incarnation, arrival);
+        ApplyOrWait(intake, step, station, nowMs);
     }
 
-    private void ApplyOrWait(Station? ofKey, long nowMs)
+    private void ApplyOrWait(GroupIntake intake, in MergeStep step, Station? ofKey, long nowMs)
     {
-        if (backlog.Count == 0 && !turn.IsSpent && FindStations(ofKey)) Apply(nowMs);
-        else Wait();
+        if (intake.Buffered.Count > 0 || turn.IsSpent || !FindStations(ofKey) || !TryApply(intake, step, nowMs)) Wait(intake, step);
         turn.Step();
     }
 
-    private void Wait()
+    private bool TryApply(GroupIntake intake, in MergeStep step, long nowMs)
     {
-        var record = arrival.ToWaiting();
+        intake.IsHeld = !intake.TryEnter(step, arrival.Stations.Span, arrival.IsGlobal, nowMs);
+        if (!intake.IsHeld) Apply(intake, nowMs);
+        return !intake.IsHeld;
+    }
+
+    private void Wait(GroupIntake intake, in MergeStep step)
+    {
+        var record = arrival.ToWaiting(step, context.Calls.Cause);
+        intake.Buffered.Enqueue(record);
         backlog.Add(record);
         foreach (var station in record.Stations)
         {
@@ -194,28 +193,29 @@ internal sealed class Arrivals(
         return true;
     }
 
-    private void Apply(long nowMs)
+    private void Apply(GroupIntake intake, long nowMs)
     {
         var record = arrival.Record;
+        var clockMs = intake.Clock.At(nowMs);
         switch (arrival.Kind)
         {
             case ArrivalKind.RoutedRecord:
                 cursor.Current = new RecordAddress(record.Partition, record.Offset);
-                if (arrival.Announced is { } announced) batches.Take(announced, nowMs);
-                dispatcher.Apply(arrival, deduplicator.EventsLog, nowMs);
+                if (arrival.Announced is { } announced) batches.Apply(announced, nowMs);
+                dispatcher.Apply(arrival, deduplicator.EventsLog, clockMs, nowMs);
                 if (arrival.WrittenBy is { } writer) deduplicator.NoteWritten(writer, record.Partition.Topic);
                 AdvancePosition(record);
                 break;
             case ArrivalKind.KeyedRecord:
                 cursor.Current = new RecordAddress(record.Partition, record.Offset);
                 // Events and manifests for other shards are committed in the same checkpoint as the position after this record.
-                if (keyed.Forward(arrival, outputs) is { } own) batches.Take(own, nowMs);
-                dispatcher.Apply(arrival, record.Partition, nowMs);
+                if (keyed.Forward(arrival, outputs) is { } own) batches.Apply(own, nowMs);
+                dispatcher.Apply(arrival, record.Partition, clockMs, nowMs);
                 AdvancePosition(record);
                 break;
             case ArrivalKind.ForwardedEvents:
                 if (arrival.Failure is { } failure) outputs.Reject(BatchInbox.BadEnvelope(record, failure, nowMs));
-                dispatcher.Apply(arrival, deduplicator.EventsLog, nowMs);
+                dispatcher.Apply(arrival, deduplicator.EventsLog, clockMs, nowMs);
                 messages.Applied(arrival.Channel!, record.Offset);
                 break;
         }

@@ -27,14 +27,14 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
     /// Processes a message from another shard. Its channel has already deduplicated it. A message that arrived in another way is deduplicated by its
     /// origin.
     /// </summary>
-    public void Take(BatchEnvelope envelope, in LogRecord record, long nowMs)
+    public void Apply(BatchEnvelope envelope, in LogRecord record, long nowMs)
     {
-        foreach (var manifest in envelope.Manifests) Take(manifest, nowMs);
-        if (envelope.Origin.Length > 0) TakeOutcomes(envelope, record, nowMs);
+        foreach (var manifest in envelope.Manifests) Apply(manifest, nowMs);
+        if (envelope.Origin.Length > 0) ApplyOutcomes(envelope, record, nowMs);
         else foreach (var outcome in envelope.Outcomes) batches.AddOutcome(outcome, false, nowMs);
     }
 
-    public void Take(Manifest manifest, long nowMs)
+    public void Apply(Manifest manifest, long nowMs)
     {
         var source = new SourcePartition(manifest.Topic, manifest.Incarnation, manifest.Partition);
         var dedup = deduplicator.OffsetOf(deduplicator.BatchLog, source);
@@ -54,7 +54,7 @@ internal sealed class BatchInbox(ShardSettings settings, ShardOutputs outputs, B
         new SourcePartition(record.Partition.Topic, 0, record.Partition.Partition), record.Offset, 0, "", new Rejection("bad-envelope", detail), record.Value,
         nowMs);
 
-    private void TakeOutcomes(BatchEnvelope envelope, in LogRecord record, long nowMs)
+    private void ApplyOutcomes(BatchEnvelope envelope, in LogRecord record, long nowMs)
     {
         if (envelope.Outcomes.Count == 0) return;
         if (!Origin.TryParse(envelope.Origin, out var origin) || (origin.Store != settings.StoreId && !settings.EarlierStores.Contains(origin.Store)))

@@ -33,7 +33,7 @@ internal sealed class EventDispatcher(
         topics.Values.Select(topic => (topic.Configuration.Name, Count: topic.Count + derived.Applied.GetValueOrDefault(topic.Configuration.Name)))
             .Where(topic => topic.Count > 0).ToDictionary(StringComparer.Ordinal);
 
-    public AppliedTopic? TopicOf(string name)
+    private AppliedTopic? TopicOf(string name)
     {
         if (topic is not null && topic.Configuration.Name == name) return topic;
         return topics.TryGetValue(name, out var found) ? topic = found : null;
@@ -41,12 +41,13 @@ internal sealed class EventDispatcher(
 
     /// <summary>Applies the record's events for this shard.</summary>
     /// <param name="log">The partition under which the source's deduplication offsets are stored.</param>
-    public void Apply(Arrival arrival, TopicPartition log, long nowMs)
+    /// <param name="clockMs">The time of the record's group.</param>
+    public void Apply(Arrival arrival, TopicPartition log, long clockMs, long nowMs)
     {
         var firstEvent = 0;
         foreach (ref readonly var record in arrival.Own)
         {
-            Apply(arrival.Events, record, arrival.Stations.Of(new RoutedEvents.RowRange(firstEvent, record.Events.Count)), log, nowMs);
+            Apply(arrival.Events, record, arrival.Stations.Of(new RoutedEvents.RowRange(firstEvent, record.Events.Count)), log, clockMs, nowMs);
             firstEvent += record.Events.Count;
         }
     }
@@ -57,11 +58,11 @@ internal sealed class EventDispatcher(
     /// </summary>
     /// <param name="station">The station that the record's key identifies.</param>
     /// <returns>False if nothing was done and the record must take the general path.</returns>
-    public bool TryApplyPlain(in LogRecord record, PartitionCursor partitionCursor, Station station, long nowMs)
+    public bool TryApplyPlain(in LogRecord record, PartitionCursor partitionCursor, Station station, long clockMs, long nowMs)
     {
         if (record.Value.Length > settings.RecordBytesMax - RecordRouting.EnvelopeBytes) return false;
         var source = partitionCursor.Plain ??= PlainSourceOf(partitionCursor);
-        if (!RecordTimestamp.IsMilliseconds(record.TimestampMs) || record.TimestampMs - nowMs > source.AheadMaxMs) return false;
+        if (!RecordTimestamp.IsMilliseconds(record.TimestampMs) || record.TimestampMs - clockMs > source.AheadMaxMs) return false;
         if (settings.Skipped.Find(source.Source, record.Offset) is not null || !source.TryBegin(record)) return false;
         var dedup = source.Dedup ??= deduplicator.OffsetOf(partitionCursor.Partition, source.Source);
         var place = new EventOffset(record.Offset, 0, 0);
@@ -95,7 +96,7 @@ internal sealed class EventDispatcher(
         return new PlainSource(source, topic, windowContexts.Of(topic.Configuration)) { AheadMaxMs = settings.AheadMaxMsOf(partition.Topic) };
     }
 
-    private void Apply(RoutedEvents routed, in RoutedEvents.Record record, ReadOnlySpan<Station?> owners, TopicPartition log, long nowMs)
+    private void Apply(RoutedEvents routed, in RoutedEvents.Record record, ReadOnlySpan<Station?> owners, TopicPartition log, long clockMs, long nowMs)
     {
         var source = new SourcePartition(record.Topic, record.Incarnation, record.Partition);
         cursor.Current = new RecordAddress(new TopicPartition(record.Topic, record.Partition), record.Offset);
@@ -106,7 +107,7 @@ internal sealed class EventDispatcher(
         var origin = default(Origin);
         var originDedup = record.Origin.Length > 0 && Origin.TryParse(record.Origin, out origin) ? deduplicator.OffsetOf(log, origin, record.Topic) : null;
         var isRolledBack = originDedup is not null && deduplicator.IsRolledBack(origin, record.Topic);
-        var timeMs = TimeOf(record.Replay?.Topic ?? record.Topic, record.TimestampMs, nowMs);
+        var timeMs = TimeOf(record.Replay?.Topic ?? record.Topic, record.TimestampMs, record.IsFromDevice ? nowMs : clockMs);
         for (var index = 0; index < record.Events.Count; index++)
         {
             ref readonly var routedEvent = ref routed.Events[record.Events.First + index];
@@ -213,7 +214,8 @@ internal sealed class EventDispatcher(
     private void ApplyGlobal(TopicConfiguration topic, in StationEvent arrival, long nowMs)
     {
         var window = globals.Of(topic);
-        var change = window.Receive(new WindowEvent(arrival.Items.Span, arrival.TimestampMs) { IsWarm = arrival.IsWarm }, nowMs);
+        var clockMs = window.Context.GroupClock.At(nowMs);
+        var change = window.Receive(new WindowEvent(arrival.Items.Span, arrival.TimestampMs) { IsWarm = arrival.IsWarm }, clockMs);
         // Every shard receives a global record. Only shard 0 reports its warnings and dead letters.
         var isFirst = outputs.Shard.Value == 0;
         if (window.Context.Times.HasWarnings && window.Context.Times.TakeWarnings() is var warnings && isFirst)
@@ -290,7 +292,8 @@ internal sealed class EventDispatcher(
     private int TimesOf(SourcePartition source, EventOffset place) => settings.ApplyTimes is { } chosen ? chosen(source, place) : 1;
 
     // Producers set Kafka timestamps, so an implausible one is replaced by the arrival time. An item with its own time field keeps that time.
-    private long TimeOf(string name, long timestamp, long nowMs) => RecordTimestamp.ReadOr(timestamp, settings.LatestMsOf(name, nowMs), nowMs);
+    private long TimeOf(string name, long timestamp, long nowMs) =>
+        RecordTimestamp.ReadOr(timestamp, RecordTimestamp.Read(timestamp) <= nowMs ? nowMs : settings.LatestMsOf(name, nowMs), nowMs);
 
     // The record alone determines its event-time window. No batch collects a window that is too far in the future.
     private bool OpensAhead(ReadOnlySpan<BatchReference> batches, string name, long nowMs)

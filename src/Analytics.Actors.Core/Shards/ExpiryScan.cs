@@ -54,7 +54,7 @@ internal sealed class ExpiryScan
     }
 
     /// <summary>Accepts a page and schedules the next one. Returns false if this scan did not request the page.</summary>
-    public bool TryTake(EntityKind kind, string? key, IReadOnlyList<EntityState> rows, long nowMs)
+    public bool TryApplyPage(EntityKind kind, string? key, IReadOnlyList<EntityState> rows, long nowMs)
     {
         if (!isPagePending || kind != EntityKind.Window || key != after) return false;
         isPagePending = false;

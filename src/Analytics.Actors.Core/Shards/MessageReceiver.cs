@@ -20,18 +20,21 @@ internal sealed class MessageReceiver(ShardId shard, DedupOffsets offsets, Topic
     /// <summary>True if a sender waits for an acknowledgement, which requires a checkpoint.</summary>
     public bool IsAwaited => applied.Count > 0;
 
+    public InboundChannel ChannelOf(int from, string name)
+    {
+        if (channels.TryGetValue((from, name), out var channel)) return channel;
+        // The store id is left out, because a sender's sequence numbers continue when the store id changes.
+        channel = new InboundChannel(from, name, offsets.Of(log, new OriginStream("", new ShardId(from), name, shard.Value)), ReshardSequence);
+        channels.Add((from, name), channel);
+        return channel;
+    }
+
     /// <summary>Returns the entry's channel if the entry is next in it. Returns null for a duplicate, or if an earlier entry is missing.</summary>
     public InboundChannel? Next(int from, MessageEntry entry)
     {
-        if (!channels.TryGetValue((from, entry.Channel), out var channel))
-        {
-            // The store id is left out, because a sender's sequence numbers continue when the store id changes.
-            channel = new InboundChannel(
-                from, entry.Channel, offsets.Of(log, new OriginStream("", new ShardId(from), entry.Channel, shard.Value)), ReshardSequence);
-            channels.Add((from, entry.Channel), channel);
-        }
-
-        if (entry.Sequence <= channel.Committed) committed.Add((channel, channel.Committed));
+        var channel = ChannelOf(from, entry.Channel);
+        var ack = (channel, channel.Committed);
+        if (entry.Sequence <= channel.Committed && (committed.Count == 0 || committed[^1] != ack)) committed.Add(ack);
         return entry.Sequence >= channel.Next && entry.After <= channel.Next ? channel : null;
     }
 
@@ -79,4 +82,9 @@ internal sealed class InboundChannel(int from, string name, DedupOffsets.DedupOf
 
     /// <summary>The last sequence number in a committed checkpoint.</summary>
     public long Committed { get; set; } = Math.Max(dedup.Highest.Offset, reshardSequence);
+
+    /// <summary>
+    /// The accepted entries that wait for their turn in a merge, or null if entries are applied on arrival. The sender's limit of bytes in flight bounds them.
+    /// </summary>
+    public Queue<(MessageEntry Entry, long ReceivedMs)>? Unmerged { get; set; }
 }

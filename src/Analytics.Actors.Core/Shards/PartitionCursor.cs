@@ -19,6 +19,9 @@ internal sealed class PartitionCursor(TopicPartition partition)
     /// <summary>The next offset to apply, or null if nothing has been applied yet.</summary>
     public long? Next { get; private set; }
 
+    /// <summary>The offset up to which <see cref="PartitionCursors.UnsavedOffsets"/> has counted.</summary>
+    public long Counted { get; set; }
+
     public int Incarnation { get; private set; }
 
     /// <summary>True if the last fetch left records unread.</summary>
@@ -31,7 +34,7 @@ internal sealed class PartitionCursor(TopicPartition partition)
 
     public void Restore(PartitionPosition position)
     {
-        Received = position.Next;
+        Received = Counted = position.Next;
         Next = position.Next;
         Incarnation = position.Incarnation;
         Plain = null;

@@ -30,11 +30,17 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     private PartitionCursor? found;
 
     /// <summary>The partitions whose warm history the shard is still reading.</summary>
-    public WarmingPartitions Warming { get; } = new(settings.Pipeline);
+    public WarmingPartitions Warming { get; } = new();
 
     public bool IsDirty => dirty.Count > 0;
 
-    /// <summary>The time in milliseconds at which the moved positions must be persisted, or null if there are none.</summary>
+    /// <summary>True if moved positions have waited for their delay. <see cref="TouchMoved"/> includes them in a checkpoint.</summary>
+    public bool HasOldSkips { get; private set; }
+
+    /// <summary>The number of offsets that the shard has passed since a checkpoint last held all of its positions.</summary>
+    public long UnsavedOffsets { get; private set; }
+
+    /// <summary>The time in milliseconds at which the delay of the moved positions ends, or null if there are none.</summary>
     public long? NextDueMs => movedSinceMs + MovedStoredAfterMs;
 
     /// <summary>
@@ -72,6 +78,8 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
     {
         Restore(position);
         Touch(Of(position.Partition));
+        // No replay restores such a position, so it counts as more offsets than a shard may defer.
+        UnsavedOffsets += int.MaxValue;
     }
 
     /// <summary>Records that everything before this offset has been applied.</summary>
@@ -98,12 +106,13 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         }
 
         moved.Clear();
+        HasOldSkips = false;
     }
 
     public void TimePassed(long nowMs)
     {
         if (!(NextDueMs <= nowMs) && !(nowMs < movedSinceMs)) return;
-        TouchMoved();
+        HasOldSkips = moved.Count > 0;
         movedSinceMs = null;
     }
 
@@ -145,21 +154,16 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         AwaitedVersion is null && HasRules(opening) && Of(opening.Partition) is { Next: not null } cursor
         && cursor.Incarnation == opening.Incarnation && cursor.Received >= opening.First && !(cursor.Received >= opening.Barrier) ? cursor.Received : null;
 
-    /// <summary>
-    /// Returns the cursor of the run's partition if the shard can process the run and its position lies within the run. Otherwise returns null.
-    /// </summary>
-    public PartitionCursor? Begin(RoutedRun run)
-    {
-        var cursor = Of(run.Partition);
-        return HasRules(run.Opening) && MayRead(run.Opening) && cursor.Incarnation == run.Opening.Incarnation
-            && cursor.Received >= run.From && cursor.Received < run.To && MayTake(run.Version) ? cursor : null;
-    }
+    /// <summary>Returns true if the shard can process the run and its position lies within the run.</summary>
+    public bool MayBegin(RoutedRun run) => FetchOffset(run.Opening) is { } next && next >= run.From && next < run.To && MayTake(run.Version);
 
     /// <summary>Records that the shard has received all its records of a run below <paramref name="next"/>.</summary>
     /// <param name="before">The last record below that offset, if it is known.</param>
     public void End(PartitionCursor cursor, long next, RecordDigest? before, long nowMs)
     {
         SkipTo(cursor, next, before);
+        UnsavedOffsets += next - cursor.Counted;
+        cursor.Counted = next;
         if (Warming.Advance(cursor.Partition, cursor.Received)) outputs.Raise(new WarmingFinished(outputs.Shard));
         movedSinceMs ??= moved.Count > 0 ? nowMs : null;
     }
@@ -187,16 +191,17 @@ internal sealed class PartitionCursors(ShardSettings settings, ShardOutputs outp
         var changed = dirty.ConvertAll(cursor => cursor.Position);
         foreach (var cursor in dirty) cursor.Saved();
         dirty.Clear();
+        moved.RemoveAll(static cursor => !cursor.IsMoved);
+        HasOldSkips &= moved.Count > 0;
+        if (moved.Count == 0) UnsavedOffsets = 0;
         return changed;
     }
 
     /// <summary>
-    /// Returns false while the shard must first deliver messages to other shards, or read the warm history of other partitions. The limit on messages
-    /// applies per partition, so the shard that lags most in a partition can always continue.
+    /// Returns false while the shard must first deliver messages to other shards. The limit on messages applies per partition, so the shard that lags
+    /// most in a partition can always continue.
     /// </summary>
-    public bool MayRead(SourceOpening opening) =>
-        !outputs.Outbox.HasPriorityMessages && !outputs.Outbox.IsFull(opening.Partition)
-        && !(Warming.Delays(opening.Partition.Topic) && Of(opening.Partition).Received >= opening.WarmUntil);
+    public bool MayRead(TopicPartition partition) => !outputs.Outbox.HasPriorityMessages && !outputs.Outbox.IsFull(partition);
 
     // With older rules than the store requires, this shard would split records differently from the others.
     private bool HasRules(SourceOpening opening) => opening.Rules.Newest >= rulesKnown;

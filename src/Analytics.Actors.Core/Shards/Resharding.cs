@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Google.Protobuf;
 
@@ -68,7 +69,7 @@ internal sealed class Resharding
         var missing = resharding.FindMissing().ToList();
         if (missing.Count > 0) return missing;
         for (var number = 0; number < resharding.stored.Count; number++)
-            resharding.Take(new ShardId(number), rows.ReadPage(new ShardId(number), EntityKind.Global, null, int.MaxValue));
+            resharding.ApplyGlobalWindows(new ShardId(number), rows.ReadPage(new ShardId(number), EntityKind.Global, null, int.MaxValue));
         for (var number = 0; number < resharding.stored.Count; number++)
         {
             var shard = new ShardId(number);
@@ -93,7 +94,7 @@ internal sealed class Resharding
         return [];
     }
 
-    private void Take(ShardId shard, IReadOnlyList<EntityState> windows)
+    private void ApplyGlobalWindows(ShardId shard, IReadOnlyList<EntityState> windows)
     {
         foreach (var window in windows)
         {
@@ -212,6 +213,13 @@ internal sealed class Resharding
         if (window.Shape() is { } fragment) SavedFragments.Save(fragment, captured, null);
     }
 
+    // All shards have read the same records. A clock that is far ahead of a backlog has passed the gap after it, which the others must still skip.
+    private static long CommonTimeMs(List<GroupClockState> clocks)
+    {
+        var backlogMs = clocks.Where(clock => clock.BacklogFromMs > 0).Min(clock => (long?)clock.TimeMs) ?? long.MaxValue;
+        return clocks.Where(clock => clock.TimeMs - backlogMs <= GroupClock.DeliveryMaxMs).Max(clock => clock.TimeMs);
+    }
+
     private StoredShards Finish()
     {
         var epoch = new Epoch(stored.Shards.Max(shard => shard.Epoch.Value) + 1);
@@ -258,6 +266,15 @@ internal sealed class Resharding
             InternalTopicsRead = true,
             // A new owner keeps the highest offset of each partition.
             Rewound = { Present.SelectMany(before => states[before.Shard].Rewound).Distinct() },
+            GroupClocks =
+            {
+                Present.SelectMany(before => states[before.Shard].GroupClocks).GroupBy(clock => clock.Group, (group, clocks) => new GroupClockState
+                {
+                    Group = group,
+                    TimeMs = CommonTimeMs([.. clocks]),
+                    BacklogFromMs = ShardRecovery.BacklogFromMsOf(clocks),
+                }),
+            },
         };
         foreach (var clocks in Present.SelectMany(before => states[before.Shard].WindowClocks)
             .GroupBy(clock => (clock.Module, clock.Topic)))

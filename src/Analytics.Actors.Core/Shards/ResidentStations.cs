@@ -40,7 +40,7 @@ internal sealed class ResidentStations(int capacity, long passivateAfterMs)
     public Station? Find(string id) => stations.TryGetValue(id, out var station) ? station : null;
 
     /// <summary>Returns the station with this UTF-8 id if it is in memory.</summary>
-    public Station? Find(ReadOnlySpan<byte> id) => stations.Find(id, StationTable.HashOf(id));
+    public Station? Find(ReadOnlySpan<byte> id) => stations.Find(id);
 
     /// <summary>Adds a station as the most recently used one.</summary>
     public void Add(Station station, long nowMs)
@@ -118,7 +118,8 @@ internal sealed class ResidentStations(int capacity, long passivateAfterMs)
             var station = next;
             next = station.Entry.UsedAfter;
             if (stations.Count <= capacity && station.Entry.LastUsedMs >= idleSinceMs) continue;
-            if (station.Entry.SavedIn > committed || !station.CanPassivate || IsPinned(station.Id)) continue;
+            // A listed station that was loaded again would be in the next checkpoint twice.
+            if (station.Entry.IsListed || station.Entry.SavedIn > committed || !station.CanPassivate || IsPinned(station.Id)) continue;
             Remove(station);
             removed?.Invoke(station);
             evicted++;

@@ -29,6 +29,13 @@ internal sealed class Shard
     /// </summary>
     public const long SweepIntervalMs = 60_000;
 
+    // A shard defers fewer offsets and fewer changed stations than this. The limit bounds the replay after a crash, and the lag that the
+    // stored positions show.
+    private const int DeferredMax = 500;
+
+    // Backpressure can slow a group of topics well before the whole shard is full.
+    private const double DeferringFullnessMax = 0.25;
+
     private readonly ShardSettings settings;
     private readonly TurnBudget turn;
     private readonly RecordCursor cursor;
@@ -51,7 +58,7 @@ internal sealed class Shard
 
     private long committedNumber;
     private byte[] committedState;
-    private (ShardCheckpoint Checkpoint, IReadOnlyList<TopicPartition> Held)? committing;
+    private (ShardCheckpoint Checkpoint, IReadOnlyList<TopicPartition> Held, long? TakenMs)? committing;
 
     /// <param name="otherShards">The positions of the other shards, as the node last read them from the store.</param>
     public Shard(ShardSettings settings, RecoveredShard recovered, ShardProgress otherShards, TurnBudget turn, long nowMs)
@@ -71,7 +78,7 @@ internal sealed class Shard
         backlog = new ShardBacklog(settings, Outputs, Calls, Handlers);
         observers = [.. settings.Pipeline.DeviceWindows.Values
             .Select(window => IDeviceProtocol.Instance.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
-        progress = new SourceProgress(settings, Id, cursors, backlog, observers, nowMs);
+        progress = new SourceProgress(settings, Id, Outputs.Clocks, cursors, backlog, observers, nowMs);
 
         // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call
         // handlers.
@@ -80,7 +87,7 @@ internal sealed class Shard
 
         var pipeline = settings.Pipeline;
         var windowContexts = new WindowContexts(
-            pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
+            pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans, Outputs.Clocks);
         cursor = windowContexts.Cursor;
         globals = new GlobalWindows(windowContexts);
         var stationContext = new StationContext(settings, Outputs, outcomes, Calls, windowContexts, globals, progress);
@@ -92,14 +99,14 @@ internal sealed class Shard
         receiver = new MessageReceiver(Id, DedupOffsets, deduplicator.BatchLog);
         var batches = new BatchInbox(settings, Outputs, Batches, deduplicator);
         arrivals = new Arrivals(
-            settings, Outputs, stations, backlog, dispatcher, batches, cursors, observers, receiver, deduplicator, cursor, turn);
+            settings, stationContext, stations, backlog, dispatcher, batches, cursors, observers, receiver, deduplicator, cursor, turn);
         messages = new ShardMessages(settings, Outputs, Calls, cursors, backlog, arrivals, batches, receiver);
 
         Scores = stationContext.Scores;
         recovery = new ShardRecovery(
             pipeline, Outputs, Calls, globals, stations, cursors, Batches, DedupOffsets, receiver, deduplicator, Scores, observers,
             settings.IsExactlyOnce);
-        recovery.Load(recovered);
+        recovery.Load(recovered, nowMs);
         Handlers.Restore(recovered.Entities, nowMs);
         // The previous owner's clock may have been ahead of this one.
         Batches.LimitTimers(nowMs);
@@ -123,7 +130,7 @@ internal sealed class Shard
     /// <summary>
     /// True during an operation that the node runs for many shards in turn. It stays true after an exception, to identify the shard.
     /// </summary>
-    public bool IsBusy { get; private set; }
+    public bool IsBusy { get; set; }
 
     /// <summary>See <see cref="Deduplicator"/>.</summary>
     public TopicPartition BatchLog => deduplicator.BatchLog;
@@ -134,6 +141,9 @@ internal sealed class Shard
     /// <summary>The number of stations, including those that exist only in the store.</summary>
     public long StationCount => stations.Count;
 
+    /// <inheritdoc cref="ShardStations.WakeCount"/>
+    public long WakeCount => stations.WakeCount;
+
     /// <summary>True once every station with a pending call has been loaded after the takeover.</summary>
     public bool IsScanned => stations.IsScanned;
 
@@ -143,6 +153,13 @@ internal sealed class Shard
     public IEnumerable<(string Topic, long SinceMs)> SilentSources =>
         from source in observers where source.SilentSinceMs is not null select (source.Topic.SourceName, source.SilentSinceMs!.Value);
 
+    /// <summary>The sources of devices, each with the timestamp of its newest record.</summary>
+    public IEnumerable<(string Topic, long NewestMs, bool IsReplaying)> ObservedSources(long nowMs) =>
+        observers.Select(source => (source.Topic.SourceName, source.State.NewestMs, progress.IsReplaying(source, nowMs)));
+
+    /// <summary>When the checkpoint that has not committed yet was taken; null if there is none.</summary>
+    public long? CommittingSinceMs => committing?.TakenMs;
+
     /// <summary>The configuration version that the shard runs.</summary>
     public long ConfigurationVersion => settings.ConfigurationVersion;
 
@@ -151,8 +168,20 @@ internal sealed class Shard
 
     public IReadOnlyDictionary<TopicPartition, PartitionPosition> Positions => cursors.Positions;
 
-    /// <summary>The number of records that wait for stations to be loaded.</summary>
-    public int ArrivalCount => backlog.Count;
+    /// <summary>See <see cref="Arrivals.WaitingCount"/>.</summary>
+    public int ArrivalCount => arrivals.WaitingCount;
+
+    public ShardSettings Settings => settings;
+
+    public Arrivals Arrivals => arrivals;
+
+    public ShardMessages Messages => messages;
+
+    /// <summary>When the shard's reader must check its waits again, in ms; null if it waits for nothing.</summary>
+    public long? ReaderDueMs { get; set; }
+
+    /// <summary>The number of the last checkpoint that has committed.</summary>
+    public long CommittedNumber => committedNumber;
 
     /// <summary>The number of records that a sender referred to but that never arrived.</summary>
     public long MissingRecords => deduplicator.MissingRecords;
@@ -183,7 +212,7 @@ internal sealed class Shard
     {
         get
         {
-            var due = long.MaxValue;
+            var due = ReaderDueMs ?? long.MaxValue;
             if (cursors.NextDueMs is { } moved) due = Math.Min(due, moved);
             if (stations.NextDueMs is { } station) due = Math.Min(due, station);
             if (Batches.NextDueMs is { } batch) due = Math.Min(due, batch);
@@ -204,8 +233,16 @@ internal sealed class Shard
 
     /// <summary>True if the shard has changes for a checkpoint.</summary>
     public bool IsDirty => !IsOutdated
-        && (IsUrgent || cursors.IsDirty || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty
+        && (IsUrgent || cursors.IsDirty || cursors.HasOldSkips || stations.IsDirty || Batches.IsDirty || Handlers.IsDirty || globals.IsDirty
             || Outputs.DeadLetters.IsDirty);
+
+    /// <summary>
+    /// True if the unsaved changes can wait longer than a checkpoint interval. The next owner would restore them from a few records without
+    /// repeating a call, and no reader of the store needs them.
+    /// </summary>
+    public bool MayDefer =>
+        MayDeferPositions && stations.ChangedCount < DeferredMax && !IsUrgent && !Calls.HasUnsavedProgress
+        && !stations.HasChangedTimelines && !Batches.IsDirty && !Handlers.IsDirty && !Outputs.DeadLetters.IsDirty;
 
     /// <summary>
     /// True if outbox acknowledgements are unsaved. They are written with the next change, or alone after a delay. Otherwise a crash would
@@ -228,11 +265,15 @@ internal sealed class Shard
         IsOutdated ? Outputs.Outbox.UnacknowledgedCount == 0
             : Calls.RunningCount == 0 && Outputs.Outbox.OutputCount == 0 && !Outputs.IsWaiting;
 
+    // Other shards extend the deadlines of their batches for a lagging shard only while its stored positions advance.
+    private bool MayDeferPositions =>
+        cursors.UnsavedOffsets < DeferredMax && Fullness < DeferringFullnessMax && !Array.Exists(Outputs.Clocks.All, static clock => clock.IsLagging);
+
     // Until crash recovery has scanned all pending calls, do not record a graceful release: the next owner must keep persisting attempts.
     private bool MayRelease => stations.IsScanned || !Calls.IsWriteAhead;
 
-    /// <summary>See <see cref="ShardBacklog.FullnessOf"/>.</summary>
-    public double FullnessOf(string topic, bool hasBacklog) => backlog.FullnessOf(topic, hasBacklog);
+    /// <summary>See <see cref="ShardBacklog.CapacityFor"/>.</summary>
+    public double CapacityFor(TopicLoad load, bool hasBacklog) => backlog.CapacityFor(load, hasBacklog);
 
     /// <summary>See <see cref="PartitionCursors.Open"/>.</summary>
     public void Open(SourceOpening opening)
@@ -249,7 +290,7 @@ internal sealed class Shard
     public long? FetchOffset(SourceOpening opening) => cursors.FetchOffset(opening);
 
     /// <summary>See <see cref="PartitionCursors.MayRead"/>.</summary>
-    public bool MayRead(SourceOpening opening) => cursors.MayRead(opening);
+    public bool MayRead(TopicPartition partition) => cursors.MayRead(partition);
 
     /// <summary>Returns the next offset to apply in a source partition; null if the shard has no position there.</summary>
     public long? PositionOf(TopicPartition source) => cursors.Of(source).Next;
@@ -257,15 +298,6 @@ internal sealed class Shard
     /// <summary>See <see cref="SourceProgress.UpdateEndOffsets"/>.</summary>
     internal void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs, long nowMs) =>
         progress.UpdateEndOffsets(ends, requestedMs, nowMs);
-
-    /// <summary>See <see cref="Arrivals.Take(RoutedRun, double, long)"/>.</summary>
-    public bool Receive(RoutedRun run, double fullnessMax, long nowMs)
-    {
-        IsBusy = true;
-        var isComplete = arrivals.Take(run, fullnessMax, nowMs);
-        IsBusy = false;
-        return isComplete;
-    }
 
     /// <summary>Renews the shard's budget, and resumes the buffered records.</summary>
     public void StartTurn(long nowMs)
@@ -375,8 +407,14 @@ internal sealed class Shard
     public void StopCalls()
     {
         Calls.Close();
-        backlog.Clear();
+        arrivals.Clear();
         stations.Residents.Close();
+    }
+
+    /// <summary>Includes the positions in the next checkpoint that have long been moved only by the records of other shards.</summary>
+    public void EndDeferral()
+    {
+        if (cursors.HasOldSkips) cursors.TouchMoved();
     }
 
     /// <summary>Takes a checkpoint of all changes since the previous one. Only one checkpoint may be in progress.</summary>
@@ -399,6 +437,7 @@ internal sealed class Shard
             cursors.TouchMoved();
         }
 
+        if (!MayDeferPositions) EndDeferral();
         Outputs.Pack(nowMs);
         CheckpointNumber++;
         List<EntityState> entities = [];
@@ -430,7 +469,7 @@ internal sealed class Shard
             Release = release && MayRelease,
             Version = settings.ConfigurationVersion,
         };
-        committing = (checkpoint, Outputs.Outbox.TakeHeld());
+        committing = (checkpoint, Outputs.Outbox.TakeHeld(), nowMs);
         couldRelease.Taken = MayRelease;
         Outputs.Claim.CheckpointTaken();
         Calls.CheckpointTaken();
@@ -489,7 +528,7 @@ internal sealed class Shard
             Release = couldRelease.Committed || !Calls.IsWriteAhead,
             Version = long.MaxValue,
         };
-        committing = (checkpoint, []);
+        committing = (checkpoint, [], null);
         return checkpoint;
     }
 }

@@ -5,11 +5,11 @@ using Analytics.Actors.Core.Stations;
 
 namespace Analytics.Actors.Core.Shards;
 
-/// <summary>Buffers the records that wait for their stations to be loaded, and measures the shard's unfinished work for backpressure.</summary>
+/// <summary>Measures the shard's unfinished work for backpressure.</summary>
 internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs, CallRegister calls, BatchHandlers handlers)
 {
-    private readonly Queue<WaitingRecord> waiting = new();
-    private readonly Dictionary<string, TopicLoad> loads = new(StringComparer.Ordinal);
+    // A group may occupy this many times the free capacity. One group thus gets 80% of the shard, and several busy groups get equal shares.
+    private const double ShareFactor = 4;
 
     // The channels whose events were refused for lack of capacity. They count as overtaken once this shard has read further records of its own.
     private readonly HashSet<InboundChannel> refused = [], overtaken = [];
@@ -17,12 +17,9 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     private int forwardedCount;
 
     /// <summary>The number of buffered records.</summary>
-    public int Count => waiting.Count;
+    public int Count { get; private set; }
 
-    /// <summary>The oldest buffered record, or null if there is none.</summary>
-    public WaitingRecord? Oldest => waiting.TryPeek(out var record) ? record : null;
-
-    /// <summary>True if events that another shard forwarded are among the buffered records.</summary>
+    /// <summary>True if forwarded events that no merge has ordered are among the buffered records.</summary>
     public bool HasForwardedEvents => forwardedCount > 0;
 
     /// <summary>True if the shard has refused a message of another shard. The shard requests a retransmission when it has capacity again.</summary>
@@ -32,31 +29,29 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
     public bool AcceptsRefusedEvents => Fullness < 1 || overtaken.Count > 0;
 
     /// <summary>
-    /// The highest utilization among the limits on pending calls, outbox bytes and buffered records. Reading pauses at 1 or more. Results that wait
-    /// for a batch handler count as outbox bytes. A buffered record counts as one call for each of its stations.
+    /// The highest utilization among the limits on pending calls, their inputs, outbox bytes and buffered records. Reading pauses at 1 or more.
+    /// Results that wait for a batch handler count as outbox bytes. A buffered record counts as one call for each of its stations.
     /// </summary>
-    public double Fullness => Math.Max(CallShare(calls.PendingCount + stationEvents), BufferShare);
+    public double Fullness => Math.Max(CallShare(calls.PendingCount + stationEvents, calls.InputBytes), BufferShare);
 
     // The highest utilization among the limits that all topics use in the same way.
-    private double BufferShare
-    {
-        get
-        {
-            var outboxBytes = outputs.Outbox.OutputBytes + outputs.ForwardedBytes + (calls.IsHolding ? 0 : handlers.Bytes);
-            var share = outboxBytes / (double)settings.OutboxBytesMax;
-            if (waiting.Count == 0) return share;
-            return Math.Max(share, Math.Max(waiting.Count / (double)settings.ArrivalsMax, bytes / (double)settings.ArrivalBytesMax));
-        }
-    }
+    private double BufferShare =>
+        Count == 0 ? OutboxShare : Math.Max(OutboxShare, Math.Max(Count / (double)settings.ArrivalsMax, bytes / (double)settings.ArrivalBytesMax));
+
+    private double OutboxShare =>
+        (outputs.Outbox.OutputBytes + outputs.ForwardedBytes + (calls.IsHolding ? 0 : handlers.Bytes)) / (double)settings.OutboxBytesMax;
 
     /// <summary>
-    /// Returns the part of <see cref="Fullness"/> that counts for a topic. Buffered bytes are not tracked by topic, so they count for every topic
-    /// with a backlog.
+    /// Returns by how much a group may raise <see cref="Fullness"/>. Buffered bytes are not tracked by group, so they count for every group with a backlog.
     /// </summary>
-    public double FullnessOf(string topic, bool hasBacklog) => Math.Max(CallShare(LoadOf(topic).Calls), hasBacklog ? BufferShare : 0);
+    public double CapacityFor(TopicLoad load, bool hasBacklog) =>
+        Capacity(Fullness, Math.Max(CallShare(load.Calls + load.BufferedEvents, load.InputBytes), hasBacklog ? BufferShare : 0));
 
-    /// <summary>Attributes new calls to a source topic, or to none.</summary>
-    public void AttributeCalls(string? topic) => calls.Cause = topic is null ? null : LoadOf(topic);
+    /// <summary>True if pending calls alone have used up the capacity of a group.</summary>
+    public bool IsExhaustedBy(TopicLoad load) => Capacity(CallShare(calls.PendingCount, calls.InputBytes), CallShare(load.Calls, load.InputBytes)) <= 0;
+
+    /// <summary>True if a lagging group may fire a timer. Buffered records do not count, because they wait for that timer.</summary>
+    public bool HasCapacityForTimers(TopicLoad load) => !IsExhaustedBy(load) && OutboxShare < 1;
 
     /// <summary>
     /// Returns true if the shard accepts forwarded events of this channel. Waiting source records take free capacity before a resent message can arrive.
@@ -86,34 +81,23 @@ internal sealed class ShardBacklog(ShardSettings settings, ShardOutputs outputs,
         if (refused.Count > 0) overtaken.UnionWith(refused);
     }
 
-    public void Add(WaitingRecord record)
-    {
-        waiting.Enqueue(record);
-        Account(record, 1);
-    }
+    public void Add(WaitingRecord record) => Account(record, 1);
 
-    public void RemoveOldest() => Account(waiting.Dequeue(), -1);
+    public void Remove(WaitingRecord record) => Account(record, -1);
 
-    /// <summary>Discards the buffered records. The shard's next owner reads them again.</summary>
-    public void Clear()
-    {
-        while (waiting.Count > 0) RemoveOldest();
-    }
+    // What the group adds also reduces the free capacity.
+    private static double Capacity(double fullness, double own) => ((ShareFactor * (1 - fullness)) - own) / (ShareFactor + 1);
 
     private void Account(WaitingRecord record, int sign)
     {
+        Count += sign;
         bytes += sign * record.Bytes;
         stationEvents += sign * record.Stations.Count;
-        if (record.Kind == ArrivalKind.ForwardedEvents) forwardedCount += sign;
-        else LoadOf(record.Record.Partition.Topic).Calls += sign * record.Stations.Count;
+        if (record.Load is null) forwardedCount += sign;
+        else record.Load.BufferedEvents += sign * record.Stations.Count;
     }
 
     // A shard that holds its calls never completes them. They must not keep it from reading its last records again after a takeover.
-    private double CallShare(long count) => calls.IsHolding ? 0 : count / (double)settings.CallsMax;
-
-    private TopicLoad LoadOf(string topic)
-    {
-        if (!loads.TryGetValue(topic, out var load)) loads.Add(topic, load = new TopicLoad());
-        return load;
-    }
+    private double CallShare(long count, long inputBytes) =>
+        calls.IsHolding ? 0 : Math.Max(count / (double)settings.CallsMax, inputBytes / (double)settings.CallBytesMax);
 }

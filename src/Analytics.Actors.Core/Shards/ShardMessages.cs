@@ -80,12 +80,29 @@ internal sealed class ShardMessages(
         if (entries.Count + acks.Count > 0 || asks) Send(asks, nowMs, effects);
     }
 
+    public ShardMessage NewMessage(int to) => new() { StoreId = settings.StoreId, From = shard, To = to, ReportsProgress = settings.ReportsLogEnds };
+
+    public InboundChannel ChannelFrom(int from, string name) => receiver.ChannelOf(from, name);
+
+    /// <summary>Returns the committed entries of a channel that the receiver has not acknowledged, oldest first.</summary>
+    public IReadOnlyList<OutboxEntry> PendingFor(int to, string channel)
+    {
+        outbox.TakeMessages(sender);
+        return sender.PendingIn(new TopicPartition(channel, to));
+    }
+
+    /// <inheritdoc cref="MessageSender.LastIn"/>
+    public long LastSequenceFor(int to, string channel)
+    {
+        outbox.TakeMessages(sender);
+        return sender.LastIn(new TopicPartition(channel, to));
+    }
+
     private void Send(bool asks, long nowMs, List<NodeEffect> effects)
     {
         ShardMessage MessageTo(int to, long bytes = 0)
         {
-            var message = messages.TryGetValue(to, out var begun)
-                ? begun.Message : new ShardMessage { StoreId = settings.StoreId, From = shard, To = to };
+            var message = messages.TryGetValue(to, out var begun) ? begun.Message : NewMessage(to);
             messages[to] = (message, begun.Bytes + bytes);
             return message;
         }
@@ -119,7 +136,9 @@ internal sealed class ShardMessages(
 
     private void ReceiveEvents(InboundChannel channel, MessageEntry entry, long nowMs)
     {
-        if (backlog.Admit(channel) && arrivals.Take(channel, entry, nowMs)) channel.Next = entry.Sequence + 1;
+        if (channel.Unmerged is { } unmerged) unmerged.Enqueue((entry, nowMs));
+        else if (!backlog.Admit(channel) || !arrivals.TryApplyEntry(channel, entry, null, arrivals.IntakeOf(null), default, nowMs)) return;
+        channel.Next = entry.Sequence + 1;
     }
 
     private void ReceiveBatches(InboundChannel channel, MessageEntry entry, long nowMs)
@@ -137,7 +156,7 @@ internal sealed class ShardMessages(
         else
         {
             if (envelope.Manifests.Count > 0 && !cursors.MayTake(envelope.Manifests.Max(manifest => manifest.Rules))) return;
-            batches.Take(envelope, record, nowMs);
+            batches.Apply(envelope, record, nowMs);
         }
 
         channel.Next = entry.Sequence + 1;

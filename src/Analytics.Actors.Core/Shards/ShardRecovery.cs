@@ -22,7 +22,7 @@ internal sealed class ShardRecovery(
     private readonly StateWriter writer = new();
 
     /// <summary>Initializes a new shard from the state that the takeover read.</summary>
-    public void Load(RecoveredShard recovered)
+    public void Load(RecoveredShard recovered, long nowMs)
     {
         var state = ShardState.Parser.ParseFrom(recovered.ShardState);
         calls.NextTriggerId = Math.Max(1, state.NextTrigger);
@@ -31,7 +31,9 @@ internal sealed class ShardRecovery(
         outputs.DeadLetters.Restore(state.LastDeadLetter, state.LastDeadLetterMs);
         foreach (var clock in state.WindowClocks) batches.Restore(clock);
         stations.Count = state.Stations;
+        stations.Scan.RestoreLookupDigest(state.LookupDigest);
         scores.Restore(state.Scores);
+        RestoreClocks(state, nowMs);
         if (isExactlyOnce) outputs.Claim.Restore(state.Writer);
         foreach (var destination in state.Destinations)
         {
@@ -60,6 +62,8 @@ internal sealed class ShardRecovery(
     /// </summary>
     public byte[] Save()
     {
+        writer.Number(ShardState.LookupDigestFieldNumber, stations.Scan.SavedLookupDigest);
+        SaveClocks();
         writer.Text(ShardState.WriterFieldNumber, outputs.Claim.Writer);
         Write(ShardState.ScoresFieldNumber, scores.Save());
         Write(ShardState.RewoundFieldNumber, cursors.SaveRewound());
@@ -83,6 +87,38 @@ internal sealed class ShardRecovery(
 
         writer.Number(ShardState.NextTriggerFieldNumber, calls.NextTriggerId);
         return writer.Take();
+    }
+
+    /// <summary>Returns the start of the earliest backlog among stored clocks, or 0 if none has a backlog.</summary>
+    public static long BacklogFromMsOf(IEnumerable<GroupClockState> clocks) =>
+        clocks.Select(clock => clock.BacklogFromMs).Where(fromMs => fromMs > 0).DefaultIfEmpty().Min();
+
+    private void RestoreClocks(ShardState state, long nowMs)
+    {
+        foreach (var group in outputs.Clocks.Groups?.All ?? [])
+        {
+            // If a new pipeline has united several groups, one of them may have a backlog.
+            var parts = state.GroupClocks.Where(saved => group.Continues(saved.Group)).ToList();
+            if (parts.Count == 0) continue;
+            var clock = outputs.Clocks.Of(group);
+            clock.Restore(parts.Min(saved => saved.TimeMs), nowMs);
+            clock.BacklogFromMs = BacklogFromMsOf(parts);
+            if (clock.BacklogFromMs > 0) clock.BacklogMs = nowMs;
+        }
+    }
+
+    private void SaveClocks()
+    {
+        var groups = outputs.Clocks.Groups?.All ?? [];
+        for (var index = groups.Count - 1; index >= 0; index--)
+        {
+            if (outputs.Clocks.Of(groups[index]) is not { StoredMs: > 0 } clock) continue;
+            var start = writer.Length;
+            writer.Number(GroupClockState.BacklogFromMsFieldNumber, clock.BacklogFromMs);
+            writer.Number(GroupClockState.TimeMsFieldNumber, clock.StoredMs);
+            writer.Text(GroupClockState.GroupFieldNumber, groups[index].Name);
+            writer.Close(ShardState.GroupClocksFieldNumber, start);
+        }
     }
 
     private void Write(int field, IEnumerable<IMessage> messages)

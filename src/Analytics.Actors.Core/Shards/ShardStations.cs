@@ -65,16 +65,40 @@ internal sealed class ShardStations
 
     public ResidentStations Residents { get; }
 
+    public StationScan Scan => scan;
+
     /// <summary>The number of stations, including those that exist only in the store.</summary>
     public long Count { get; set; }
+
+    /// <summary>How often a station has been woken to check its timers.</summary>
+    public long WakeCount { get; private set; }
 
     /// <summary>True once every station with a pending call has been loaded after the takeover.</summary>
     public bool IsScanned => scan.IsDone;
 
     public bool IsDirty => changed.Count > 0 || emptied.Count > 0;
 
+    /// <summary>The number of stations that the next checkpoint writes.</summary>
+    public int ChangedCount => changed.Count;
+
+    /// <summary>True if a view has changed that the fleet's figures and the notifications read from the store.</summary>
+    public bool HasChangedTimelines { get; private set; }
+
     /// <summary>The time in milliseconds at which the next station timer or expiry scan is due, or null if there is none.</summary>
-    public long? NextDueMs => DueTimes.Earlier(timers.NextDueMs, expiry.DueMs);
+    public long? NextDueMs
+    {
+        get
+        {
+            var dueMs = DueTimes.Earlier(DueTimes.Earlier(timers.NextDueMs, expiry.DueMs), stationContext.WaitingTimers.CheckDueMs);
+            foreach (var clock in outputs.Clocks.All)
+            {
+                if (!clock.IsLagging && stationContext.TimersOf(clock).NextDueMs is { } onClock && onClock <= clock.LimitMs)
+                    dueMs = DueTimes.Earlier(dueMs, onClock);
+            }
+
+            return dueMs;
+        }
+    }
 
     /// <summary>Updates the station's timer and lists the station for the next checkpoint if it has changed.</summary>
     public void Track(Station station)
@@ -87,7 +111,8 @@ internal sealed class ShardStations
             changed.Add(station);
         }
 
-        if (station.NextDueMs is { } due) timers.Set(station.Entry.WakeTimer ??= timers.Of(station.Id), due);
+        if (stationContext.HasDevices && !HasChangedTimelines) HasChangedTimelines = station.Windows.HasChangedTimelines;
+        if (station.NodeDueMs is { } due) timers.Set(station.Entry.WakeTimer ??= timers.Of(station.Id), due);
         else if (station.Entry.WakeTimer is { } timer) timer.DueMs = null;
     }
 
@@ -111,8 +136,10 @@ internal sealed class ShardStations
     public void ClockSetBack(long byMs, long nowMs)
     {
         expiry.ClockSetBack(byMs);
+        stationContext.WaitingTimers.ReleaseAll(Requeue);
         // A passivated station is woken early, and limits its own timers when it is loaded.
         timers.MoveBack(byMs);
+        foreach (var clock in outputs.Clocks.All.Where(clock => !clock.IsLagging)) stationContext.TimersOf(clock).MoveBack(byMs);
         foreach (var station in Residents.Stations.Values)
         {
             station.Entry.LastUsedMs -= byMs;
@@ -125,23 +152,25 @@ internal sealed class ShardStations
     public void FireTimers(long nowMs)
     {
         expiry.TimePassed(scan.IsDone && (Count > Residents.Stations.Count || stationContext.HasDevices), nowMs);
-        // A timer that stays due would be an endless loop, so only as many steps count as there are timers.
-        var countable = timers.QueuedCount;
-        while (timers.TakeDue(nowMs) is { } id)
-        {
-            if (Residents.Find(id) is { } station)
-            {
-                Residents.Use(station, nowMs);
-                station.TimePassed(nowMs);
-                Track(station);
-                if (countable-- > 0) turn.Step();
-            }
-            else if (!calls.IsClosed)
-            {
-                // The station handles its due timers after it is loaded.
-                Residents.Load(id);
-            }
-        }
+        foreach (var clock in outputs.Clocks.All) clock.Observe(nowMs);
+        if (stationContext.WaitingTimers.CheckDueMs <= nowMs) ReleaseWaitingTimers(nowMs);
+        foreach (var clock in outputs.Clocks.All) FireTimers(stationContext.TimersOf(clock), clock.TimersAt(nowMs), nowMs);
+        FireTimers(timers, nowMs, nowMs);
+    }
+
+    /// <summary>Returns the waiting timers whose sources the shard has read far enough to the queues of their clocks.</summary>
+    public void ReleaseWaitingTimers(long nowMs)
+    {
+        if (stationContext.WaitingTimers.CheckDueMs is not null) stationContext.WaitingTimers.Release(Requeue, nowMs);
+    }
+
+    /// <summary>Fires the due timers of one station.</summary>
+    public void Wake(Station station, long nowMs)
+    {
+        WakeCount++;
+        Residents.Use(station, nowMs);
+        station.TimePassed(nowMs);
+        Track(station);
     }
 
     /// <summary>Requests all window rows of a station, including those of removed topics.</summary>
@@ -187,6 +216,7 @@ internal sealed class ShardStations
                 StationRows.Load(station, byStation[id]);
                 station.Entry.IsCounted = !station.IsDeviceOnly;
                 station.Resume(nowMs);
+                stationContext.Derived.Place(station, nowMs);
             }
 
             if (expiring.Remove(id)) station.Expire(nowMs);
@@ -199,7 +229,7 @@ internal sealed class ShardStations
     /// <summary>Handles a page of rows that a scan requested.</summary>
     public void PageLoaded(EntityKind kind, string? after, IReadOnlyList<EntityState> rows, long nowMs)
     {
-        if (expiry.TryTake(kind, after, rows, nowMs))
+        if (expiry.TryApplyPage(kind, after, rows, nowMs))
         {
             foreach (var row in rows)
             {
@@ -271,7 +301,6 @@ internal sealed class ShardStations
     {
         for (var index = 0; index < Residents.Table.Count;)
         {
-            Residents.Table.PrefetchFrom(index);
             var station = Residents.Table.At(index);
             station.Expire(nowMs);
             Track(station);
@@ -308,6 +337,7 @@ internal sealed class ShardStations
         }
 
         changed.Clear();
+        HasChangedTimelines = false;
     }
 
     public void Committed(long checkpoint)
@@ -322,10 +352,37 @@ internal sealed class ShardStations
         if (Residents.Stations.Count > settings.StationsMax) Passivate(long.MinValue);
     }
 
+    private void FireTimers(StationTimers queue, long untilMs, long nowMs)
+    {
+        // A timer that stays due would be an endless loop, so only as many steps count as there are timers.
+        var countable = queue.QueuedCount;
+        while (queue.TakeDue(untilMs) is { } id)
+        {
+            if (Residents.Find(id) is { } station)
+            {
+                Wake(station, nowMs);
+                if (countable-- > 0) turn.Step();
+            }
+            else if (!calls.IsClosed)
+            {
+                // The station handles its due timers after it is loaded.
+                Residents.Load(id);
+            }
+        }
+    }
+
+    private void Requeue(GroupClock clock, string id, long dueMs)
+    {
+        var queue = stationContext.TimersOf(clock);
+        if (Residents.Find(id) is { } station) station.Timers.Wake(station, clock, dueMs);
+        else if (queue.Of(id) is var timer && !(timer.DueMs <= dueMs)) queue.Set(timer, dueMs);
+    }
+
     // The station has left memory with nothing to keep.
     private void Delete(Station station)
     {
         if (station.Entry.WakeTimer is { } timer) timer.DueMs = null;
+        station.Timers.Clear();
         station.Entry.IsListed = false;
         if (station.Entry.IsCounted) Count--;
         StationRows.Delete(station, emptied);

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Shards;
@@ -14,19 +15,16 @@ namespace Analytics.Actors.Core.Shards;
 /// </remarks>
 /// <param name="takenOverMs">The time of the shard's takeover.</param>
 internal sealed class SourceProgress(
-    ShardSettings settings, ShardId shard, PartitionCursors cursors, ShardBacklog backlog, ISourceObserver[] observers, long takenOverMs)
+    ShardSettings settings, ShardId shard, GroupClocks clocks, PartitionCursors cursors, ShardBacklog backlog, ISourceObserver[] observers, long takenOverMs)
     : ISourceProgress
 {
-    // A replay of old records counts as running until its records are applied, and for this long after its last record has arrived.
-    private const long ReplayPauseMs = 30_000;
-
     private readonly Dictionary<string, TopicProgress> sources =
         WatchedTopics(settings.Pipeline).ToDictionary(topic => topic, _ => new TopicProgress(takenOverMs), StringComparer.Ordinal);
 
-    private readonly Dictionary<string, string[]> sourcesByTopic = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (GroupClock, string[])> sourcesByTopic = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Returns the Kafka topics whose end offsets the host must report, because windows that they feed close when a station is idle.
+    /// Returns the Kafka topics that feed windows which close when a station is idle.
     /// </summary>
     public static IEnumerable<string> WatchedTopics(PipelineConfiguration pipeline)
     {
@@ -59,10 +57,41 @@ internal sealed class SourceProgress(
         foreach (var observer in observers) observer.Settle(SourceClockMs(observer.Topic, nowMs));
     }
 
-    public ISourceObserver ObserverOf(TopicConfiguration protocol) =>
-        Array.Find(observers, observer => observer.Topic.Name == protocol.Name)!;
+    public bool IsObserved(TopicConfiguration deviceWindow) => FindObserver(deviceWindow) is not null;
+
+    public ISourceObserver ObserverOf(TopicConfiguration protocol) => FindObserver(protocol)!;
+
+    /// <summary>True while records with old timestamps arrive.</summary>
+    public bool IsReplaying(ISourceObserver observer, long nowMs) => ReplayedUntilMs(observer, nowMs) != long.MaxValue;
 
     public long SourceClockMs(TopicConfiguration protocol, long nowMs)
+    {
+        var clock = clocks.Of(protocol);
+        var clockMs = clock.At(nowMs);
+        return IsComplete(clock, [protocol.SourceName], nowMs) ? clockMs : Math.Min(clockMs, ReadRecordsUntilMs(protocol, nowMs));
+    }
+
+    private ISourceObserver? FindObserver(TopicConfiguration deviceWindow)
+    {
+        foreach (var observer in observers)
+            if (observer.Topic.Name == deviceWindow.Name) return observer;
+        return null;
+    }
+
+    // During a grace time, producers may still deliver recent records that the merge knows nothing about.
+    private bool IsComplete(GroupClock clock, ReadOnlySpan<string> topics, long nowMs)
+    {
+        if (!clock.IsComplete) return false;
+        foreach (var topic in topics)
+        {
+            if (clocks.Groups!.OfSource(topic) is null) return false;
+            if (nowMs - clock.At(nowMs) <= GroupClock.DeliveryMaxMs && !sources[topic].IsPastGrace(nowMs)) return false;
+        }
+
+        return true;
+    }
+
+    private long ReadRecordsUntilMs(TopicConfiguration protocol, long nowMs)
     {
         if (backlog.HasForwardedEvents || backlog.HasRefusedMessages) return long.MinValue;
         var observer = ObserverOf(protocol);
@@ -82,7 +111,7 @@ internal sealed class SourceProgress(
     {
         var newestMs = observer.State.NewestMs;
         if (observer.ArrivedMs - newestMs <= 2 * WindowTimer.IdleDelayMs) return long.MaxValue;
-        return nowMs - observer.ArrivedMs is >= 0 and < ReplayPauseMs || UnappliedRunEnds(observer).Any() ? newestMs : long.MaxValue;
+        return nowMs - observer.ArrivedMs is >= 0 and < GroupClock.ImportPauseMs || UnappliedRunEnds(observer).Any() ? newestMs : long.MaxValue;
     }
 
     private IEnumerable<(PartitionCursor Cursor, long End)> UnappliedRunEnds(ISourceObserver observer)
@@ -103,10 +132,12 @@ internal sealed class SourceProgress(
 
     public long IdleClockMs(string topic, long nowMs)
     {
-        // End offsets do not cover the events that other shards forward.
-        if (backlog.HasForwardedEvents || backlog.HasRefusedMessages) return long.MinValue;
-        var clockMs = nowMs;
-        foreach (var source in SourcesOf(topic))
+        var (clock, upstream) = SourcesOf(topic);
+        var clockMs = clock.At(nowMs);
+        if (IsComplete(clock, upstream, nowMs)) return clockMs;
+        // End offsets cover neither the rest of an import nor the events that other shards forward.
+        if (nowMs - clockMs > GroupClock.DeliveryMaxMs || backlog.HasForwardedEvents || backlog.HasRefusedMessages) return long.MinValue;
+        foreach (var source in upstream)
         {
             if (ReadUntilMs(source, nowMs) is not { } readMs || readMs < sources[source].GraceEndMs) return long.MinValue;
             clockMs = Math.Min(clockMs, readMs + WindowTimer.IdleDelayMs);
@@ -115,17 +146,16 @@ internal sealed class SourceProgress(
         return clockMs;
     }
 
-    private string[] SourcesOf(string topic)
+    private (GroupClock Clock, string[] Sources) SourcesOf(string topic)
     {
         if (!sourcesByTopic.TryGetValue(topic, out var found))
-            sourcesByTopic.Add(topic, found = [.. settings.Pipeline.UpstreamSources([topic])]);
+            sourcesByTopic.Add(topic, found = (clocks.Of(settings.Pipeline.Topics[topic]), [.. settings.Pipeline.UpstreamSources([topic])]));
         return found;
     }
 
     // Returns the latest time at which the topic held only records that the shard has applied. Null if no such time is known.
     private long? ReadUntilMs(string source, long nowMs)
     {
-        if (cursors.Warming.Delays(source)) return null;
         if (settings.ReportsLogEnds) return sources[source].ReadUntilMs();
         return HasUnappliedRecords(source) ? null : nowMs;
     }

@@ -20,7 +20,7 @@ internal sealed class StationCommandQueue(ShardStations stations, ShardOutputs o
     /// <summary>True if the effect of a command waits for the next checkpoint.</summary>
     public bool IsUnsaved { get; private set; }
 
-    public void Take(StationRequest request, long nowMs)
+    public void OnRequest(StationRequest request, long nowMs)
     {
         if (request.Command != StationCommand.Forget)
         {

@@ -121,7 +121,7 @@ internal static class StationRows
         if (pipeline.FindWindow(TopicOf(row)) is not { Scope: TopicScope.Station, IsDeviceWindow: false } topic) return false;
         if (topic.TtlMs is null && topic.Span is null) return false;
         var window = TopicWindows.Load(windowContexts.Of(topic), row.State);
-        window.Expire(nowMs);
+        window.Expire(Math.Min(nowMs, window.Context.GroupClock.LimitMs));
         return window.IsEmpty;
     }
 
@@ -175,7 +175,8 @@ internal static class StationRows
         station.IsPaused = state.Paused;
         if (state.StatesExpireMs > 0 && station.States is { } states) states.ExpiresMs = state.StatesExpireMs;
         station.Entry.SavedWakeMs = state.WakeMs > 0 ? state.WakeMs : null;
-        foreach (var saved in state.Triggers.OrderBy(trigger => trigger.Id))
+        // The stored order is that of the queues. A call that has waited for a missing topic can follow a newer one.
+        foreach (var saved in state.Triggers)
         {
             var trigger = new Trigger(saved.Id, saved.Module)
             {
@@ -183,6 +184,7 @@ internal static class StationRows
                 IsRequested = !saved.Unrequested,
                 IsPlanned = saved.Planned,
                 RecordMs = saved.RecordMs,
+                ReadyMs = saved.ReadyMs,
             };
             station.CoreIsDirty |= AttemptPolicy.Restore(station.Context.Calls, trigger, saved.Attempts, saved.Failures, saved.Crashes);
             trigger.Awaits.AddRange(saved.Awaits);
@@ -190,23 +192,17 @@ internal static class StationRows
             station.Context.Calls.Add(trigger, station);
             var queue = station.Calls.Of(saved.Module);
             var topics = saved.Topics.Select(topic => LoadCaptured(station, topic, saved.CapturedMs)).ToArray();
-            if (saved.CapturedMs > 0)
+            if (saved.CapturedMs > 0) trigger.Captured = new CapturedInput(saved.CapturedMs, topics) { Span = trigger.Span };
+            else trigger.Pinned = topics;
+            station.Context.Calls.Measure(trigger);
+            if (saved.CapturedMs > 0 || trigger.IsAwaiting || !trigger.IsRequested)
             {
-                trigger.Captured = new CapturedInput(saved.CapturedMs, topics) { Span = trigger.Span };
                 queue.Add(trigger);
+                continue;
             }
-            else
-            {
-                trigger.Pinned = topics;
-                if (trigger.IsAwaiting || !trigger.IsRequested)
-                {
-                    queue.Add(trigger);
-                    continue;
-                }
 
-                trigger.IncompleteDueMs = saved.IncompleteDueMs;
-                queue.AddWaiting(trigger);
-            }
+            trigger.IncompleteDueMs = saved.IncompleteDueMs;
+            queue.AddWaiting(trigger);
         }
 
         foreach (var waiting in state.Waiting)

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Shards;
@@ -10,7 +11,7 @@ namespace Analytics.Actors.Core.Shards;
 /// station found is loaded immediately or when its timer is due.
 /// </summary>
 /// <remarks>If a global topic triggers modules, every station must be in memory. The scan then also reads the window rows and loads every
-/// station.</remarks>
+/// station. After a change of the <see cref="LookupDigest"/>, it loads every station that has a timer.</remarks>
 internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfiguration pipeline)
 {
     /// <summary>The number of rows per page. It is small because window rows are large.</summary>
@@ -24,12 +25,18 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
     // The longest time for which a silent station's event-time window stays open; null without such windows.
     private readonly long? spanWaitMs = pipeline.Modules.Values.Max(
         module => module.Span?.LengthMs + module.Span?.LatenessMs + WindowTimer.IdleDelayMs);
+    private readonly uint lookupDigest = LookupDigest.Of(pipeline);
     private EntityKind? kind = isNew ? null : EntityKind.Station;
     private string? after;
-    private bool isPageWanted = true;
+    private bool isPageWanted = true, hasNewLookups;
 
     /// <summary>True once every station with a pending call is in memory.</summary>
     public bool IsDone => kind is null && awaited.Count == 0;
+
+    /// <summary>No digest is valid while only some devices have moved, because the earlier pipeline may return.</summary>
+    public uint SavedLookupDigest => hasNewLookups && !IsDone ? LookupDigest.Moving : lookupDigest;
+
+    public void RestoreLookupDigest(uint stored) => hasNewLookups = stored != lookupDigest;
 
     /// <summary>Returns the next page to read, once per page. Returns null while a page or its stations are being loaded.</summary>
     public (EntityKind Kind, string? After)? TakePage()
@@ -75,6 +82,7 @@ internal sealed class StationScan(bool isNew, bool readsAll, PipelineConfigurati
     {
         var state = StationState.Parser.ParseFrom(row.State);
         if (state.Triggers.Count > 0 || state.Waiting.Count > 0) return null;
+        if (hasNewLookups && state.WakeMs > 0) return null;
         var due = state.WakeMs > 0 ? state.WakeMs : long.MaxValue;
         // The row may come from a clock that was ahead: no timer waits longer than its own duration from now.
         foreach (var interval in state.Intervals.Where(interval => interval.DueMs != Times.DueTimes.Never))

@@ -67,6 +67,7 @@ internal static class StationStateWriter
     private static void Write(Trigger trigger, ForecastConfiguration? forecast, StateWriter state)
     {
         var start = state.Length;
+        state.Number(TriggerState.ReadyMsFieldNumber, trigger.ReadyMs);
         state.Number(TriggerState.CrashesFieldNumber, trigger.Crashes);
         state.Number(TriggerState.RecordMsFieldNumber, trigger.Batches.Count == 0 ? Math.Max(0, trigger.RecordMs) : 0);
         state.Flag(TriggerState.PlannedFieldNumber, trigger.IsPlanned);

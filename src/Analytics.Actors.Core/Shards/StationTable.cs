@@ -2,18 +2,14 @@ using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Stations;
-using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Shards;
 
 /// <summary>A hash table of stations by id. It enumerates in insertion order as long as no station is removed.</summary>
 /// <remarks>With a million stations, most accesses miss the CPU cache. A lookup reads only one table slot and the station, which stores its id
-/// inline. Both can be prefetched for many stations in parallel.</remarks>
+/// inline.</remarks>
 internal sealed class StationTable : IReadOnlyDictionary<string, Station>
 {
-    // The prefetch distance: how many stations are processed before a prefetch completes.
-    private const int Ahead = 8;
-
     // Open addressing with linear probing. The load factor is at most 5/8.
     private Slot[] slots = new Slot[8];
     private Station[] stations = new Station[5];
@@ -34,12 +30,10 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
 
     private int Mask => slots.Length - 1;
 
-    public static int HashOf(ReadOnlySpan<byte> id) => Utf8Names.Comparer.GetHashCode(id);
-
     /// <summary>Returns the station with this UTF-8 id, or null if there is none.</summary>
-    /// <param name="hash">The hash of the id.</param>
-    public Station? Find(ReadOnlySpan<byte> id, int hash)
+    public Station? Find(ReadOnlySpan<byte> id)
     {
+        var hash = Utf8Names.Comparer.GetHashCode(id);
         for (var at = hash & Mask; slots[at].Station is { } station; at = (at + 1) & Mask)
         {
             if (slots[at].Hash == hash && station.HasId(id)) return station;
@@ -61,30 +55,8 @@ internal sealed class StationTable : IReadOnlyDictionary<string, Station>
         return false;
     }
 
-    /// <summary>Prefetches the slot for this hash.</summary>
-    public void PrefetchSlot(int hash) => Prefetch.Line(in slots[hash & Mask]);
-
-    /// <summary>Returns the first station with this hash, which is nearly always the right one. The station's own memory is not read.</summary>
-    public Station? Guess(int hash)
-    {
-        for (var at = hash & Mask; slots[at].Station is { } station; at = (at + 1) & Mask)
-        {
-            if (slots[at].Hash == hash) return station;
-        }
-
-        return null;
-    }
-
     /// <summary>Returns the station at a zero-based index. Removing a station moves the last station to its index.</summary>
     public Station At(int index) => stations[index];
-
-    /// <summary>Prefetches the stations after an index, for callers that iterate over all stations.</summary>
-    public void PrefetchFrom(int index)
-    {
-        if (index + 3 * Ahead < Count) Prefetch.Object(stations[index + 3 * Ahead], StationPrefetcher.StationBytes);
-        if (index + 2 * Ahead < Count) stations[index + 2 * Ahead].Windows.All.Prefetch();
-        if (index + Ahead < Count && stations[index + Ahead].Windows.All.First is { } window) TopicWindow.Prefetch(window);
-    }
 
     /// <summary>Adds a station. Its id must not be in the table.</summary>
     public void Add(Station station)

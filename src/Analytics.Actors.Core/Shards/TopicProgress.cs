@@ -21,6 +21,9 @@ internal sealed class TopicProgress(long takenOverMs)
     /// <summary>Until this time, producers may still deliver the records that they buffered during the last outage.</summary>
     public long GraceEndMs { get; private set; } = takenOverMs + GraceMinMs;
 
+    /// <summary>True if the brokers respond and the last grace time is over.</summary>
+    public bool IsPastGrace(long nowMs) => lastResponseMs >= GraceEndMs && nowMs - lastResponseMs <= OutageMs;
+
     /// <summary>Adds the end offsets that were requested at <paramref name="requestedMs"/>.</summary>
     /// <param name="recordMs">The record timestamp up to which the topic is complete once these end offsets are reached.</param>
     public void Add(long requestedMs, long recordMs, long nowMs, IEnumerable<(PartitionCursor Cursor, long End)> ends)

@@ -58,6 +58,9 @@ internal sealed class RoutedRun
 
     public RoutedEvents Events => routed.Events;
 
+    /// <summary>A cache for the <see cref="ISourceObserver"/> of each shard. Any holder may replace it with another immutable value.</summary>
+    public object? Summary { get; set; }
+
     /// <summary>The batch manifests, each with the shard that owns the batches, ordered by offset.</summary>
     public IReadOnlyList<(int Shard, Manifest Manifest)> Manifests => routed.Manifests;
 
@@ -96,7 +99,9 @@ internal sealed class RoutedRun
     public RecordDigest? DigestAt(long offset)
     {
         var all = CollectionsMarshal.AsSpan(records);
-        for (var index = all.Length - 1; index >= 0; index--)
+        if (all.IsEmpty) return null;
+        // Gaps between the offsets can only move a record to a lower index.
+        for (var index = (int)Math.Clamp(offset - all[0].Offset, -1, all.Length - 1); index >= 0; index--)
         {
             if (all[index].Offset == offset) return RecordDigest.Of(all[index].TimestampMs, all[index].ValueInLog.Span);
         }
@@ -104,7 +109,7 @@ internal sealed class RoutedRun
         return null;
     }
 
-    /// <summary>Adds a holder, which must call <see cref="Release"/> once. Holders on different threads only read the run.</summary>
+    /// <summary>Adds a holder, which must call <see cref="Release"/> once. Holders on different threads change only its <see cref="Summary"/>.</summary>
     public void Retain() => Interlocked.Increment(ref holders);
 
     /// <summary>Removes a holder. The last one frees the run's buffers.</summary>
@@ -118,6 +123,7 @@ internal sealed class RoutedRun
         outputs.Clear();
         records.Clear();
         routed.Clear();
+        Summary = null;
         RunPool.Return(this);
     }
 

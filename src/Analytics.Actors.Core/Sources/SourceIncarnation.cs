@@ -69,12 +69,12 @@ internal static class SourceIncarnation
 
     /// <summary>
     /// Returns the resharding barrier: the offset that all shards must reach before the shard count changes. It is the highest position in this
-    /// incarnation, so every shard can reach it and no event is read twice.
+    /// incarnation, so every shard can reach it and no event is read twice. It includes all warm history, which the live records of other partitions need.
     /// </summary>
     /// <param name="skipTo">Where shards resume if the log has lost their position; null if they do not resume.</param>
     public static long Barrier(IncarnationFacts facts, PartitionRow row, long? skipTo) =>
         facts.Positions.Where(position => position.Incarnation == row.Incarnation).Select(position => position.Next).Append(row.Next).Append(skipTo ?? row.Next)
-        .Max();
+        .Append(Math.Min(row.WarmUntil, facts.Log.High)).Max();
 
     public static IncarnationDecision Decide(IncarnationFacts facts)
     {

@@ -16,7 +16,7 @@ namespace Analytics.Actors.Core.Stations;
 /// attempt, and only a call that has crashed before needs a write-ahead attempt.</param>
 internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoints = 0)
 {
-    private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger, TopicLoad? Cause)> pending = [];
+    private readonly Dictionary<long, (ICallOwner Owner, Trigger Trigger)> pending = [];
     private readonly HashSet<CallId> running = [];
 
     // Calls whose code still runs after a timeout or cancellation, each with the queue that it blocks.
@@ -45,7 +45,10 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public int PendingCount => pending.Count;
 
-    /// <summary>The load of the topic whose record is being applied. New calls count towards it. Null for timers and messages.</summary>
+    /// <summary>The estimated size of the inputs of all pending calls of stations.</summary>
+    public long InputBytes { get; private set; }
+
+    /// <summary>The load of the topics that the shard is reading. New calls count towards it. Null for live timers and messages.</summary>
     public TopicLoad? Cause { get; set; }
 
     /// <summary>The earliest input capture time of any pending call, in ms; null if no pending call has its input yet.</summary>
@@ -53,8 +56,15 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public int RunningCount => running.Count;
 
+    /// <summary>The pending calls of stations.</summary>
+    public IEnumerable<(Station Station, Trigger Trigger)> OfStations =>
+        from call in pending.Values where call.Owner is Station select ((Station)call.Owner, call.Trigger);
+
     /// <summary>True if a withheld call or the outcome of the isolated call waits for a checkpoint.</summary>
     public bool IsWaiting => withheld.Count > 0 || isolatedOutcome == IsolatedOutcome.Unsaved;
+
+    /// <summary>True if a call has started or ended since the last checkpoint. The next owner would run that call again.</summary>
+    public bool HasUnsavedProgress { get; private set; }
 
     /// <summary>Calls that the host has received and that have not ended.</summary>
     public int DispatchedCount => running.Count - outputs.Calls.Count - withheld.Count(call => running.Contains(call.Id));
@@ -87,12 +97,23 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public void Add(Trigger trigger, ICallOwner owner)
     {
-        if (pending.TryAdd(trigger.Id, (owner, trigger, Cause))) Cause?.Calls += 1;
+        if (!pending.TryAdd(trigger.Id, (owner, trigger))) return;
+        trigger.Load = Cause;
+        Account(trigger, 1, trigger.InputBytes);
     }
 
     public void Remove(Trigger trigger)
     {
-        if (pending.Remove(trigger.Id, out var removed)) removed.Cause?.Calls -= 1;
+        if (pending.Remove(trigger.Id)) Account(trigger, -1, -trigger.InputBytes);
+    }
+
+    /// <summary>Updates the size of a pending call after its input was pinned or captured. A checkpoint stores shared data once for each call.</summary>
+    public void Measure(Trigger trigger)
+    {
+        var bytes = 0L;
+        foreach (ref readonly var topic in trigger.Captured?.Topics ?? trigger.Pinned.AsSpan()) bytes += topic.Fragment?.SizeBytes ?? 0;
+        Account(trigger, 0, bytes - trigger.InputBytes);
+        trigger.InputBytes = bytes;
     }
 
     public bool TryFind(long triggerId, out Trigger trigger)
@@ -133,6 +154,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     {
         var id = IdOf(trigger);
         running.Add(id);
+        HasUnsavedProgress = true;
         var call = new ModuleCall(id, module, input) { TraceParents = trigger.Traces.All };
         if (trigger.Id < firstTrusted || trigger.Crashes > 0 || (IsWriteAhead && trigger.Span is not null)) withheld.Add(call);
         else outputs.Calls.Add(call);
@@ -146,7 +168,8 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
         // The station was paused or forgotten during the call. The outcome is discarded, but the queue can be unblocked.
         if (!running.Remove(call)) return releases ? Released(call, nowMs) : null;
         if (!pending.TryGetValue(call.Trigger, out var found)) return null;
-        var (owner, trigger, _) = found;
+        var (owner, trigger) = found;
+        HasUnsavedProgress = true;
         if (!releases) stuck[call] = (owner, trigger.Module);
         if (trigger == isolated) isolatedOutcome = IsolatedOutcome.Unsaved;
         owner.CallReturned(trigger, outcome, releases, nowMs);
@@ -198,6 +221,7 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
 
     public void CheckpointTaken()
     {
+        HasUnsavedProgress = false;
         committing = withheld.Count;
         if (isolatedOutcome == IsolatedOutcome.Unsaved) isolatedOutcome = IsolatedOutcome.Committing;
     }
@@ -223,4 +247,10 @@ internal sealed class CallRegister(ShardOutputs outputs, int writeAheadCheckpoin
     }
 
     private CallId IdOf(Trigger trigger) => new(outputs.Shard, outputs.Epoch, trigger.Id, trigger.Attempts);
+
+    private void Account(Trigger trigger, int calls, long bytes)
+    {
+        InputBytes += bytes;
+        trigger.Load?.Add(calls, bytes);
+    }
 }

@@ -45,6 +45,9 @@ internal sealed record CapturedInput(long TimeMs, CapturedTopic[] Topics)
 
     public EventSpan? Span { get; init; }
 
+    /// <summary>The node's time at the capture, which measures how long the call waits. In a backlog, it is later than <see cref="TimeMs"/>.</summary>
+    public long NodeTimeMs { get; init; } = TimeMs;
+
     /// <summary>The topics that have no data, or only the previous output of their module.</summary>
     public IReadOnlyList<string> Without => NamesOf(static topic => topic.Status != TopicStatus.Available || topic.IsStale);
 

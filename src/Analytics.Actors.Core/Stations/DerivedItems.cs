@@ -6,6 +6,7 @@ using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Stations.Devices;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Stations;
 
@@ -15,6 +16,9 @@ internal readonly struct TopicItems(TopicConfiguration topic, in StationEvent st
     public readonly TopicConfiguration Topic = topic;
     public readonly StationEvent Event = stationEvent;
     public readonly bool IsTombstone = isTombstone;
+
+    /// <summary>The items in typed form. If there are any, the event has only their indexes.</summary>
+    public ReadOnlyMemory<DeviceSample> Samples { get; init; }
 }
 
 /// <summary>
@@ -25,7 +29,7 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
 {
     private static readonly Rejection UnknownTopic = new("unknown-topic", "The topic is not declared in the pipeline.");
 
-    private readonly List<(TopicConfiguration Topic, ReadOnlyMemory<byte> Item, ItemOrigin Origin)> local = [];
+    private readonly List<LocalItem> local = [];
     private readonly List<TopicItems> groups = [];
     private readonly Dictionary<string, long> applied = new(StringComparer.Ordinal);
     private ReadOnlyMemory<byte>[] items = new ReadOnlyMemory<byte>[4];
@@ -34,13 +38,18 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
     // Holds the items that a device emits until they are applied.
     private byte[] emitted = new byte[1024];
     private int emittedLength;
+    private DeviceSample[] samples = new DeviceSample[4];
+    private int sampleCount;
 
     private StationEvent current;
 
-    /// <summary>The actor, the time and the trace context of the delivery in progress.</summary>
+    // Consecutive items nearly always belong to the same window.
+    private (string? Name, TopicConfiguration? Topic) latest;
+
+    /// <summary>The actor, the time and the event of the delivery in progress.</summary>
     public Station Actor { get; private set; } = null!;
     public long NowMs { get; private set; }
-    public string? TraceParent => current.TraceParent;
+    public ref readonly StationEvent Current => ref current;
 
     /// <summary>Called before the first item is applied to a station.</summary>
     public Action<Station>? StationAppears { get; set; }
@@ -58,17 +67,32 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         Actor = to;
         NowMs = timeMs;
         current = arrived;
+        var hasEntry = false;
         for (var index = 0; index < topics.Length; index++)
         {
             var item = arrived.Items.Span[index];
             var origin = new ItemOrigin(arrived.Source, arrived.Place.Offset, arrived.IndexOf(index), arrived.TimestampMs, arrived.IsWarm);
-            var topic = settings.Pipeline.FindWindow(topics[index]);
+            if (topics[index] != latest.Name) latest = (topics[index], settings.Pipeline.FindWindow(topics[index]));
+            var topic = latest.Topic;
+            hasEntry |= topic is { IsDeviceWindow: true, Lookup: not null };
             if (topic is not { Scope: TopicScope.Station }) Reject(topics[index], UnknownTopic, item, origin);
             else if (topic.IsDeviceWindow) Devices.Receive(topic, item, origin);
+            else if (Devices.TryRedirect(topic, item, origin, isReplayed: !isFromDevice)) continue;
             else if (topic.Lookup is not null && !isFromDevice) Devices.Route(topic, item.Span, origin);
-            else AddLocal(topic, item, origin);
+            else if (isFromDevice || !Devices.TryRelay(topic, item.Span, origin)) AddLocal(topic, item, origin);
         }
 
+        Finish();
+        if (hasEntry) Place(to, timeMs);
+    }
+
+    /// <summary>See <see cref="DeviceWindow.Place"/>.</summary>
+    public void Place(Station device, long timeMs)
+    {
+        if (device.Device is null) return;
+        Actor = device;
+        NowMs = timeMs;
+        Devices.Place();
         Finish();
     }
 
@@ -95,6 +119,7 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
     /// <summary>Adds an item that a device has produced for its own actor. The bytes are valid only during the call.</summary>
     public void AddCopy(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin)
     {
+        if (Devices.TryRelay(topic, item, origin)) return;
         // Earlier items keep the old array.
         if (emittedLength + item.Length > emitted.Length)
         {
@@ -107,6 +132,14 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         emittedLength += item.Length;
     }
 
+    /// <summary>Adds a sample that a device has produced for its own actor.</summary>
+    public void Add(TopicConfiguration view, in DeviceSample sample, in ItemOrigin origin)
+    {
+        if (sampleCount == samples.Length) Array.Resize(ref samples, 2 * sampleCount);
+        samples[sampleCount] = sample;
+        local.Add(new LocalItem(view, default, origin, sampleCount++));
+    }
+
     public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) =>
         outputs.Reject(EventOf(topic, origin).ToDeadLetter(0, RejectedForm.Item, Actor.Id, reason, item, NowMs));
 
@@ -115,13 +148,13 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         // Only the station knows its id, which the items of the default topics contain.
         if (topic.View is { NamesStation: true } && !ItemFields.Has(item.Span, "\"stationId\""u8))
             item = DeviceWindow.WithField([.. "\"stationId\":"u8, .. JsonBuilder.Quote(Actor.Id)], item.Span);
-        local.Add((topic, item, origin));
+        local.Add(new LocalItem(topic, item, origin));
     }
 
     // Groups consecutive items of the same declaration and record, and applies all groups at once.
     private void Finish()
     {
-        Devices.Send();
+        if (Devices.Send()) current = current with { Batches = default };
         if (items.Length < local.Count)
         {
             items = new ReadOnlyMemory<byte>[local.Count];
@@ -132,16 +165,18 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         for (int first = 0, end; first < all.Length; first = end)
         {
             ref readonly var head = ref all[first];
-            for (end = first; end < all.Length && IsSameGroup(all, first, end); end++)
+            for (end = first; end < all.Length && (end == first || head.IsInGroupOf(all[end])); end++)
             {
                 items[end] = all[end].Item;
                 indexes[end] = all[end].Origin.Index;
             }
 
-            var count = head.Item.IsEmpty ? 0 : end - first;
-            var group = EventOf(
-                head.Topic.Name, head.Origin) with { Items = items.AsMemory(first, count), ItemIndexes = indexes.AsMemory(first, count) };
-            groups.Add(new TopicItems(head.Topic, group, isTombstone: count == 0));
+            var count = head.IsTombstone ? 0 : end - first;
+            var group = EventOf(head.Topic.Name, head.Origin) with
+            {
+                Items = head.IsTyped ? default : items.AsMemory(first, count), ItemIndexes = indexes.AsMemory(first, count),
+            };
+            groups.Add(new TopicItems(head.Topic, group, head.IsTombstone) { Samples = head.IsTyped ? samples.AsMemory(head.Sample, count) : default });
             CollectionsMarshal.GetValueRefOrAddDefault(applied, head.Topic.Name, out _)++;
         }
 
@@ -150,15 +185,9 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         Array.Clear(items, 0, local.Count);
         local.Clear();
         groups.Clear();
-        emittedLength = 0;
+        emittedLength = sampleCount = 0;
         current = default;
     }
-
-    private static bool IsSameGroup(
-        ReadOnlySpan<(TopicConfiguration Topic, ReadOnlyMemory<byte> Item, ItemOrigin Origin)> all, int first, int other) =>
-        first == other || (ReferenceEquals(all[first].Topic, all[other].Topic)
-            && all[first].Origin with { Index = 0 } == all[other].Origin with { Index = 0 }
-            && !all[first].Item.IsEmpty && !all[other].Item.IsEmpty);
 
     // The dead letters of a derived declaration name the declaration. Their partition and offset refer to its source.
     private StationEvent EventOf(string topic, in ItemOrigin origin)
@@ -170,5 +199,16 @@ internal sealed class DerivedItems(ShardSettings settings, ShardOutputs outputs)
         {
             TraceParent = current.TraceParent, IsReprocessed = isCurrent && current.IsReprocessed, IsWarm = origin.IsWarm,
         };
+    }
+
+    /// <param name="Sample">The index of the item's typed form, or -1 if the item is JSON.</param>
+    private readonly record struct LocalItem(TopicConfiguration Topic, ReadOnlyMemory<byte> Item, ItemOrigin Origin, int Sample = -1)
+    {
+        public bool IsTyped => Sample >= 0;
+
+        public bool IsTombstone => Item.IsEmpty && !IsTyped;
+
+        public bool IsInGroupOf(in LocalItem other) => ReferenceEquals(Topic, other.Topic) && IsTyped == other.IsTyped
+            && Origin with { Index = 0 } == other.Origin with { Index = 0 } && !IsTombstone && !other.IsTombstone;
     }
 }

@@ -9,7 +9,7 @@ internal interface ICallOwner
     string Id { get; }
 
     /// <summary>Returns when the input of a pending call was captured, in ms; null if the call has no input yet.</summary>
-    long? InputMsOf(Trigger trigger) => trigger.Captured?.TimeMs;
+    long? InputMsOf(Trigger trigger) => trigger.Captured?.NodeTimeMs;
 
     /// <param name="releases">False for a timed-out call whose code is still running.</param>
     void CallReturned(Trigger trigger, CallOutcome outcome, bool releases, long nowMs);

@@ -14,6 +14,9 @@ internal interface ISourceProgress
     /// </summary>
     long IdleClockMs(string topic, long nowMs);
 
+    /// <summary>Returns true if the source of a device window has an observer. Only then do its timers wait for that source.</summary>
+    bool IsObserved(TopicConfiguration deviceWindow);
+
     /// <summary>Returns the observer of the source that a device window reads.</summary>
     ISourceObserver ObserverOf(TopicConfiguration protocol);
 

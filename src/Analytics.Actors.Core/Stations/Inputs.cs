@@ -43,11 +43,16 @@ internal static class Inputs
         {
             var topic = module.Topics[index];
             var pinned = Find(trigger.Pinned, topic);
+            // Recovery ages a window to the time of the input. Pinned data that has expired by then must be stored with the call.
+            Age(pinned?.Window, nowMs);
             topics[index] = pinned is { MayStillArrive: false } pinnedTopic ? pinnedTopic
                 : Capture(topic, WindowOf(station, topic), nowMs) with { IsStale = pinned is not null };
         }
 
-        return new CapturedInput(nowMs, topics) { Owners = station.Context.OwnersOf(module), Span = trigger.Span };
+        return new CapturedInput(station.Context.ClockOf(module).At(nowMs), topics)
+        {
+            Owners = station.Context.OwnersOf(module), Span = trigger.Span, NodeTimeMs = nowMs,
+        };
     }
 
     /// <summary>
@@ -113,12 +118,17 @@ internal static class Inputs
     /// Returns the input with the module's own latest result. That result may be newer than the other topics, because earlier calls
     /// finished after the capture.
     /// </summary>
-    public static CapturedInput WithLastResult(Station station, ModuleConfiguration module, CapturedInput input, long nowMs)
+    public static CapturedInput WithLastResult(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
     {
+        var input = trigger.Captured!;
         for (var index = 0; index < input.Topics.Length; index++)
         {
             if (input.Topics[index].Topic != module.OutputTopic) continue;
+            var clock = station.Context.ClockOf(module);
+            var outerMs = clock.PinnedMs;
+            if (clock.IsLagging) clock.PinnedMs = trigger.BacklogTimeMs;
             var latest = Capture(module.OutputTopic, WindowOf(station, module.OutputTopic), nowMs);
+            clock.PinnedMs = outerMs;
             if (latest == input.Topics[index]) continue;
             input = input with { Topics = [.. input.Topics] };
             input.Topics[index] = latest;
@@ -147,7 +157,8 @@ internal static class Inputs
         if (!HasData(window, nowMs)) return new CapturedTopic(topic, TopicStatus.Missing, "", 0, null, null, 0);
         try
         {
-            var age = Math.Max(0, nowMs - (window!.NewestTimeMs ?? nowMs)) / 1000.0;
+            var clockMs = window!.Context.GroupClock.At(nowMs);
+            var age = Math.Max(0, clockMs - (window.NewestTimeMs ?? clockMs)) / 1000.0;
             return new CapturedTopic(topic, TopicStatus.Available, "", age, window.Shape(), window, window.Version);
         }
         catch (ShapeException failure)
@@ -159,10 +170,11 @@ internal static class Inputs
 
     private static bool HasData(TopicWindow? window, long nowMs)
     {
-        if (window is null) return false;
-        window.Age(nowMs);
-        return window.HasInput;
+        Age(window, nowMs);
+        return window is { HasInput: true };
     }
+
+    private static void Age(TopicWindow? window, long nowMs) => window?.Age(window.Context.GroupClock.Use(nowMs));
 
     private static TopicWindow? WindowOf(Station station, string topic) =>
         station.Windows.Find(topic) is { Topic.Scope: not TopicScope.Global } own ? own

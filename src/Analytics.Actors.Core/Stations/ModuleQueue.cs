@@ -38,6 +38,12 @@ internal sealed class ModuleQueue(string module) : INamed
 
     public int Count => ReadyCount + WaitingCount + (Running is null ? 0 : 1);
 
+    /// <summary>True if a call is running or will start without further records or timers of the station's clock.</summary>
+    public bool IsBusy => Running is not null || Next is not null;
+
+    /// <summary>The trigger that has its input and waits for no other call of the module, or null.</summary>
+    public Trigger? Next => Running is null && !IsStuck && ReadyCount > 0 && ready![0].Captured is not null ? ready[0] : null;
+
     /// <summary>All triggers, with the running trigger first.</summary>
     public IEnumerable<Trigger> All => (Running is null ? [] : new[] { Running }).Concat(ready ?? []).Concat(waiting ?? []);
 
@@ -57,18 +63,13 @@ internal sealed class ModuleQueue(string module) : INamed
 
     private int ReadyCount => ready?.Count ?? 0;
 
-    /// <summary>Returns when the queue's next timer is due, in ms; null if there is none.</summary>
+    /// <summary>Returns when a retry or the end of a wait for a stuck call is due, in ms; null if there is none.</summary>
     /// <param name="canStart">True if calls are allowed to start.</param>
     public long? NextDueMs(bool canStart)
     {
-        long? due = null;
-        for (var index = 0; index < WaitingCount; index++)
-            due = due is null ? waiting![index].IncompleteDueMs : Math.Min(due.Value, waiting![index].IncompleteDueMs ?? long.MaxValue);
-        if (ReadyCount == 0) return due;
-        if (IsStuck && WaitUntilMs != GivenUp) due = due is null ? WaitUntilMs : Math.Min(due.Value, WaitUntilMs);
-        if (canStart && Running is null && !IsStuck && ready![0] is { Captured: not null, AwaitsIsolation: false })
-            due = due is null ? ready![0].RetryDueMs : Math.Min(due.Value, ready![0].RetryDueMs);
-        return due;
+        if (ReadyCount == 0) return null;
+        if (IsStuck) return WaitUntilMs == GivenUp ? null : WaitUntilMs;
+        return canStart && Next is { AwaitsIsolation: false } next ? next.RetryDueMs : null;
     }
 
     public void Add(Trigger trigger) => (ready ??= []).Add(trigger);
@@ -90,11 +91,9 @@ internal sealed class ModuleQueue(string module) : INamed
     /// <summary>Marks the next trigger as running and returns it. Returns null if no call may start yet.</summary>
     public Trigger? TakeNext(long nowMs)
     {
-        if (Running is not null || IsStuck || ReadyCount == 0 || ready![0].Captured is null || ready[0].RetryDueMs > nowMs
-            || ready[0].AwaitsIsolation)
-            return null;
-        Running = ready[0];
-        ready.RemoveAt(0);
+        if (Next is not { AwaitsIsolation: false } next || next.RetryDueMs > nowMs) return null;
+        Running = next;
+        ready!.RemoveAt(0);
         return Running;
     }
 

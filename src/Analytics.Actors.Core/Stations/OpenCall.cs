@@ -20,7 +20,7 @@ internal sealed record OpenCall(string Module, string State, int Attempts, long?
                trigger == queue.Value.Running ? "running"
                    : trigger.IsAwaiting || !trigger.IsRequested ? "waiting"
                    : trigger.Captured is null ? "incomplete" : trigger.RetryDueMs > 0 ? "retry" : "queued",
-               trigger.Attempts, trigger.Captured?.TimeMs,
+               trigger.Attempts, trigger.Captured?.NodeTimeMs,
                trigger.Captured is null ? trigger.IncompleteDueMs : trigger != queue.Value.Running && trigger.RetryDueMs > 0 ? trigger.RetryDueMs : null,
                [.. trigger.Batches.Select(batch => batch.BatchId)]),
     ];

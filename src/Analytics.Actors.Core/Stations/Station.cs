@@ -27,7 +27,6 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     internal StationEntry Entry;
 
     private readonly StationKey key = new(id);
-    private StationSpans spans = new();
     private bool isDirty;
 
     public string Id => id;
@@ -64,7 +63,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public bool WakeIsSaved => NextDueMs is { } due ? Entry.SavedWakeMs <= due : Entry.SavedWakeMs is null;
 
     /// <summary>True if the station may be passivated: its state is saved and nothing is pending.</summary>
-    public bool CanPassivate => !IsDirty && !HasPendingWork && Timers.ExactDueMs == DueTimes.Never;
+    public bool CanPassivate => !IsDirty && !HasPendingWork && !WindowTimers.HasExactTimer(this);
 
     /// <summary>True if the actor may be deleted: it has no data, no private state, no pending or stuck calls, and is not paused.</summary>
     public bool IsEmpty => !IsActive && !HasModuleState && Device is not { IsEmpty: false };
@@ -74,14 +73,15 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     /// </summary>
     public bool IsDeviceOnly => context.HasDevices && IsDormant && !HasModuleState;
 
-    /// <summary>When the station's next timer is due, in ms; null if it has none.</summary>
-    public long? NextDueMs
+    /// <summary>When the station's next timer is due on any clock, in ms; null if it has none.</summary>
+    public long? NextDueMs => DueTimes.Earlier(NodeDueMs, Timers.DueMs);
+
+    /// <summary>When the next of the timers is due that use the node's time even in a backlog, in ms; null if there is none.</summary>
+    public long? NodeDueMs
     {
         get
         {
-            var dueMs = Math.Min(Timers.ExactDueMs, Timers.IdleDueMs);
-            dueMs = Math.Min(dueMs, spans.DueMs);
-            dueMs = Math.Min(dueMs, Intervals.DueMs);
+            var dueMs = Math.Min(Timers.RecheckDueMs, Intervals.DueMs);
             dueMs = Math.Min(dueMs, States?.ExpiresMs ?? DueTimes.Never);
             return DueTimes.Earlier(dueMs == DueTimes.Never ? null : dueMs, Calls.NextDueMs(!context.Calls.IsHolding));
         }
@@ -134,7 +134,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
 
         foreach (var index in withSlots) Receive(Windows.Of(this, groups[index].Topic), groups, index, ref triggers, ref withSpans, nowMs);
         triggers.Begin();
-        foreach (var index in withSpans) spans.Gather(this, Windows.Of(this, groups[index].Topic).Context, groups[index].Event, nowMs);
+        foreach (var index in withSpans) StationSpans.Gather(this, Windows.Of(this, groups[index].Topic).Context, groups[index].Event, nowMs);
         if (groups.IsEmpty) return;
 
         Calls.Advance(this, nowMs);
@@ -161,12 +161,12 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         UploadWriter.WriteItem(id, result, item);
         var items = context.Buffers.ResultItem;
         items[0] = item.WrittenMemory;
-        var stationEvent = new StationEvent(
-            new SourcePartition(output.Name, 0, 0), new EventOffset(-1, 0, 0), nowMs, items, default, default, null);
         var window = Windows.Of(this, output);
+        var stationEvent = new StationEvent(
+            new SourcePartition(output.Name, 0, 0), new EventOffset(-1, 0, 0), window.Context.GroupClock.At(nowMs), items, default, default, null);
         var change = Windows.Receive(this, window, stationEvent, nowMs);
         if (change.Changed) context.Outputs.ReportStored(id, output.Name);
-        if (!change.IsFault) spans.Gather(this, window.Context, stationEvent, nowMs);
+        if (!change.IsFault) StationSpans.Gather(this, window.Context, stationEvent, nowMs);
         items[0] = default;
         return change.Changed;
     }
@@ -186,20 +186,28 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     /// <summary>Fires the timers that are due. Slots close first, so that the call of an interval sees their entries.</summary>
     public void TimePassed(long nowMs)
     {
-        Timers.FireExact(this, nowMs);
+        WindowTimers.Fire(this, waitsForSources: false, nowMs);
         Intervals.TimePassed(this, nowMs);
         Calls.TimePassed(this, nowMs);
-        spans.TimePassed(this, nowMs);
-        Timers.FireIdle(this, nowMs);
+        StationSpans.TimePassed(this, nowMs);
+        context.Derived.TimePassed(this, nowMs);
+        WindowTimers.Fire(this, waitsForSources: true, nowMs);
+        Timers.Clear();
+        Timers.Schedule(this, nowMs);
+        StationSpans.CallDue(this, null, nowMs);
         States?.ReviewRetention(this, nowMs);
         AdvanceCalls(nowMs);
     }
 
+    /// <summary>Handles the end of a call. In a backlog, a call takes no time: its result and its dependent calls get the time of its start.</summary>
     public void CallReturned(Trigger trigger, CallOutcome outcome, bool releases, long nowMs)
     {
+        var clock = context.ClockOf(context.Modules[trigger.Module]);
+        if (clock.IsLagging) clock.PinnedMs = trigger.BacklogTimeMs;
         Calls.Returned(this, trigger, outcome, releases, nowMs);
         States?.ReviewRetention(this, nowMs);
         AdvanceCalls(nowMs);
+        clock.PinnedMs = null;
     }
 
     public void CallReleased(string module, long nowMs)
@@ -250,7 +258,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         Intervals.Resume(this);
         LimitTimers(nowMs);
         Calls.Resume(this, nowMs);
-        spans.CallDue(this, nowMs, nowMs);
+        StationSpans.CallDue(this, null, nowMs);
         Calls.Advance(this, nowMs);
         if (!IsDeviceOnly && !HasOnlyModuleState) Intervals.Start(this, isWarm, nowMs);
         Calls.Start(this, nowMs);
@@ -260,7 +268,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     public void ClockSetBack(long nowMs)
     {
         LimitTimers(nowMs);
-        spans.CallDue(this, nowMs, nowMs);
+        StationSpans.CallDue(this, null, nowMs);
         AdvanceCalls(nowMs);
     }
 
@@ -275,7 +283,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     private void Receive(TopicWindow window, ReadOnlySpan<TopicItems> groups, int index, ref WindowTriggers triggers,
         ref SmallList<int> withSpans, long nowMs)
     {
-        var change = Windows.Receive(this, window, groups[index].Event, nowMs);
+        var change = Windows.Receive(this, window, groups[index].Event, nowMs, groups[index].Samples.Span);
         triggers.Add(window, change, index);
         if (window.Context.Spans.Length > 0 && !change.IsFault) withSpans.Add(index);
     }
@@ -287,8 +295,7 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
         foreach (var window in Windows.All.All) Windows.Clear(this, window.Topic);
         context.Derived.Forget(this, nowMs);
         Device?.Clear();
-        spans.Clear();
-        Timers.Reset(this);
+        Timers.Clear();
         States?.Clear(nowMs);
         DataRemoved(nowMs);
     }
@@ -303,7 +310,8 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     {
         foreach (var window in Windows.All.All) window.LimitTimers(nowMs);
         Device?.LimitTimers(nowMs);
-        Timers.Reset(this);
+        Timers.Clear();
+        Timers.Schedule(this);
         Intervals.LimitTimers(this, nowMs);
         Calls.LimitTimers(this, nowMs);
         // A buffered record may be about to bring the station's data back, so an overdue retention is left to the timer.

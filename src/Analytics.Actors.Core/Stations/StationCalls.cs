@@ -65,6 +65,14 @@ internal struct StationCalls
         return queue;
     }
 
+    /// <summary>True if a call on this clock is about to produce a result that later inputs of the station contain.</summary>
+    public readonly bool AwaitsResults(Station station, GroupClock clock)
+    {
+        foreach (var queue in queues.All)
+            if (queue.IsBusy && station.Context.IsDependency(queue.Name, clock)) return true;
+        return false;
+    }
+
     /// <summary>Creates the triggers of an execution plan for one cause.</summary>
     /// <param name="pending">The batches that wait for outcomes, with their modules.</param>
     /// <param name="pinned">The topic data that the cause itself supplies.</param>
@@ -122,13 +130,15 @@ internal struct StationCalls
     public void Start(Station station, long nowMs)
     {
         var context = station.Context;
-        if (context.Calls.IsClosed || context.Calls.IsHolding) return;
+        var mayStart = !context.Calls.IsClosed && !context.Calls.IsHolding;
         for (var hasFailed = true; hasFailed;)
         {
             hasFailed = false;
             foreach (var queue in queues.All)
             {
-                if (queue.TakeNext(nowMs) is { } trigger) hasFailed |= !TryStart(station, queue, trigger, nowMs);
+                if (queue.Next is { ReadyMs: 0 } next && context.ClockOf(context.Modules[queue.Name]) is { IsLagging: true } clock)
+                    next.ReadyMs = clock.At(nowMs);
+                if (mayStart && queue.TakeNext(nowMs) is { } trigger) hasFailed |= !TryStart(station, queue, trigger, nowMs);
             }
 
             // The failure is an outcome: dependent modules and the next trigger may be ready now.
@@ -165,7 +175,7 @@ internal struct StationCalls
         var isFinal = !AttemptPolicy.TryScheduleRetry(module, trigger, outcome, nowMs);
         outputs.Raise(new CallEnded(
             outputs.Shard, station.Id, module.Name, outcome.Kind, outcome.Reason, isFinal,
-            trigger.Captured?.TimeMs ?? nowMs) { Span = trigger.Span });
+            trigger.Captured?.NodeTimeMs ?? nowMs) { Span = trigger.Span, InputTimeMs = trigger.Captured?.TimeMs ?? nowMs });
         if (isFinal) Finish(station, module, trigger, outcome, nowMs);
         else queue.PutBack(trigger);
     }
@@ -231,6 +241,9 @@ internal struct StationCalls
         foreach (var queue in queues.All)
         {
             var module = modules[queue.Name];
+            // Checkpoints do not store the node's time, so the calls of a backlog count as waiting from now on.
+            foreach (var trigger in station.Context.ClockOf(module).BacklogFromMs > 0 ? queue.All : [])
+                if (trigger.Captured is { } input) trigger.Captured = input with { NodeTimeMs = nowMs };
             foreach (var (trigger, reason) in queue.TakeCrashed(module)) Fail(station, module, trigger, reason, nowMs);
         }
 
@@ -269,7 +282,7 @@ internal struct StationCalls
         ModuleInput input;
         try
         {
-            if (module.ReadsOwnOutput) trigger.Captured = Inputs.WithLastResult(station, module, trigger.Captured!, nowMs);
+            if (module.ReadsOwnOutput) trigger.Captured = Inputs.WithLastResult(station, module, trigger, nowMs);
             input = trigger.Captured!.ToModuleInput(station.Id, station.States?.Of(module.Name) ?? default);
         }
         catch (Exception cause)
@@ -278,7 +291,7 @@ internal struct StationCalls
             queue.Running = null;
             context.Outputs.Raise(
                 new CallEnded(
-                    context.Outputs.Shard, station.Id, module.Name, CallOutcomeKind.Error, reason, true, trigger.Captured!.TimeMs));
+                    context.Outputs.Shard, station.Id, module.Name, CallOutcomeKind.Error, reason, true, trigger.Captured!.NodeTimeMs));
             Fail(station, module, trigger, reason, nowMs);
             return false;
         }
@@ -335,7 +348,7 @@ internal struct StationCalls
         trigger.IsRequested |= step.IsDirect;
         trigger.Pinned = pinned;
         trigger.Captured = null;
-        trigger.IncompleteDueMs = missing.Count > 0 ? trigger.IncompleteDueMs ?? nowMs + module.IncompleteDelayMs : null;
+        trigger.IncompleteDueMs = missing.Count > 0 ? trigger.IncompleteDueMs ?? IncompleteDueMs(station, module, nowMs) : null;
         foreach (var before in awaited)
         {
             if (trigger.Awaits.Contains(before.Id)) continue;
@@ -358,6 +371,7 @@ internal struct StationCalls
             queue.Add(trigger);
         }
 
+        if (trigger.Captured is null) context.Calls.Measure(trigger);
         return trigger;
     }
 
@@ -371,12 +385,16 @@ internal struct StationCalls
 
     private static string NotReady(IReadOnlyList<string> missing) => "not ready: no data from " + string.Join(", ", missing);
 
+    private static long IncompleteDueMs(Station station, ModuleConfiguration module, long nowMs) =>
+        station.Context.ClockOf(module).At(nowMs) + module.IncompleteDelayMs;
+
     private static void Capture(Station station, ModuleConfiguration module, Trigger trigger, long nowMs)
     {
         trigger.Captured = Inputs.Capture(station, module, trigger, nowMs);
         trigger.Pinned = ArraySegment<CapturedTopic>.Empty;
         trigger.IncompleteDueMs = null;
         station.CoreIsDirty = true;
+        station.Context.Calls.Measure(trigger);
     }
 
     private static void CompleteWaiting(Station station, ModuleConfiguration module, ModuleQueue queue, long nowMs)
@@ -384,8 +402,14 @@ internal struct StationCalls
         for (var index = 0; index < queue.WaitingCount; index++)
         {
             var trigger = queue.Waiting(index);
-            var isDue = trigger.IncompleteDueMs <= nowMs;
-            if (!isDue && Inputs.Missing(station, module, trigger.Pinned, nowMs).Count > 0) continue;
+            var clock = station.Context.ClockOf(module);
+            var isDue = trigger.IncompleteDueMs <= clock.TimersAt(nowMs);
+            if (!isDue && Inputs.Missing(station, module, trigger.Pinned, nowMs).Count > 0)
+            {
+                station.Timers.Wake(station, clock, trigger.IncompleteDueMs ?? DueTimes.Never);
+                continue;
+            }
+
             if (isDue) station.Context.Outputs.Raise(new TimerFired(station.Context.Outputs.Shard, "incomplete", station.Id));
             queue.RemoveWaiting(index--);
             Capture(station, module, trigger, nowMs);
@@ -463,7 +487,7 @@ internal struct StationCalls
         queue.Remove(trigger);
         if (trigger.IsRequested && module.OnIncomplete == IncompletePolicy.Call)
         {
-            trigger.IncompleteDueMs = nowMs + module.IncompleteDelayMs;
+            trigger.IncompleteDueMs = IncompleteDueMs(station, module, nowMs);
             queue.AddWaiting(trigger);
             return;
         }

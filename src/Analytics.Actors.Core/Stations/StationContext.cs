@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;
 
@@ -19,6 +20,7 @@ internal sealed class StationContext
     private readonly Dictionary<string, ExecutionPlan> plansByModule = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ExecutionPlan> plansByTopics = new(StringComparer.Ordinal);
     private readonly Dictionary<string, FieldOwnersCache> owners = new(StringComparer.Ordinal);
+    private readonly StationTimers[] timers;
 
     public StationContext(
         ShardSettings settings, ShardOutputs outputs, OutcomeRouter outcomes, CallRegister calls, WindowContexts windowContexts,
@@ -33,6 +35,8 @@ internal sealed class StationContext
         WindowContexts = windowContexts;
         Globals = globals;
         Progress = progress;
+        WaitingTimers = new WaitingTimers(progress);
+        timers = Array.ConvertAll(outputs.Clocks.All, _ => new StationTimers());
         HasDevices = pipeline.DeviceWindows.Count > 0;
         Derived = new DerivedItems(settings, outputs);
         ZoneField = pipeline.StationTimeZone is { } zone ? new FieldLocator([zone.Member]) : null;
@@ -52,6 +56,7 @@ internal sealed class StationContext
     public WindowContexts WindowContexts { get; }
     public GlobalWindows Globals { get; }
     public ISourceProgress Progress { get; }
+    public WaitingTimers WaitingTimers { get; }
     public DerivedItems Derived { get; }
     public StationBuffers Buffers { get; } = new();
 
@@ -93,6 +98,15 @@ internal sealed class StationContext
     /// </summary>
     public TopicConfiguration? OutputOf(ModuleConfiguration module) =>
         Pipeline.Plans.ReadersOf(module.OutputTopic).IsEmpty ? null : Pipeline.Topics[module.OutputTopic];
+
+    public GroupClock ClockOf(ModuleConfiguration module) => Outputs.Clocks.Of(module);
+
+    /// <summary>Returns the queue of the timers that run on a clock.</summary>
+    public StationTimers TimersOf(GroupClock clock) => timers[clock.Index];
+
+    /// <summary>True if the module runs on this clock and its results are an input of a module.</summary>
+    public bool IsDependency(string name, GroupClock clock) =>
+        Modules.TryGetValue(name, out var module) && OutputOf(module) is not null && ClockOf(module) == clock;
 
     internal FieldOwnersCache OwnersOf(ModuleConfiguration module)
     {

@@ -11,6 +11,7 @@ internal readonly record struct Interval(string Name, long DueMs) : INamed;
 internal struct StationIntervals
 {
     private NamedItems<Interval> intervals;
+    private long postponedUntilMs;
 
     public readonly NamedItems<Interval> All => intervals;
 
@@ -27,7 +28,7 @@ internal struct StationIntervals
             var dueMs = DueTimes.Never;
             if (IsSuspended) return dueMs;
             foreach (ref readonly var interval in intervals.All) dueMs = Math.Min(dueMs, interval.DueMs);
-            return dueMs;
+            return Math.Max(dueMs, postponedUntilMs);
         }
     }
 
@@ -56,18 +57,27 @@ internal struct StationIntervals
         foreach (var (module, due) in intervals.All)
         {
             if (due > nowMs || !context.Modules.TryGetValue(module, out var configuration) || configuration.IntervalMs is not { } length) continue;
+            // Right after a takeover, the clock still has the time of the last record, which can be days ago.
+            var clock = context.ClockOf(configuration);
+            if (clock is { IsStarting: true, IsLagging: true })
+            {
+                postponedUntilMs = nowMs + WindowTimers.RecheckMs;
+                continue;
+            }
+
             context.Outputs.Raise(new TimerFired(context.Outputs.Shard, "interval", station.Id));
             intervals.Set(new Interval(module, nowMs + length));
             station.CoreIsDirty = true;
             // A call from an earlier interval that has not started also serves this interval. Otherwise calls would pile up behind a stuck call.
             if (station.Calls.Of(module).Latest is { Batches.Count: 0 }) continue;
-            station.Calls.Begin(station, context.PlanOf(configuration), [], [], nowMs, nowMs);
+            station.Calls.Begin(station, context.PlanOf(configuration), [], [], clock.At(nowMs), nowMs);
         }
     }
 
     /// <summary>Limits each timer to one interval from the current time, in case the clock was set back.</summary>
     public void LimitTimers(Station station, long nowMs)
     {
+        postponedUntilMs = 0;
         foreach (var (name, dueMs) in intervals.All)
         {
             var latestMs = nowMs + station.Context.Modules[name].IntervalMs!.Value;

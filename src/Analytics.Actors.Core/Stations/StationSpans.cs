@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Items;
@@ -7,15 +8,10 @@ using Analytics.Actors.Core.Windows.Items;
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>Triggers a station's modules for tumbling event-time windows (spans), once per window when it closes for this station.</summary>
-internal struct StationSpans()
+internal static class StationSpans
 {
-    /// <summary>When the next span closes if no record arrives, in ms.</summary>
-    public long DueMs { get; private set; } = DueTimes.Never;
-
-    public void Clear() => DueMs = DueTimes.Never;
-
     /// <summary>Adds the items that a topic's own window has received to the span windows of that topic.</summary>
-    public void Gather(Station station, WindowContext source, in StationEvent stationEvent, long nowMs)
+    public static void Gather(Station station, WindowContext source, in StationEvent stationEvent, long nowMs)
     {
         var isChanged = false;
         foreach (var topic in source.Spans)
@@ -31,19 +27,22 @@ internal struct StationSpans()
         if (isChanged) CallDue(station, stationEvent.TimestampMs, nowMs);
     }
 
-    public void TimePassed(Station station, long nowMs)
+    public static void TimePassed(Station station, long nowMs)
     {
-        if (DueMs > nowMs) return;
-        var outputs = station.Context.Outputs;
-        outputs.Raise(new TimerFired(outputs.Shard, "window", station.Id));
-        CallDue(station, nowMs, nowMs);
+        foreach (var module in station.Context.SpanModules)
+        {
+            if (FindDue(station, module, nowMs) is null) continue;
+            var outputs = station.Context.Outputs;
+            outputs.Raise(new TimerFired(outputs.Shard, "window", station.Id));
+            CallDue(station, null, nowMs);
+            return;
+        }
     }
 
     /// <summary>Calls the modules for all spans that are due, and sets the timer for the next one.</summary>
-    /// <param name="recordMs">The timestamp of the record that may have closed a span, or the current time if there is no record.</param>
-    public void CallDue(Station station, long recordMs, long nowMs)
+    /// <param name="recordMs">The timestamp of the record that may have closed a span, or null if there is no record.</param>
+    public static void CallDue(Station station, long? recordMs, long nowMs)
     {
-        DueMs = DueTimes.Never;
         foreach (var module in station.Context.SpanModules)
         {
             while (FindDue(station, module, nowMs) is { } span) Call(station, module, span, recordMs, nowMs);
@@ -51,36 +50,41 @@ internal struct StationSpans()
     }
 
     // Corrections come before the oldest open span. If neither is due, the timer is set and the result is null.
-    private DueSpan? FindDue(Station station, SpanModule module, long nowMs)
+    private static DueSpan? FindDue(Station station, SpanModule module, long nowMs)
     {
+        var clock = station.Context.ClockOf(module.Module);
+        var clockMs = clock.TimersAt(nowMs);
         var spans = new SpanSet(station.Windows.All, module);
         var correction = spans.FirstCorrection();
-        if (correction?.DueMs <= nowMs) return correction;
+        if (correction?.DueMs <= clockMs) return correction;
 
         var oldest = spans.OldestOpen();
         var closeMs = oldest?.DueMs ?? DueTimes.Never;
-        var closesForInactivity = closeMs <= nowMs && closeMs != long.MinValue;
         // Consumer lag and outages are not inactivity.
-        if (closesForInactivity && closeMs > IdleClockMs(station, module, nowMs)) closeMs = nowMs + WindowTimers.RecheckMs;
-        if (closeMs <= nowMs) return oldest;
-
-        DueMs = Math.Min(DueMs, Math.Min(closeMs, correction?.DueMs ?? DueTimes.Never));
+        if (closeMs == long.MinValue || (closeMs <= clockMs && closeMs <= IdleClockMs(station, module, nowMs))) return oldest;
+        var source = closeMs <= clockMs ? SlowestTopic(station, module, nowMs) : null;
+        station.Timers.Schedule(station, clock, closeMs, source, isDevice: false, nowMs);
+        station.Timers.Wake(station, clock, correction?.DueMs ?? DueTimes.Never);
         return null;
     }
 
     private static long IdleClockMs(Station station, SpanModule module, long nowMs) =>
         module.Topics.Min(topic => WindowTimers.IdleClockMs(station, topic.Topic, nowMs));
 
-    private static void Call(Station station, SpanModule module, DueSpan span, long recordMs, long nowMs)
+    private static TopicConfiguration SlowestTopic(Station station, SpanModule module, long nowMs) =>
+        station.Context.Pipeline.Topics[module.Topics.MinBy(topic => station.Context.Progress.IdleClockMs(topic.Topic, nowMs)).Topic];
+
+    private static void Call(Station station, SpanModule module, DueSpan span, long? recordMs, long nowMs)
     {
-        var closed = new SpanSet(station.Windows.All, module).Close(span, nowMs);
+        var clockMs = station.Context.ClockOf(module.Module).At(nowMs);
+        var closed = new SpanSet(station.Windows.All, module).Close(span, clockMs);
         foreach (var (_, name) in module.Topics)
             if (station.Windows.Find(name) is { } window) station.Windows.Touch(window);
         if (closed is not var (entries, revision)) return;
 
         var pinned = new CapturedTopic[entries.Length];
-        for (var index = 0; index < pinned.Length; index++) pinned[index] = Inputs.Pin(module.Topics[index].Topic, entries[index], nowMs);
+        for (var index = 0; index < pinned.Length; index++) pinned[index] = Inputs.Pin(module.Topics[index].Topic, entries[index], clockMs);
         var plan = station.Context.PlanOf(module.Module);
-        station.Calls.Begin(station, plan, [], pinned, recordMs, nowMs, new EventSpan(span.StartMs, span.EndMs, revision));
+        station.Calls.Begin(station, plan, [], pinned, recordMs ?? clockMs, nowMs, new EventSpan(span.StartMs, span.EndMs, revision));
     }
 }

@@ -1,9 +1,14 @@
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>The wake-up timer of one station.</summary>
-internal sealed class StationTimer(string station)
+internal sealed class StationTimer(string station, StationTimers queue)
 {
     public string Station => station;
+
+    public StationTimers Queue => queue;
+
+    /// <summary>The station's timer on another clock.</summary>
+    public StationTimer? Next { get; set; }
 
     /// <summary>The due time, in ms; null if the timer is not set.</summary>
     public long? DueMs { get; set; }
@@ -26,6 +31,9 @@ internal sealed class StationTimers
     private readonly Dictionary<string, StationTimer> timers = new(StringComparer.Ordinal);
     private readonly PriorityQueue<StationTimer, long> queue = new();
 
+    /// <summary>True for a queue of <see cref="WaitingTimers"/>.</summary>
+    public bool AwaitsSources { get; init; }
+
     /// <summary>A lower bound for the next due time, in ms; null if the queue is empty.</summary>
     public long? NextDueMs => queue.TryPeek(out _, out var dueMs) ? dueMs : null;
 
@@ -34,7 +42,9 @@ internal sealed class StationTimers
 
     public StationTimer? Find(string station) => timers.GetValueOrDefault(station);
 
-    public StationTimer Of(string station) => Find(station) ?? new StationTimer(station);
+    public StationTimer Of(string station) => Find(station) ?? new StationTimer(station, this);
+
+    public IEnumerable<string> StationsDueBy(long untilMs) => timers.Values.Where(timer => timer.DueMs <= untilMs).Select(timer => timer.Station);
 
     public void Set(StationTimer timer, long dueMs)
     {
@@ -62,25 +72,31 @@ internal sealed class StationTimers
     /// <summary>Returns the next station whose timer is due, and clears that timer. Returns null if no timer is due.</summary>
     public string? TakeDue(long nowMs)
     {
+        if (FirstDue(nowMs) is not { } timer) return null;
+        timer.DueMs = null;
+        Dequeue();
+        return timer.Station;
+    }
+
+    /// <summary>Returns the timer that has been due for the longest time, or null if no timer is due.</summary>
+    public StationTimer? FirstDue(long nowMs)
+    {
         while (queue.TryPeek(out var timer, out var queuedMs) && queuedMs <= nowMs)
         {
-            queue.Dequeue();
-            // Skip an obsolete entry, left by a timer that moved earlier.
-            if (timer.QueuedMs != queuedMs) continue;
-            timer.QueuedMs = timer.LaterMs;
-            timer.LaterMs = null;
-            if (timer.DueMs is { } dueMs && dueMs > nowMs)
-            {
-                Set(timer, dueMs);
-                continue;
-            }
-
-            if (timer.QueuedMs is null) timers.Remove(timer.Station);
-            if (timer.DueMs is null) continue;
-            timer.DueMs = null;
-            return timer.Station;
+            if (timer.QueuedMs == queuedMs && timer.DueMs == queuedMs) return timer;
+            Dequeue();
         }
 
         return null;
+    }
+
+    private void Dequeue()
+    {
+        // Skip an obsolete entry, left by a timer that moved earlier.
+        if (!queue.TryDequeue(out var timer, out var queuedMs) || timer.QueuedMs != queuedMs) return;
+        timer.QueuedMs = timer.LaterMs;
+        timer.LaterMs = null;
+        if (timer.DueMs is { } dueMs) Set(timer, dueMs);
+        else if (timer.QueuedMs is null) timers.Remove(timer.Station);
     }
 }

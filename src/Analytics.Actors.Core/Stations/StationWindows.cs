@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Stations;
@@ -29,6 +30,18 @@ internal struct StationWindows
         }
     }
 
+    /// <summary>True if the window of a view that depends on the passage of time has unsaved changes.</summary>
+    public readonly bool HasChangedTimelines
+    {
+        get
+        {
+            if (!IsDirty) return false;
+            foreach (var window in windows.All)
+                if (window is { IsDirty: true, Topic.View.HasTimers: true }) return true;
+            return false;
+        }
+    }
+
     /// <summary>The time of the latest update of any window, in ms; null if there is no data.</summary>
     public readonly long? NewestTimeMs => windows.Values.Max(window => window.NewestTimeMs);
 
@@ -42,23 +55,46 @@ internal struct StationWindows
 
     public readonly TopicWindow? Find(string topic) => windows.TryGetValue(topic, out var window) ? window : null;
 
+    /// <summary>Returns when a window on this clock last received an event, or 0 if none has since the station was loaded.</summary>
+    public readonly long LastRecordMs(GroupClock clock)
+    {
+        var lastMs = 0L;
+        foreach (var window in windows.All)
+            if (window.Context.GroupClock == clock) lastMs = Math.Max(lastMs, window.LastRecordMs);
+        return lastMs;
+    }
+
     /// <summary>Returns the window of a topic, and creates it on first use.</summary>
     public TopicWindow Of(Station station, TopicConfiguration topic) => Find(topic.Name) ?? Create(station, topic);
 
     /// <summary>Passes an event to a window, updates the window's timer, and reports its warnings and dead letters.</summary>
-    public WindowChange Receive(Station station, TopicWindow window, in StationEvent stationEvent, long nowMs)
+    /// <param name="samples">See <see cref="WindowEvent.Samples"/>.</param>
+    public WindowChange Receive(Station station, TopicWindow window, in StationEvent stationEvent, long nowMs, ReadOnlySpan<DeviceSample> samples = default)
     {
         UseClock(station, window.Context);
-        var input = new WindowEvent(stationEvent.Items.Span, stationEvent.TimestampMs) { IsWarm = stationEvent.IsWarm, Siblings = windows };
-        var change = window.Receive(input, nowMs);
-        window.TrackRecord(nowMs, !change.Changed);
+        var input = new WindowEvent(stationEvent.Items.Span, stationEvent.TimestampMs)
+        {
+            Samples = samples, IsWarm = stationEvent.IsWarm, Siblings = windows,
+        };
+        var clock = window.Context.GroupClock;
+        var clockMs = clock.At(nowMs);
+        // The sweep runs once per minute of the node's time, in which a backlog can advance by days.
+        if (clock.IsLagging && clockMs / Milliseconds.MinuteMs != window.LastRecordMs / Milliseconds.MinuteMs)
+        {
+            Expire(window, clockMs);
+            for (var index = 0; index < window.Topic.SpanSiblings.Count; index++)
+                if (Find(window.Topic.SpanSiblings[index]) is { } sibling) Expire(sibling, clockMs);
+        }
+
+        var change = window.Receive(input, clockMs);
+        window.TrackRecord(clockMs, !change.Changed);
         if (change.Changed)
         {
             FindClock(station, window);
             Touch(window);
         }
 
-        station.Timers.Note(station, window);
+        station.Timers.Wake(station, clock, window.DueMs);
         ReportWarnings(station, window.Context, window.Topic.Name);
         for (var index = 0; index < change.Rejected.Count; index++)
         {
@@ -74,7 +110,7 @@ internal struct StationWindows
     {
         UseClock(station, context);
         var window = TopicWindows.Load(context, state, extraRow);
-        Put(station, window);
+        windows.Set(window);
         FindClock(station, window);
     }
 
@@ -94,8 +130,7 @@ internal struct StationWindows
     /// <summary>Drops the entries that are older than their TTL.</summary>
     public void Expire(long nowMs)
     {
-        foreach (var window in windows.All)
-            if (window.Expire(nowMs)) Touch(window);
+        foreach (var window in windows.All) Expire(window, Math.Min(nowMs, window.Context.GroupClock.LimitMs));
     }
 
     /// <summary>Selects the station's time zone for the items that a window of this context reads next.</summary>
@@ -104,17 +139,16 @@ internal struct StationWindows
         if (station.Context.ZoneField is not null) context.Times.Clock = Clock ?? context.Clock;
     }
 
+    private void Expire(TopicWindow window, long clockMs)
+    {
+        if (window.Expire(clockMs, windows)) Touch(window);
+    }
+
     private TopicWindow Create(Station station, TopicConfiguration topic)
     {
         var window = TopicWindows.Create(station.Context.WindowContexts.Of(topic));
-        Put(station, window);
-        return window;
-    }
-
-    private void Put(Station station, TopicWindow window)
-    {
         windows.Set(window);
-        station.Timers.ResetExact(station);
+        return window;
     }
 
     // The newest entry of the configured topic names the station's time zone.

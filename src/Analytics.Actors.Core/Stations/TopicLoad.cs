@@ -1,8 +1,20 @@
 namespace Analytics.Actors.Core.Stations;
 
-/// <summary>The unfinished work that the records of one source topic have caused in a shard.</summary>
+/// <summary>The unfinished work that one group of related topics, or one topic outside any group, has caused in a shard.</summary>
 internal sealed class TopicLoad
 {
-    /// <summary>The number of pending calls. A buffered record counts as one call for each of its stations.</summary>
+    /// <summary>The number of pending calls.</summary>
     public long Calls { get; set; }
+
+    /// <summary>The estimated size of the inputs of those calls.</summary>
+    public long InputBytes { get; set; }
+
+    /// <summary>The number of station events in buffered records. Each of them is expected to cause a call.</summary>
+    public long BufferedEvents { get; set; }
+
+    public void Add(int calls, long inputBytes)
+    {
+        Calls += calls;
+        InputBytes += inputBytes;
+    }
 }

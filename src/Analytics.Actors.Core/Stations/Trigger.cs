@@ -60,6 +60,12 @@ internal sealed class Trigger(long id, string module)
     /// <summary>The start time of the latest attempt, in ms; 0 if a previous owner started it.</summary>
     public long BeganMs { get; set; }
 
+    /// <summary>In a backlog, the time of the module's clock at which the call became the next one to run; otherwise 0.</summary>
+    public long ReadyMs { get; set; }
+
+    /// <summary>The time at which the call starts and ends in a backlog, as it does in an offline run.</summary>
+    public long BacklogTimeMs => Math.Max(ReadyMs, Captured?.TimeMs ?? 0);
+
     /// <summary>The number of attempts that returned an error.</summary>
     public int Failures { get; set; }
 
@@ -90,6 +96,10 @@ internal sealed class Trigger(long id, string module)
     /// <c>_window</c>.
     /// </summary>
     public EventSpan? Span { get; init; }
+
+    /// <summary>The load that the call counts towards, and the size of its input in that load.</summary>
+    public TopicLoad? Load { get; set; }
+    public long InputBytes { get; set; }
 
     /// <summary>
     /// The trace contexts of the records that triggered the call. A context is persisted only if a batch waits for its record.

@@ -1,25 +1,46 @@
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
 
 namespace Analytics.Actors.Core.Stations;
 
 /// <summary>
-/// Fires the timers of one station's windows. An exact timer fires at its due time. An idle timer waits until the shard has read its sources: see
-/// <see cref="WindowTimer.WaitsForSources"/>.
+/// Fires the timers of one station's windows, each on the clock of its topic. An exact timer fires at its due time. An idle timer waits until the
+/// shard has read its sources: see <see cref="WindowTimer.WaitsForSources"/>.
 /// </summary>
 internal struct WindowTimers()
 {
-    /// <summary>How often a due idle timer checks whether the shard has caught up with its sources, in ms.</summary>
+    /// <summary>How often the reason is checked for which due timers wait, in ms.</summary>
     public const long RecheckMs = 1_000;
 
-    private int exactCount;
+    // One entry for each clock, and for each queue of waiting timers. An entry may be early, so that a sample in order does not move it.
+    private StationTimer? first;
 
-    /// <summary>When the first exact timer is due, in ms.</summary>
-    public long ExactDueMs { get; private set; } = DueTimes.Never;
+    /// <summary>The node's time at which the timers are checked again that wait for the station's own calls.</summary>
+    public long RecheckDueMs { get; private set; } = DueTimes.Never;
 
-    /// <summary>No idle timer and no held item of a device is due before this time. It may be early, so that a sample in order does not move it.</summary>
-    public long IdleDueMs { get; private set; } = DueTimes.Never;
+    /// <summary>True if a timer was due but had to wait.</summary>
+    public readonly bool IsOverdue
+    {
+        get
+        {
+            for (var timer = first; timer is not null; timer = timer.Next)
+                if (timer is { DueMs: not null, Queue.AwaitsSources: true }) return true;
+            return RecheckDueMs != DueTimes.Never;
+        }
+    }
+
+    /// <summary>No timer is due before this time on any clock. Null if there is no timer.</summary>
+    public readonly long? DueMs
+    {
+        get
+        {
+            long? dueMs = null;
+            for (var timer = first; timer is not null; timer = timer.Next) dueMs = DueTimes.Earlier(dueMs, timer.DueMs);
+            return dueMs;
+        }
+    }
 
     /// <summary>See <see cref="ISourceProgress.IdleClockMs"/>. A module's output is not idle while the station has pending calls of that module.</summary>
     public static long IdleClockMs(Station station, string topic, long nowMs)
@@ -29,64 +50,22 @@ internal struct WindowTimers()
         return awaitsOutput ? long.MinValue : station.Context.Progress.IdleClockMs(topic, nowMs);
     }
 
-    /// <summary>Takes the due time of a window that may have changed.</summary>
-    public void Note(Station station, TopicWindow window)
+    public static bool HasExactTimer(Station station)
     {
-        if (window.TimerKind is not { } timer) return;
-        if (timer.WaitsForSources) NoteIdle(window.DueMs);
-        else if (exactCount == 1) ExactDueMs = window.DueMs;
-        else ResetExact(station);
-    }
-
-    public void NoteIdle(long dueMs) => IdleDueMs = Math.Min(IdleDueMs, dueMs);
-
-    /// <summary>Recomputes the exact timers after a window was added or replaced.</summary>
-    public void ResetExact(Station station)
-    {
-        ExactDueMs = DueTimes.Never;
-        exactCount = 0;
         foreach (var window in station.Windows.All.All)
-        {
-            if (window.TimerKind is not { WaitsForSources: false }) continue;
-            ExactDueMs = Math.Min(ExactDueMs, window.DueMs);
-            exactCount++;
-        }
+            if (window is { TimerKind.WaitsForSources: false, DueMs: not DueTimes.Never }) return true;
+        return false;
     }
 
-    /// <summary>Recomputes all timers after the windows were loaded, cleared or limited.</summary>
-    public void Reset(Station station)
-    {
-        ResetExact(station);
-        IdleDueMs = station.Device?.DueMs ?? DueTimes.Never;
-        foreach (var window in station.Windows.All.All)
-            if (window.TimerKind is { WaitsForSources: true }) NoteIdle(window.DueMs);
-    }
-
-    public void FireExact(Station station, long nowMs)
-    {
-        if (ExactDueMs > nowMs) return;
-        Fire(station, waitsForSources: false, nowMs);
-        ResetExact(station);
-    }
-
-    public void FireIdle(Station station, long nowMs)
-    {
-        if (IdleDueMs > nowMs) return;
-        station.Context.Derived.TimePassed(station, nowMs);
-        Fire(station, waitsForSources: true, nowMs);
-        Reset(station);
-        if (IdleDueMs <= nowMs) IdleDueMs = nowMs + RecheckMs;
-    }
-
-    private static void Fire(Station station, bool waitsForSources, long nowMs)
+    public static void Fire(Station station, bool waitsForSources, long nowMs)
     {
         var outputs = station.Context.Outputs;
         var triggers = new WindowTriggers(station, [], [], nowMs);
         foreach (var window in station.Windows.All.All)
         {
-            if (window.TimerKind is not { } timer || timer.WaitsForSources != waitsForSources || window.DueMs > nowMs) continue;
-            var clockMs = waitsForSources ? IdleClockMs(station, window.Topic.Name, nowMs) : nowMs;
-            if (window.DueMs > clockMs) continue;
+            if (window.TimerKind is not { } timer || timer.WaitsForSources != waitsForSources) continue;
+            var clockMs = window.Context.GroupClock.TimersAt(nowMs);
+            if (window.DueMs > clockMs || (waitsForSources && window.DueMs > (clockMs = IdleClockMs(station, window.Topic.Name, nowMs)))) continue;
             outputs.Raise(new TimerFired(outputs.Shard, timer.Name, station.Id));
             var change = window.Fire(clockMs);
             station.Windows.Touch(window);
@@ -95,5 +74,76 @@ internal struct WindowTimers()
         }
 
         triggers.Begin();
+    }
+
+    /// <summary>Makes sure that the station is woken when a clock reaches this time.</summary>
+    public void Wake(Station station, GroupClock clock, long dueMs)
+    {
+        if (dueMs != DueTimes.Never) Enqueue(station, station.Context.TimersOf(clock), dueMs);
+    }
+
+    /// <summary>Postpones the timers of the windows on a clock.</summary>
+    public static void Skip(Station station, GroupClock clock, BacklogGap gap)
+    {
+        foreach (var window in station.Windows.All.All)
+        {
+            if (window.Context.GroupClock != clock || (window.TimerKind is null && window.Topic.Span is null)) continue;
+            window.Skip(gap);
+            station.Windows.Touch(window);
+        }
+
+        foreach (var window in (station.Device?.All ?? default).All)
+            if (window.Context.GroupClock == clock) window.Skip(gap);
+    }
+
+    public void Clear()
+    {
+        RecheckDueMs = DueTimes.Never;
+        for (var timer = first; timer is not null; timer = timer.Next) timer.DueMs = null;
+    }
+
+    /// <summary>Sets the timers of all windows.</summary>
+    /// <param name="firedMs">The node's time if the due timers have just been fired. A timer that is still due then waits for its sources.</param>
+    public void Schedule(Station station, long? firedMs = null)
+    {
+        foreach (var window in station.Windows.All.All)
+        {
+            var source = window.TimerKind is { WaitsForSources: true } ? window.Topic : null;
+            Schedule(station, window.Context.GroupClock, window.DueMs, source, isDevice: false, firedMs);
+        }
+
+        foreach (var window in (station.Device?.All ?? default).All)
+        {
+            var source = station.Context.Progress.IsObserved(window.Topic) ? window.Topic : null;
+            Schedule(station, window.Context.GroupClock, window.DueMs, source, isDevice: true, firedMs);
+        }
+    }
+
+    /// <summary>Sets one timer.</summary>
+    /// <param name="source">The topic whose sources the timer waits for, or null.</param>
+    /// <param name="isDevice">True for the timer of a device window.</param>
+    /// <param name="firedMs">See <see cref="Schedule(Station, long?)"/>.</param>
+    public void Schedule(Station station, GroupClock clock, long dueMs, TopicConfiguration? source, bool isDevice, long? firedMs)
+    {
+        if (firedMs is not { } nowMs || dueMs > clock.TimersAt(nowMs))
+            Wake(station, clock, dueMs);
+        else if (source is not null && station.Context.WaitingTimers.QueueFor(clock, source, isDevice, dueMs, nowMs) is { } queue)
+            Enqueue(station, queue, dueMs);
+        else
+            RecheckDueMs = Math.Min(RecheckDueMs, nowMs + RecheckMs);
+    }
+
+    private void Enqueue(Station station, StationTimers queue, long dueMs)
+    {
+        var timer = first;
+        while (timer is not null && timer.Queue != queue) timer = timer.Next;
+        if (timer is null)
+        {
+            timer = queue.Of(station.Id);
+            timer.Next = first;
+            first = timer;
+        }
+
+        if (!(timer.DueMs <= dueMs)) queue.Set(timer, dueMs);
     }
 }

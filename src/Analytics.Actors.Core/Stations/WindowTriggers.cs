@@ -46,7 +46,7 @@ internal ref struct WindowTriggers(
     public void AddTimer(TopicWindow window, in WindowChange change)
     {
         if (change.Triggers) Merge(window, NoGroup);
-        foreach (var slot in change.Closed) BeginSlot(window, slot, nowMs);
+        foreach (var slot in change.Closed) BeginSlot(window, slot, window.Context.GroupClock.At(nowMs));
     }
 
     /// <summary>Creates the calls for the merged triggers.</summary>
@@ -60,7 +60,7 @@ internal ref struct WindowTriggers(
 
         var plan = Plan;
         var all = withoutBatch is null ? batches : WithOwnBatch(plan, batches, withoutBatch, firstGroup);
-        if (firstGroup == NoGroup) station.Calls.Begin(station, plan, all, [], nowMs, nowMs);
+        if (firstGroup == NoGroup) station.Calls.Begin(station, plan, all, [], first.Context.GroupClock.At(nowMs), nowMs);
         else station.Calls.Begin(station, plan, all, [], groups[firstGroup].Event.TimestampMs, nowMs, null, groups[firstGroup].Event.TraceParent);
     }
 
@@ -153,7 +153,7 @@ internal ref struct WindowTriggers(
         {
             TraceParent = cause?.TraceParent,
             IsReprocessed = cause?.IsReprocessed ?? false,
-            RecordMs = cause?.TimestampMs ?? nowMs,
+            RecordMs = cause?.TimestampMs ?? window.Context.GroupClock.At(nowMs),
         };
     }
 

@@ -100,6 +100,14 @@ internal sealed class LocalClock : IEquatable<LocalClock>
         return offsetsMs[at >= 0 ? at : ~at - 1];
     }
 
+    /// <summary>Returns the next time at which the offset changes, or <see cref="long.MaxValue"/>.</summary>
+    public long NextTransitionAfter(long utcMs)
+    {
+        var at = Array.BinarySearch(fromMs, utcMs);
+        var next = Math.Max(1, at >= 0 ? at + 1 : ~at);
+        return next < fromMs.Length ? fromMs[next] : long.MaxValue;
+    }
+
     /// <summary>Converts Unix milliseconds to local time, in milliseconds since 1970-01-01 00:00 local time.</summary>
     public long ToLocalMs(long utcMs) => utcMs + OffsetAt(utcMs);
 

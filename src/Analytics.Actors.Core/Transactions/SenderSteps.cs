@@ -8,7 +8,7 @@ internal abstract record SenderStep;
 /// <summary>
 /// Dispose of the previous producer, create a new one, and call InitTransactions. This ends an open transaction of the previous producer.
 /// </summary>
-internal sealed record InitializeProducer : SenderStep;
+internal sealed record InitializeProducer(string Writer) : SenderStep;
 
 /// <summary>Call InitTransactions with another process's transactional id, on a temporary producer.</summary>
 internal sealed record FenceWriter(string Writer) : SenderStep;
@@ -36,6 +36,11 @@ internal sealed record RunTransaction(IReadOnlyList<OutboxEntry> Entries, bool I
 internal sealed record StepOutcome(string? Error)
 {
     public static readonly StepOutcome Success = new(Error: null);
+
+    /// <summary>
+    /// For <see cref="InitializeProducer"/>, true if the previous transaction is decided, but a partition does not accept its marker.
+    /// </summary>
+    public bool IsWriterStuck { get; init; }
 
     /// <summary>For <see cref="ReadTails"/> without an error, the result of each query.</summary>
     public IReadOnlyList<TailResult> Tails { get; init; } = [];

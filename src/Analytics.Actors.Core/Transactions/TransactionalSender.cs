@@ -13,9 +13,9 @@ namespace Analytics.Actors.Core.Transactions;
 /// <remarks>Invariants: Only the writer that a shard's checkpoint names can commit a pending entry. A producer sends for a shard only after
 /// a claim that followed its initialization. An entry is acknowledged only if its commit succeeded or its partition has it. One step runs
 /// at a time, so no tail is read beside a transaction of this process. The class is not thread-safe, and its times are monotonic.</remarks>
-/// <param name="writer">The transactional id of this process. No other process may ever have it.</param>
+/// <param name="firstWriter">The first transactional id of this process. No other process may ever have it.</param>
 /// <param name="bytesMax">The size after which a transaction takes no further entry.</param>
-internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 1024 * 1024)
+internal sealed class TransactionalSender(string firstWriter, long bytesMax = 8 * 1024 * 1024)
 {
     // Each transaction costs the brokers a marker per partition, so a high rate of outputs gets fewer and larger transactions.
     private const int EntriesPerPauseMs = 15, PauseMaxMs = 150;
@@ -32,10 +32,11 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
     private IReadOnlySet<string> missing = new HashSet<string>();
     private long generation, committedMs = long.MinValue, pausedUntilMs;
     private bool hasProducer, isSuspectsTurn;
+    private int replacedWriters;
 
     // The running step, with the shards that it fences, or the channels that it reads or sends.
     private SenderStep? running;
-    private long startedMs;
+    private long startedMs, servedBytes;
     private List<WrittenShard> fenced = [];
     private List<(TransactionChannel Channel, int Count)> served = [];
 
@@ -43,11 +44,16 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
     /// The repeated failure to initialize the producer, to fence a writer, or of a partition if nothing has committed since. It comes with
     /// the time at which it began.
     /// </summary>
-    public (string Error, long SinceMs)? Failure => initializing is { IsRepeated: true, Error: { } error } ? (error, initializing.FirstMs)
-        : fencing is { IsRepeated: true, Error: { } other } && HasUnfenced ? (other, fencing.FirstMs)
-        : Failing.Where(failing => failing.Retries.FirstMs > committedMs).MinBy(failing => failing.Retries.FirstMs) is { } first
-            ? ($"{first.Partition}: {first.Retries.Error}", first.Retries.FirstMs)
-        : null;
+    public (string Error, long SinceMs)? Failure
+    {
+        get
+        {
+            if (initializing.IsRepeated) return (initializing.Error!, initializing.FirstMs);
+            if (fencing.IsRepeated && HasUnfenced) return (fencing.Error!, fencing.FirstMs);
+            var first = Failing.Where(failing => failing.Retries.FirstMs > committedMs).MinBy(failing => failing.Retries.FirstMs);
+            return first is null ? null : ($"{first.Partition}: {first.Retries.Error}", first.Retries.FirstMs);
+        }
+    }
 
     /// <summary>The partitions whose entries wait after repeated failures, each with the latest error.</summary>
     public IReadOnlyDictionary<TopicPartition, string> Blocked =>
@@ -61,6 +67,8 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
     private IEnumerable<TransactionDestination> Failing =>
         queued.Select(channel => channel.Destination).Distinct().Where(destination => destination.Retries.IsRepeated);
 
+    private string Writer => replacedWriters == 0 ? firstWriter : $"{firstWriter}_{replacedWriters}";
+
     private bool HasUnfenced => shards.Values.Any(shard => shard.Unfenced is not null);
 
     public void Handle(OutputEffect effect)
@@ -69,7 +77,8 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
         {
             case OpenOutputs open:
                 // Without pending entries, the previous writer has nothing that it could commit.
-                var needsFence = open.Restored.Count > 0 && open.Writer.Length > 0 && open.Writer != writer;
+                var isOwn = open.Writer == firstWriter || open.Writer.StartsWith($"{firstWriter}_", StringComparison.Ordinal);
+                var needsFence = !isOwn && open is { Restored.Count: > 0, Writer.Length: > 0 };
                 var opened = shards[(open.Shard, open.Epoch)] = new WrittenShard(open.Shard, open.Epoch)
                 {
                     Unfenced = needsFence ? open.Writer : null,
@@ -106,15 +115,21 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
     {
         if (running is not null) return null;
         startedMs = nowMs;
-        if (!hasProducer) return running = initializing.DueMs <= nowMs ? new InitializeProducer() : null;
+        running = ChooseStep(nowMs, messages);
+        return running;
+    }
+
+    private SenderStep? ChooseStep(long nowMs, List<NodeMessage> messages)
+    {
+        if (!hasProducer) return initializing.DueMs <= nowMs ? new InitializeProducer(Writer) : null;
         foreach (var shard in shards.Values.Where(shard => shard.Unfenced is null && shard.Requested != generation))
         {
             shard.Requested = generation;
-            messages.Add(new ClaimRequested(shard.Id, shard.Epoch, writer, generation));
+            messages.Add(new ClaimRequested(shard.Id, shard.Epoch, Writer, generation));
         }
 
         var ready = nowMs < pausedUntilMs ? [] : queued.FindAll(channel => IsOpen(channel) && channel.Destination.Retries.DueMs <= nowMs);
-        return running = NextFence(nowMs) ?? NextTails(ready) ?? (SenderStep?)NextTransaction(ready);
+        return NextFence(nowMs) ?? NextTails(ready) ?? (SenderStep?)NextTransaction(ready);
     }
 
     /// <summary>Handles the outcome of the step that <see cref="Next"/> has returned.</summary>
@@ -127,6 +142,8 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
         {
             case InitializeProducer when outcome.Error is { } error:
                 initializing.Failed(error, nowMs);
+                // The stuck id can commit nothing new, and the search of each partition waits for its marker.
+                if (outcome.IsWriterStuck) replacedWriters++;
                 break;
             case InitializeProducer:
                 initializing.Succeeded();
@@ -141,15 +158,15 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
                 fenced.ForEach(shard => shard.Unfenced = null);
                 break;
             case ReadTails read:
-                TakeTails(read, outcome, nowMs, messages);
+                ApplyTails(read, outcome, nowMs, messages);
                 break;
             case RunTransaction transaction when outcome.Error is not null:
                 hasProducer = false;
-                TakeFailure(transaction, outcome, nowMs, messages);
+                ApplyFailure(transaction, outcome, nowMs, messages);
                 break;
             case RunTransaction transaction:
                 committedMs = nowMs;
-                var isFull = transaction.Entries.Sum(entry => entry.Value.Length + 1L) >= bytesMax;
+                var isFull = servedBytes >= bytesMax;
                 pausedUntilMs = isFull ? nowMs : nowMs + Math.Min(transaction.Entries.Count / EntriesPerPauseMs, PauseMaxMs);
                 served.ForEach(part => part.Channel.Destination.Retries.Succeeded());
                 served.ForEach(part => Acknowledge(part.Channel, part.Count, messages));
@@ -203,7 +220,7 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
         ]);
     }
 
-    private void TakeTails(ReadTails read, StepOutcome outcome, long nowMs, List<NodeMessage> messages)
+    private void ApplyTails(ReadTails read, StepOutcome outcome, long nowMs, List<NodeMessage> messages)
     {
         var channels = served.ToLookup(part => part.Channel.Destination.Partition, part => part.Channel);
         foreach (var (index, query) in read.Queries.Index())
@@ -245,16 +262,19 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
     {
         List<OutboxEntry> entries = [];
         served = [];
-        foreach (var channel in channels.TakeWhile(_ => bytes > 0))
+        servedBytes = 0;
+        foreach (var channel in channels)
         {
             var before = entries.Count;
-            foreach (var entry in channel.Entries.TakeWhile(_ => bytes > 0))
+            foreach (var entry in channel.Entries)
             {
                 entries.Add(entry);
-                bytes -= entry.Value.Length + 1;
+                servedBytes += entry.Value.Length + 1;
+                if (servedBytes >= bytes) break;
             }
 
             served.Add((channel, entries.Count - before));
+            if (servedBytes >= bytes) break;
         }
 
         var taken = served.Select(part => part.Channel).ToHashSet();
@@ -263,7 +283,7 @@ internal sealed class TransactionalSender(string writer, long bytesMax = 8 * 102
         return new RunTransaction(entries, isAlone);
     }
 
-    private void TakeFailure(RunTransaction transaction, StepOutcome outcome, long nowMs, List<NodeMessage> messages)
+    private void ApplyFailure(RunTransaction transaction, StepOutcome outcome, long nowMs, List<NodeMessage> messages)
     {
         var channels = served.SelectMany(part => Enumerable.Repeat(part.Channel, part.Count));
         Dictionary<TransactionDestination, string> failed = [];

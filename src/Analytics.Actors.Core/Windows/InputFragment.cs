@@ -19,6 +19,9 @@ public abstract class InputFragment
     /// <summary>The number of periods without a measured value, or null if the fragment is neither a grid nor a padded list.</summary>
     internal virtual int? FilledPeriods => null;
 
+    /// <summary>An estimate of the size as JSON, which is how a checkpoint stores the input of a pending call. It must be cheap to compute.</summary>
+    internal virtual long SizeBytes => 0;
+
     /// <summary>The names of the fields, in serialization order.</summary>
     public abstract IReadOnlyList<string> Names { get; }
 

@@ -36,12 +36,6 @@ internal struct NamedItems<T> : IReadOnlyDictionary<string, T>
         return index >= 0;
     }
 
-    /// <summary>Prefetches the item array into the CPU cache.</summary>
-    internal readonly void Prefetch()
-    {
-        if (items is { } held) Core.Prefetch.Object(held, 2 * 64);
-    }
-
     /// <summary>The first item in insertion order; the default value if the map is empty.</summary>
     internal readonly T? First => items is { } held ? held[0].Item : default;
 

@@ -58,7 +58,7 @@ internal abstract class TopicWindow : INamed
 
     /// <summary>
     /// The time for which <see cref="Shape"/> evaluates the content, in Unix milliseconds. 0 if the shape does not depend on time. After a
-    /// load, <see cref="Expire"/> restores this time.
+    /// load, <see cref="Expire(long)"/> restores this time.
     /// </summary>
     public virtual long AsOfMs => 0;
 
@@ -89,16 +89,6 @@ internal abstract class TopicWindow : INamed
     /// <summary>Describes a declared series that the newest data lacks, for diagnostics. Null if nothing is missing.</summary>
     public virtual string? MissingSeries => null;
 
-    /// <summary>Prefetches the window object into the CPU cache before a station event is applied.</summary>
-    internal static void Prefetch(TopicWindow window) => Core.Prefetch.Object(window, 3 * 64);
-
-    /// <summary>
-    /// Prefetches the data that a station event will probably change. The window object itself should already be in the CPU cache.
-    /// </summary>
-    internal virtual void PrefetchData()
-    {
-    }
-
     /// <summary>Applies the items of one station event in order. If this method throws, the window must be unchanged.</summary>
     /// <param name="items">Well-formed JSON values. The window copies the bytes that it keeps.</param>
     /// <param name="recordTimeMs">The record timestamp, in Unix milliseconds.</param>
@@ -117,7 +107,9 @@ internal abstract class TopicWindow : INamed
             // The warnings concern items that have now been rejected.
             Context.Times.TakeWarnings();
             var reason = RecordFault.Of($"apply the item to the window of {Topic.Name}", cause);
-            return new WindowChange(false, RecordFault.RejectAll(input.Items, reason)) { IsFault = true };
+            var items = new ReadOnlyMemory<byte>[input.Count];
+            for (var index = 0; index < items.Length; index++) items[index] = input.JsonOf(index);
+            return new WindowChange(false, RecordFault.RejectAll(items, reason)) { IsFault = true };
         }
     }
 
@@ -134,6 +126,10 @@ internal abstract class TopicWindow : INamed
 
     /// <summary>Drops the data that is older than the topic's TTL. Returns true if anything was dropped.</summary>
     public abstract bool Expire(long nowMs);
+
+    /// <inheritdoc cref="Expire(long)"/>
+    /// <param name="siblings">The station's windows, which may still need the data.</param>
+    public virtual bool Expire(long nowMs, NamedItems<TopicWindow> siblings) => Expire(nowMs);
 
     /// <summary>
     /// Expires old data and records the time of any change. Many stations can share one window, and calls that were triggered earlier may
@@ -228,6 +224,11 @@ internal abstract class TopicWindow : INamed
 
     /// <summary>Clamps future processing times to the current time, after the clock was set back.</summary>
     internal virtual void LimitTimers(long nowMs)
+    {
+    }
+
+    /// <summary>Postpones the timers that measure how long the window has waited.</summary>
+    internal virtual void Skip(BacklogGap gap)
     {
     }
 

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Windows;
 
@@ -34,6 +35,11 @@ internal readonly ref struct WindowEvent(ReadOnlySpan<ReadOnlyMemory<byte>> item
 {
     public ReadOnlySpan<ReadOnlyMemory<byte>> Items { get; } = items;
 
+    /// <summary>The items in typed form. If there are any, <see cref="Items"/> is empty, and the window is a sampled grid.</summary>
+    public ReadOnlySpan<DeviceSample> Samples { get; init; }
+
+    public int Count => Items.Length + Samples.Length;
+
     public long TimestampMs { get; } = timestampMs;
 
     /// <summary>True if the record is history. It must cause no module call, neither now nor through a timer.</summary>
@@ -41,6 +47,9 @@ internal readonly ref struct WindowEvent(ReadOnlySpan<ReadOnlyMemory<byte>> item
 
     /// <summary>All windows of the station. Empty for a global topic.</summary>
     public NamedItems<TopicWindow> Siblings { get; init; }
+
+    /// <summary>Returns an item for its dead letter.</summary>
+    public ReadOnlyMemory<byte> JsonOf(int index) => Samples.IsEmpty ? Items[index] : Samples[index].ToJson().ToArray();
 }
 
 /// <summary>Describes the timer of a window type.</summary>

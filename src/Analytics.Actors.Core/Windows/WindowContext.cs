@@ -32,6 +32,9 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
     /// <summary>The topic's time zone.</summary>
     public LocalClock Clock => clock;
 
+    /// <summary>The clock that supplies the current time to the topic's windows.</summary>
+    public GroupClock GroupClock { get; init; } = new(0);
+
     /// <summary>The axis of a grid's periods, in the time zone of the current station event.</summary>
     public PeriodAxis Axis =>
         axis is not null && axis.Clock.Equals(Times.Clock) ? axis : axis = new PeriodAxis(Times.Clock, GridColumns.PeriodOf(topic));
@@ -160,7 +163,7 @@ internal sealed class WindowContext(TopicConfiguration topic, LocalClock clock, 
 /// <param name="planOf">Returns the execution plan for the records of a topic. If null, records trigger no modules.</param>
 internal sealed class WindowContexts(
     LocalClock timeZone, long aheadMaxMs, Func<TopicConfiguration, ExecutionPlan>? planOf = null,
-    IReadOnlyDictionary<string, TopicConfiguration>? spans = null)
+    IReadOnlyDictionary<string, TopicConfiguration>? spans = null, GroupClocks? clocks = null)
 {
     private readonly Dictionary<TopicConfiguration, WindowContext> contexts = new(ReferenceEqualityComparer.Instance);
     private readonly ItemPool pool = new();
@@ -177,6 +180,7 @@ internal sealed class WindowContexts(
             contexts.Add(topic, context = new WindowContext(topic, topic.TimeZone ?? timeZone, topic.AheadMaxMs ?? aheadMaxMs, pool, Writer)
         {
             Cursor = Cursor,
+            GroupClock = clocks?.Of(topic) ?? new GroupClock(0),
             ExecutionPlan = planOf?.Invoke(topic) ?? ExecutionPlan.None,
             Spans = spans?.Values.Where(span => PipelineRules.ParseSpanName(span.Name).Topic == topic.Name).ToArray() ?? [],
         });

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core.Transactions;
 using Analytics.Actors.Kafka.Lookups;
@@ -14,7 +15,7 @@ namespace Analytics.Actors.Kafka.Transactions;
 /// <param name="group">The group name that the brokers see. The reader never joins the group.</param>
 internal sealed class TailReader(KafkaClientOptions options, string group, ClientLog? log)
 {
-    private const string TimestampType = "message.timestamp.type";
+    private const string TimestampType = "message.timestamp.type", ReplicasMin = "min.insync.replicas";
 
     // With LogAppendTime, a record has the broker's time, which may be behind the node's.
     private const long ClockMarginMs = 5 * 60_000;
@@ -48,15 +49,15 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
         ? DescribeDenial(partition.Topic)
         : $"Cannot read the partition to find the results that it already has: {error.Reason}";
 
-    private static async Task<HashSet<string>> WithCreateTimeAsync(IAdminClient admin, IEnumerable<string> topics)
+    private static async Task<Dictionary<(string Topic, string Key), string>> SettingsAsync(IAdminClient admin, IEnumerable<string> topics)
     {
         try
         {
             var described = await admin.DescribeConfigsAsync(
                 topics.Distinct().Select(topic => new ConfigResource { Type = ResourceType.Topic, Name = topic }),
                 new DescribeConfigsOptions { RequestTimeout = Patience }).ConfigureAwait(false);
-            return [.. described.Where(topic => topic.Entries.GetValueOrDefault(TimestampType)?.Value == "CreateTime")
-                .Select(topic => topic.ConfigResource.Name)];
+            return described.SelectMany(topic => topic.Entries, (topic, entry) => ((topic.ConfigResource.Name, entry.Key), entry.Value.Value))
+                .ToDictionary();
         }
         catch (KafkaException)
         {
@@ -99,10 +100,39 @@ internal sealed class TailReader(KafkaClientOptions options, string group, Clien
         foreach (var partition in pending) tails[partition].Error = Describe(partition, error);
     }
 
+    // A search precedes every repeated send. A transaction with such a partition would time out, and hold all other outputs meanwhile.
+    private static void CheckReplicas(IAdminClient admin, Dictionary<CorePartition, Tail> tails, Dictionary<(string Topic, string Key), string> settings)
+    {
+        foreach (var ((topic, _), value) in settings.Where(setting => setting is { Key.Key: ReplicasMin, Value: not (null or "1") }))
+        {
+            foreach (var partition in PartitionsOf(admin, topic))
+            {
+                var needed = Math.Min(int.Parse(value, CultureInfo.InvariantCulture), partition.Replicas.Length);
+                if (partition.InSyncReplicas.Length < needed && tails.TryGetValue(new CorePartition(topic, partition.PartitionId), out var tail))
+                    tail.Error = $"The partition has fewer in-sync replicas than {ReplicasMin} ({value}). Restore its replicas.";
+            }
+        }
+    }
+
+    private static List<PartitionMetadata> PartitionsOf(IAdminClient admin, string topic)
+    {
+        try
+        {
+            return [.. admin.GetMetadata(topic, Patience).Topics.SelectMany(described => described.Partitions)];
+        }
+        catch (KafkaException)
+        {
+            // The search itself reports the partitions that cannot be reached.
+            return [];
+        }
+    }
+
     private async Task FindRangesAsync(Dictionary<CorePartition, Tail> tails)
     {
         using var admin = ClientConversions.NewAdmin(options, logger);
-        var exact = await WithCreateTimeAsync(admin, tails.Keys.Select(partition => partition.Topic)).ConfigureAwait(false);
+        var settings = await SettingsAsync(admin, tails.Keys.Select(partition => partition.Topic)).ConfigureAwait(false);
+        var exact = settings.Where(setting => setting is { Key.Key: TimestampType, Value: "CreateTime" }).Select(setting => setting.Key.Topic).ToHashSet();
+        CheckReplicas(admin, tails, settings);
         await ListAsync(admin, tails, _ => OffsetSpec.Latest(), 0, (tail, offset) => tail.End = offset).ConfigureAwait(false);
         // The offset is -1 if all records are older.
         await ListAsync(admin, tails, SpecOf, -1, (tail, offset) => tail.From = offset < 0 ? tail.End : offset).ConfigureAwait(false);

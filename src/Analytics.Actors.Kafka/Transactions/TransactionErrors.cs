@@ -5,6 +5,9 @@ namespace Analytics.Actors.Kafka.Transactions;
 /// <summary>Adds the remedies to the errors of transactions.</summary>
 internal static class TransactionErrors
 {
+    public const string Stuck =
+        "The previous transaction cannot end while one of its partitions is offline or below min.insync.replicas. Restore its replicas.";
+
     private const string Disable = "or set kafka.exactlyOnce to false";
 
     /// <summary>Returns the cause and the remedy for an error of InitTransactions.</summary>
@@ -12,8 +15,7 @@ internal static class TransactionErrors
     {
         ErrorCode.TransactionalIdAuthorizationFailed =>
             $"Grant the Write ACL on the transactional ids with the prefix {id[..(id.LastIndexOf('.') + 1)]}, {Disable}.",
-        ErrorCode.ConcurrentTransactions =>
-            "The previous transaction cannot end while one of its partitions is offline or below min.insync.replicas. Restore its replicas.",
+        ErrorCode.ConcurrentTransactions => Stuck,
         ErrorCode.InvalidTransactionTimeout =>
             "Raise transaction.max.timeout.ms on the brokers, or lower transaction.timeout.ms in kafka.producer.",
         ErrorCode.Local_UnsupportedFeature or ErrorCode.UnsupportedVersion => $"Use brokers that support transactions, {Disable}.",

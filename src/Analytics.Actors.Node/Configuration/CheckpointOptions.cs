@@ -7,8 +7,11 @@ namespace Analytics.Actors.Node.Configuration;
 /// </summary>
 internal sealed record CheckpointOptions
 {
-    /// <summary>The maximum time between two checkpoints of a shard that has changed.</summary>
+    /// <summary>The maximum time between two checkpoints of a shard that has changes which it may not defer.</summary>
     public TimeSpan Idle { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a shard may defer a few changes that nothing waits for, while records keep arriving.</summary>
+    public TimeSpan Defer { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// The maximum time between checkpoints while outputs wait for one, at most 100 ms. It does not apply if the last checkpoint wrote a
@@ -22,14 +25,19 @@ internal sealed record CheckpointOptions
         var waitingValue = section.Find("waitingMs");
         var waiting = waitingValue?.Integer(1, 100) ?? Math.Min(20, idle);
         if (waiting > idle) waitingValue!.Reject($"must not exceed \"checkpoint.idleMs\" ({idle})");
+        var defer = section.Find("deferMs")?.Integer(0, 60_000) ?? 30_000;
         section.Close();
-        return new CheckpointOptions { Idle = TimeSpan.FromMilliseconds(idle), Waiting = TimeSpan.FromMilliseconds(waiting) };
+        return new CheckpointOptions
+        {
+            Idle = TimeSpan.FromMilliseconds(idle), Waiting = TimeSpan.FromMilliseconds(waiting), Defer = TimeSpan.FromMilliseconds(defer),
+        };
     }
 
     internal IEnumerable<(string Path, string Value)> Describe() =>
     [
         ("checkpoint.idleMs", NodeOptions.Text(Idle.TotalMilliseconds)),
         ("checkpoint.waitingMs", NodeOptions.Text(Waiting.TotalMilliseconds)),
+        ("checkpoint.deferMs", NodeOptions.Text(Defer.TotalMilliseconds)),
     ];
 }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Node.Texts;
 
 namespace Analytics.Actors.Node.Configuration;
@@ -61,18 +62,22 @@ internal static class ConfigurationFile
         }
     }
 
+    /// <summary>Returns a pipeline's text with the content of the files that it names, or null after it has reported a problem.</summary>
+    public static string? EmbedFiles(string text, string file, List<ConfigurationProblem> problems, ConfigurationProblems? warnings = null) =>
+        LookupFiles.Embed(text, file, problems, warnings) is { } withLookups ? FleetFiles.Embed(withLookups, file, problems, warnings) : null;
+
     public static PipelineReadResult ReadPipeline(string file)
     {
         var problems = new ConfigurationProblems(file);
         return ReadJson(file, problems) is { } text ? ReadPipeline(text, file) : new PipelineReadResult(null, problems.Errors);
     }
 
-    /// <summary>Reads the text that a pipeline file has or is about to get, together with the CSV files of its lookups.</summary>
+    /// <summary>Reads the text that a pipeline file has or is about to get, together with its lookup files and tables.</summary>
     public static PipelineReadResult ReadPipeline(string text, string file)
     {
         var problems = new List<ConfigurationProblem>();
         var notes = new ConfigurationProblems(file);
-        if (LookupFiles.Embed(text, file, problems, notes) is not { } complete) return new PipelineReadResult(null, problems);
+        if (EmbedFiles(text, file, problems, notes) is not { } complete) return new PipelineReadResult(null, problems);
         var result = PipelineReader.Read(Encoding.UTF8.GetBytes(complete), file);
         return result.Configuration is { } pipeline && notes.Warnings.Count > 0
             ? new PipelineReadResult(pipeline with { Warnings = [.. pipeline.Warnings, .. notes.Warnings] }, [])

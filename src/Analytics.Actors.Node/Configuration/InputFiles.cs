@@ -41,7 +41,7 @@ internal static class InputFiles
     public static string PipelineText(string file)
     {
         List<ConfigurationProblem> problems = [];
-        return LookupFiles.Embed(Json(file), file, problems) ?? throw new BadArgumentsException(string.Join(Environment.NewLine, problems));
+        return ConfigurationFile.EmbedFiles(Json(file), file, problems) ?? throw new BadArgumentsException(string.Join(Environment.NewLine, problems));
     }
 
     /// <summary>Reads the text of a record file. An unreadable file ends the command with exit code 2.</summary>

@@ -14,6 +14,9 @@ internal sealed record LimitOptions
     /// <summary>The maximum number of in-flight module calls per shard.</summary>
     public int CallsInFlight { get; init; } = 10_000;
 
+    /// <summary>The maximum size of the inputs of those calls per shard.</summary>
+    public long CallBytes { get; init; } = 4L * 1024 * 1024;
+
     /// <summary>The kilobytes that a Kafka consumer may prefetch (librdkafka's queued.max.messages.kbytes).</summary>
     public int QueuedMaxMessagesKbytes { get; init; } = 65_536;
 
@@ -38,6 +41,7 @@ internal sealed record LimitOptions
             MailboxMessages = (int)(section.Find("mailboxMessages")?.Integer(1, 10_000_000) ?? defaults.MailboxMessages),
             MailboxBytes = mailboxBytes?.Integer(1, 1L << 40) ?? Math.Max(defaults.MailboxBytes, recordBytesMax),
             CallsInFlight = (int)(section.Find("callsInFlight")?.Integer(1, 1_000_000) ?? defaults.CallsInFlight),
+            CallBytes = section.Find("callBytes")?.Integer(1, 1L << 40) ?? defaults.CallBytes,
             QueuedMaxMessagesKbytes = (int)(section.Find("queuedMaxMessagesKbytes")?.Integer(1, 2_097_151) ?? defaults.QueuedMaxMessagesKbytes),
             WithoutEffect = section.Find("aheadBytes")?.Integer(1, 1L << 40) is null ? "" : "limits.aheadBytes",
             Entities = (int)(section.Find("entities")?.Integer(1, 100_000_000) ?? defaults.Entities),
@@ -60,6 +64,7 @@ internal sealed record LimitOptions
         ("limits.mailboxMessages", NodeOptions.Text(MailboxMessages)),
         ("limits.mailboxBytes", NodeOptions.Text(MailboxBytes)),
         ("limits.callsInFlight", NodeOptions.Text(CallsInFlight)),
+        ("limits.callBytes", NodeOptions.Text(CallBytes)),
         ("limits.queuedMaxMessagesKbytes", NodeOptions.Text(QueuedMaxMessagesKbytes)),
         ("limits.entities", NodeOptions.Text(Entities)),
         ("limits.passivateAfterSeconds", NodeOptions.Text((long)PassivateAfter.TotalSeconds)),

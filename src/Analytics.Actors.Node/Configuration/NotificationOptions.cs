@@ -24,7 +24,7 @@ internal sealed record NotificationOptions(string Name, SecretText Url, Notifica
     private const string UrlForm = "a URL that begins with https://, http://, smtps:// or smtp://";
 
     private static readonly string[] Keys =
-        ["url", "urlFile", "format", "secret", "secretFile", "from", "to", "after", "interval", "stations", "dashboard"];
+        ["url", "urlFile", "format", "secret", "secretFile", "from", "to", "after", "interval", "stations", "sites", "chargers", "dashboard"];
 
     /// <summary>The key that signs the format <c>json</c>, or null.</summary>
     public SecretText? SigningKey { get; init; }
@@ -38,13 +38,20 @@ internal sealed record NotificationOptions(string Name, SecretText Url, Notifica
     /// <summary>The time between two comparisons.</summary>
     public long IntervalMs { get; init; } = 60_000;
 
-    /// <summary>Station ids with the wildcards * and ?.</summary>
+    /// <summary>Station ids with the wildcards * and ?. A pattern that begins with ! excludes its matches.</summary>
     public IReadOnlyList<string> Stations { get; init; } = ["*"];
+
+    /// <summary>Patterns like those of <see cref="Stations"/>. A charger without a site has the site "".</summary>
+    public IReadOnlyList<string> Sites { get; init; } = ["*"];
+
+    /// <summary>Patterns like those of <see cref="Stations"/>.</summary>
+    public IReadOnlyList<string> Chargers { get; init; } = ["*"];
 
     /// <summary>The dashboard's address for the readers of a message, or null for the address of the sending node.</summary>
     public Uri? Dashboard { get; init; }
 
-    public bool Covers(string station) => Stations.Any(pattern => FileSystemName.MatchesSimpleExpression(pattern, station));
+    public bool Covers(string station, string? site, string charger) =>
+        Selects(Stations, station) && Selects(Sites, site ?? "") && Selects(Chargers, charger);
 
     /// <summary>True if a user may have written a target's URL under this key by mistake. Errors then omit the value.</summary>
     internal static bool MayBeUrl(string path) =>
@@ -71,7 +78,8 @@ internal sealed record NotificationOptions(string Name, SecretText Url, Notifica
         [
             ("url", Url.ToString()), ("format", Format.ToString().ToLowerInvariant()), ("from", From), ("to", string.Join(',', To)),
             ("secret", SigningKey?.ToString() ?? ""), ("after", AfterMs == 0 ? "0s" : DurationText.Of(AfterMs)),
-            ("interval", DurationText.Of(IntervalMs)), ("stations", string.Join(',', Stations)), ("dashboard", Dashboard?.ToString() ?? ""),
+            ("interval", DurationText.Of(IntervalMs)), ("stations", string.Join(',', Stations)), ("sites", string.Join(',', Sites)),
+            ("chargers", string.Join(',', Chargers)), ("dashboard", Dashboard?.ToString() ?? ""),
         ];
         return lines.Where(line => line.Value.Length > 0).Select(line => ($"{Section}.{Name}.{line.Key}", line.Value));
     }
@@ -108,19 +116,28 @@ internal sealed record NotificationOptions(string Name, SecretText Url, Notifica
             AfterMs = section.Find("after")?.Duration(zeroAllowed: true) ?? target.AfterMs,
             IntervalMs = ReadInterval(section.Find("interval")) ?? target.IntervalMs,
             Stations = ReadList(section.Find("stations"), "station pattern")?.Select(entry => entry.Text).ToList() ?? target.Stations,
+            Sites = ReadList(section.Find("sites"), "site pattern")?.Select(entry => entry.Text).ToList() ?? target.Sites,
+            Chargers = ReadList(section.Find("chargers"), "charger pattern")?.Select(entry => entry.Text).ToList() ?? target.Chargers,
             Dashboard = ReadDashboard(section.Find("dashboard")),
         };
         section.Close();
         return url is null || format is null ? null : target;
     }
 
+    // A list of exclusions alone selects everything else.
+    private static bool Selects(IReadOnlyList<string> patterns, string name)
+    {
+        var isExclusion = patterns.ToLookup(pattern => pattern.StartsWith('!'));
+        var isIncluded = !isExclusion.Contains(false) || isExclusion[false].Any(Matches);
+        return isIncluded && !isExclusion[true].Any(pattern => Matches(pattern[1..]));
+
+        bool Matches(string pattern) => pattern == "*" || FileSystemName.MatchesSimpleExpression(pattern, name);
+    }
+
     private static string? ReadUrl(ConfigurationObject section)
     {
         if (section.Find("url") is null && !section.Has("urlFile")) section.ReportMissing("url", $"must be {UrlForm}");
-        // The general error about a missing file would quote the path, which may be the URL.
-        if (section.Find("urlFile") is not { } file || File.Exists(file.Display)) return Secrets.Read(section, "url", UrlForm, UrlFlaw);
-        file.Reject("must be the path of a file that exists, and that this user can read. Write a URL under \"url\"");
-        return null;
+        return Secrets.Read(section, "url", UrlForm, UrlFlaw);
     }
 
     private static string? UrlFlaw(string text)

@@ -63,7 +63,10 @@ internal static partial class Secrets
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException
             or NotReadableException)
         {
-            value.Reject($"cannot read the file {path}: {failure.Message}");
+            // A user may have written the secret itself under this key.
+            var isPath = Path.Exists(path) || PlainPath().IsMatch(path);
+            value.Reject(isPath ? $"cannot read the file {path}: {failure.Message}"
+                : "must be the path of a file that exists. The value is not shown, because it may be the secret itself");
         }
 
         return null;
@@ -88,6 +91,10 @@ internal static partial class Secrets
         + @"|apikey|user\.info|api\.key|jwt\.(k|.*key)|notif.*\.url",
         RegexOptions.IgnoreCase)]
     private static partial Regex SecretName();
+
+    // Neither a URL nor a random token consists of short names in lower case after a leading slash or dot.
+    [GeneratedRegex(@"^\.{0,2}(/[a-z0-9._-]{1,24})+\z")]
+    private static partial Regex PlainPath();
 
     // Matches up to the last @, because a password may contain that character.
     [GeneratedRegex(@"^(\s*[A-Za-z][A-Za-z0-9+.-]*:/*[^:@/]*):.*@", RegexOptions.Singleline)]

@@ -83,6 +83,7 @@ internal sealed class NodeFacade(NodeHost host) : IShardAccess, IModuleAccess, I
             BlockedOutputs = running?.Outputs.Waiting ?? new Dictionary<TopicPartition, string>(),
             ModulesWithoutCode = Options.Roles.Shard ? Modules.WithoutCode(Pipeline) : [],
             MembershipProblem = connections?.Membership.Problem,
+            StandbyReason = connections?.Membership.StandbyReason,
             ConfigurationVersion = running?.ConfigurationWatcher.RunningVersion ?? 0,
             ConfigurationProblem = running?.ConfigurationWatcher.Problem,
             HistoryProblems = running?.History.Problems ?? [],

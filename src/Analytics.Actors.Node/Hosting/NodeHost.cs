@@ -51,6 +51,9 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
     /// </summary>
     public Uri? ListeningAt { get; set; }
 
+    /// <summary>Returns why the starting node must not take shards yet, or null if it may.</summary>
+    public Func<CancellationToken, Task<string?>>? CheckAdmission { get; set; }
+
     /// <summary>
     /// Completes when the process should exit without a signal: an operator asked the node to leave, it was declared down, or its loop
     /// hangs.
@@ -137,6 +140,7 @@ internal sealed class NodeHost(NodeOptions options, NodeDependencies parts) : IA
         _ = node.Failure.ContinueWith(
             failed => halted.TrySetResult(RecordFailure ?? failed.Exception!.InnerException!.Message), CancellationToken.None,
             TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+        connected.Membership.Attach(node.Executors, CheckAdmission);
         connected.Registrar.SetState(NodeState.Running);
         Context.Logger.NodeStarted(options.NodeId, options.Group, store.StoreId, options.Shards);
         return node;

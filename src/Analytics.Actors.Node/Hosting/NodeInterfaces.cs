@@ -153,6 +153,9 @@ internal sealed record NodeConditions
     /// <summary>Why the node is not a member of its cluster, or null if it is.</summary>
     public required string? MembershipProblem { get; init; }
 
+    /// <summary>Why the node leaves the shards to the other nodes, or null.</summary>
+    public string? StandbyReason { get; init; }
+
     /// <summary>The configuration version that all shards of this node run; 0 during startup.</summary>
     public required long ConfigurationVersion { get; init; }
 

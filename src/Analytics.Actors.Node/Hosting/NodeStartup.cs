@@ -126,8 +126,6 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         node.Sources?.Opener.Start(node.Sources.Hub);
         node.ConfigurationWatcher.Start();
         if (!dependencies.AlignsShards) connections.Membership.Extend(node.History);
-        // Last, because the cluster assigns shards from here on.
-        connections.Membership.Attach(node.Executors);
         return node;
     }
 
@@ -166,6 +164,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         TransformMemory = TransformMemory.OfProcess,
         TimestampAheadMaxMs = (long)options.MaxTimestampAhead.TotalMilliseconds,
         CallsMax = options.Limits.CallsInFlight,
+        CallBytesMax = options.Limits.CallBytes,
         DeadLetterTtlMs = (long)options.DeadLetters.Kept.TotalMilliseconds,
         DeadLettersMax = options.DeadLetters.KeptPerShard,
         StationsMax = options.Limits.Entities,
@@ -181,6 +180,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
     {
         Shards = shards,
         CheckpointIntervalMs = (long)options.Checkpoint.Idle.TotalMilliseconds,
+        DeferralMaxMs = (long)options.Checkpoint.Defer.TotalMilliseconds,
         UrgentIntervalMs = (long)options.Checkpoint.Waiting.TotalMilliseconds,
         UrgentIntervalMinMs = (long)Math.Ceiling(options.Checkpoint.Waiting.TotalMilliseconds / 5),
         ReleaseLimitMs = (long)(options.StopDeadline.TotalMilliseconds / 2),
@@ -213,7 +213,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         var schemas = SchemaDecoder.For(kafka, dependencies.Store as ISchemaVerdictStore, context.Observer.Warn, dependencies.Time);
         var opener = new SourceOpener(settings.Value, TopicsToRead(settings.Value.Pipeline), dependencies.Store, connections.Lookup, versions, router,
             context.Observer, options.NodeId, options.Commit.Interval, dependencies.Time, dependencies.AlignsShards);
-        return new SourceReaders(opener, new SourceHub(router, CreateConsumers, dependencies.Time));
+        return new SourceReaders(opener, new SourceHub(router, CreateConsumers, opener.Ends, dependencies.Time));
 
         bool IsReportedHere(TopicPartition partition) => router.Runs(settings.Value.ReporterOf(partition));
 

@@ -43,7 +43,7 @@ internal static class NodeApi
         ApiDocument.Map(routes, Root);
         cluster.Get($"{Root}/cluster", async _ => ClusterViews.Cluster(node, await AskAsync(node, shards => shards.PhasesAsync())),
             (responses, _) => ClusterViews.Merged(responses, peers.Rows));
-        cluster.Get($"{Root}/shards", async _ => await ShardsAsync(node),
+        cluster.Get($"{Root}/shards", async _ => ApiJson.ToArray(await ShardsAsync(node)),
             async (responses, _) => ClusterViews.WithOwners(node, responses, await OwnersAsync(node, node)));
         OverviewApi.MapCluster(routes, node);
         OverviewApi.MapNode(cluster, node, node, health);
@@ -104,11 +104,11 @@ internal static class NodeApi
         ? await QueryAsync(node, async () => await registrar.Store.ReadOwnersAsync(CancellationToken.None))
         : [];
 
-    internal static async Task<JsonArray> ShardsAsync(IShardAccess node)
+    internal static async Task<List<ShardView>> ShardsAsync(IShardAccess node)
     {
-        var lags = await QueryAsync(node, node.Progress.LagsAsync);
-        var lines = await AskAsync(node, shards => shards.AskAll(core => ClusterViews.Shards(core, lags)));
-        return new JsonArray([.. ShardQueries.InShardOrder(lines, line => line.Shard).Select(line => line.Json)]);
+        var lags = await QueryAsync(node, node.Progress.TopicLagsAsync);
+        var lines = await AskAsync(node, shards => shards.AskAll(core => ClusterViews.Shards(core, lags, node.Progress.Waiting)));
+        return [.. ShardQueries.InShardOrder(lines, line => new ShardId(line.Shard))];
     }
 
     internal static Task<T> AskAsync<T>(IShardAccess node, Func<ShardRouter, Task<T>> query) => QueryAsync(node, () => query(node.Shards!));

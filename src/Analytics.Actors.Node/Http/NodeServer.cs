@@ -21,6 +21,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Analytics.Actors.Node.Http;
 
@@ -192,7 +193,8 @@ internal sealed class NodeServer : IAsyncDisposable
         // handles signals.
         var builder = WebApplication.CreateEmptyBuilder(
             new WebApplicationOptions { ApplicationName = typeof(NodeServer).Assembly.GetName().Name });
-        builder.Services.AddSingleton(logging);
+        // The host would log a stack trace for a port that is in use, which the node explains itself.
+        builder.Services.AddSingleton<ILoggerFactory>(new WithoutHostLog(logging));
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = StopLimit);
         builder.Services.AddRoutingCore();
@@ -285,6 +287,18 @@ internal sealed class NodeServer : IAsyncDisposable
                 $"{key}.port: value {endpoint.Port}: this user is not permitted to listen on the port. Use port 1024 or higher (0 selects a free port).",
             _ => $"{key}: cannot listen on {endpoint.Host}:{endpoint.Port}: {failure.Message}",
         };
+    }
+
+    private sealed class WithoutHostLog(ILoggerFactory inner) : ILoggerFactory
+    {
+        public ILogger CreateLogger(string categoryName) =>
+            categoryName == "Microsoft.Extensions.Hosting.Internal.Host" ? NullLogger.Instance : inner.CreateLogger(categoryName);
+
+        public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
+
+        public void Dispose()
+        {
+        }
     }
 
     /// <summary>A host lifetime that ignores process signals, so the web host stops only on request.</summary>

@@ -2,6 +2,7 @@ using Akka.Hosting;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Fleet;
+using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Storage;
 using Microsoft.Extensions.Logging;
 
@@ -27,6 +28,7 @@ internal sealed class ServedNode : IAsyncDisposable
         this.logging = logging;
         store = plan.Options.Store.Connect();
         Host = new NodeHost(plan.Options, plan.Dependencies(store, logging, modules) with { Akka = akka });
+        Host.CheckAdmission = new ModuleAdmission(new NodeFacade(Host), Host.Context.Logger).CheckAsync;
         server = isServed ? new NodeServer(Host, logging) : null;
     }
 

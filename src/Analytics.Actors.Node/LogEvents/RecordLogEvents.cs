@@ -77,6 +77,25 @@ internal static partial class RecordLogEvents
     [LoggerMessage(34, LogLevel.Warning, "EntriesNoticed: Some entries caused warnings. {Text}", EventName = "EntriesNoticed")]
     public static partial void EntryWarnings(this ILogger logger, string text);
 
+    [LoggerMessage(64, LogLevel.Warning,
+        "RecordsOutOfOrder: Records of topic {Topic} were applied after related records with later timestamps, so results can differ from an offline run. "
+        + "This is normal for an import beside live traffic. Otherwise, check the producer's clock and look for skipped inputs in 'analytics sources'. "
+        + "This warning appears at most once per hour and topic.",
+        EventName = "RecordsOutOfOrder")]
+    public static partial void RecordsOutOfOrder(this ILogger logger, string topic);
+
+    [LoggerMessage(65, LogLevel.Warning,
+        "ResultsNotAwaited: The backlog of {Topics} continues without waiting for the results of a slow module. Modules that depend on it may get "
+        + "older results than with live traffic. Find the module with 'analytics modules list', and make it faster or enlarge its pool.",
+        EventName = "ResultsNotAwaited")]
+    public static partial void ResultsNotAwaited(this ILogger logger, string topics);
+
+    [LoggerMessage(66, LogLevel.Warning,
+        "InputStalled: Related topics continue without {Input}, which delivers nothing. Results may lack its data, and its records may later be "
+        + "applied out of order. Check that the partition has a leader, or that the shard has an owner ('analytics shards').",
+        EventName = "InputStalled")]
+    public static partial void InputStalled(this ILogger logger, string input);
+
     [LoggerMessage(200, LogLevel.Information,
         "DeadLettersOrdered: {By} requested the state {State} for these dead letters: {What}",
         EventName = "DeadLettersOrdered")]

@@ -46,6 +46,9 @@ internal static class AkkaSettings
               heartbeat-interval = 500 ms
               acceptable-heartbeat-pause = 4 s
               expected-response-after = 3 s
+              # A joining node must itself detect the failure of the member that accepted it, because no other member may know the node yet.
+              # By default, a node monitors only nine members.
+              monitored-by-nr-of-members = 64
             }
 
             split-brain-resolver {

@@ -60,6 +60,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
     private bool isDisposed;
     private volatile bool isLeaving;
     private volatile bool isGivenUp;
+    private volatile string? standbyReason;
     private long? othersHaveBrokersSince;
     private Task running = Task.CompletedTask;
     private volatile ClusterSystem? current;
@@ -95,8 +96,14 @@ internal sealed class ClusterMembership : IAsyncDisposable
     /// <summary>Starts joining the cluster. Shards are allocated to this node only after <see cref="Attach"/>.</summary>
     public void Start() => running = Task.Run(RunAsync);
 
+    /// <summary>
+    /// Why the node stays out of the cluster, or null. A member without a shard region could block the allocation of shards.
+    /// </summary>
+    public string? StandbyReason => standbyReason;
+
     /// <summary>Allows shards to be allocated to this node, and sets the owner that runs them.</summary>
-    public void Attach(IShardOwner shards) => owner.TrySetResult(shards);
+    /// <param name="check">Returns a <see cref="StandbyReason"/>. It is repeated until it returns null.</param>
+    public void Attach(IShardOwner shards, Func<CancellationToken, Task<string?>>? check = null) => _ = AdmitAsync(shards, check, stopping.Token);
 
     public void Extend(IClusterExtension added) => extension = added;
 
@@ -159,6 +166,27 @@ internal sealed class ClusterMembership : IAsyncDisposable
         stopping.Dispose();
     }
 
+    private async Task AdmitAsync(IShardOwner shards, Func<CancellationToken, Task<string?>>? check, CancellationToken cancellation)
+    {
+        try
+        {
+            while (check is not null && await check(cancellation).ConfigureAwait(false) is { } reason)
+            {
+                if (reason != standbyReason) logger.NodeWaits(reason);
+                standbyReason = reason;
+                await Task.Delay(StartAgainAfter, time, cancellation).ConfigureAwait(false);
+            }
+        }
+        catch (Exception failure)
+        {
+            if (cancellation.IsCancellationRequested) return;
+            logger.MembershipFailed(failure);
+        }
+
+        standbyReason = null;
+        owner.TrySetResult(shards);
+    }
+
     private async Task RunAsync()
     {
         while (!stopping.IsCancellationRequested)
@@ -166,6 +194,7 @@ internal sealed class ClusterMembership : IAsyncDisposable
             ClusterSystem? system = null;
             try
             {
+                if (standbyReason is not null) await owner.Task.WaitAsync(stopping.Token).ConfigureAwait(false);
                 await AwaitBrokersAsync().ConfigureAwait(false);
                 current = system = await ClusterSystem.StartAsync(settings).ConfigureAwait(false);
                 registrar.Member =
@@ -222,7 +251,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
                     continue;
                 }
 
-                var timeout = JoinLimit;
+                // A node also looks stranded between a change of its view and the next gossip, so several checks must agree.
+                var timeout = strandedAt is null ? JoinLimit : PollInterval;
                 cluster = await registrar.Store.FoundAsync(registrar.Session, system.Address, stopping.Token).ConfigureAwait(false);
                 registrar.Member = registrar.Member with { Cluster = cluster == system.Address ? cluster : "" };
                 if (cluster == system.Address)
@@ -245,7 +275,9 @@ internal sealed class ClusterMembership : IAsyncDisposable
                     ];
                     // A node that lists itself as a seed would form a separate cluster.
                     addresses.Remove(system.Cluster.SelfAddress);
-                    if (addresses.Count > 0) system.Cluster.JoinSeedNodes(addresses);
+                    // A leaving node can accept a join request and exit before it has completed the join or handed over the shard coordinator.
+                    var areAllLeaving = members.Count > 0 && members.TrueForAll(member => member.State == NodeState.Leaving);
+                    if (addresses.Count > 0 && !areAllLeaving) system.Cluster.JoinSeedNodes(addresses);
                     else timeout = FastPoll;
                 }
 
@@ -266,13 +298,13 @@ internal sealed class ClusterMembership : IAsyncDisposable
         return null;
     }
 
-    // Only full members can down an unreachable node, and no node can join until then. Without a reachable full member, joining nodes would
-    // wait forever.
+    // Only full members can down an unreachable node, and no node can join until then. So a joining node needs a reachable full member that
+    // exchanges gossip with it. If the member that accepted the join fails before it informs the others, they ignore this node's gossip forever.
     private static bool IsStranded(Cluster cluster)
     {
-        var members = cluster.State.Members;
-        var unreachable = cluster.State.Unreachable;
-        return !unreachable.IsEmpty && members.All(member => member.Status == MemberStatus.Joining || unreachable.Contains(member));
+        var state = cluster.State;
+        return !state.Unreachable.IsEmpty
+            && !state.Members.Except(state.Unreachable).Any(member => member.Status != MemberStatus.Joining && state.SeenBy.Contains(member.Address));
     }
 
     // Finds a node with an incompatible protocol. Of two nodes that start at the same time, the one with the older protocol proceeds.
@@ -356,6 +388,12 @@ internal sealed class ClusterMembership : IAsyncDisposable
             }
 
             before = members;
+            if (standbyReason is not null)
+            {
+                await system.LeaveAsync().ConfigureAwait(false);
+                return "this node cannot run the modules that other nodes run";
+            }
+
             if (await HasLostBrokersAsync().ConfigureAwait(false))
             {
                 await DownAsync(system).ConfigureAwait(false);

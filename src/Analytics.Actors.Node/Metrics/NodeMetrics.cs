@@ -31,10 +31,10 @@ internal sealed class NodeMetrics : IDisposable
     private readonly Meter meter = new(MeterName);
     private readonly Counter<long> processed, errors, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateOutcomes, fetched,
         records, results, deadLetters, gaps, gapRecords, missingRecords, lateItems, warnings, withoutValue, dependencyInputs, checkpointFailures,
-        skipped;
+        skipped, outOfOrder, notAwaited;
     private readonly Histogram<double> shardMoveSeconds, processingSeconds, availabilityRatio, callSeconds, produceSeconds, checkpointSeconds;
     private readonly Histogram<long> batchStations, checkpointBytes, checkpointShards;
-    private readonly Gauge<long> missingTopics, failedTopics, pendingCalls;
+    private readonly Gauge<long> missingTopics, failedTopics, pendingCalls, pendingBytes;
     private readonly Gauge<double> pendingSeconds;
     private long fetchedBytes;
 
@@ -95,6 +95,11 @@ internal sealed class NodeMetrics : IDisposable
             "Module inputs, by module, dependency and whether the output of that dependency was available.");
         lateItems = meter.CreateCounter<long>("data_analysis_late_items_total", null,
             "Charging orders that arrived after the second that they belong to had already been delivered to modules, by topic.");
+        outOfOrder = meter.CreateCounter<long>("data_analysis_out_of_order_records_total", null,
+            "Records that were applied after a related record whose Kafka timestamp is more than 5 s later, by topic. A record counts once for each shard "
+                + "that applies it. An import beside live traffic is a normal cause.");
+        notAwaited = meter.CreateCounter<long>("data_analysis_results_not_awaited_total", null,
+            "Records and timers of a backlog that were applied without waiting for the results of a slow dependency.");
         warnings = meter.CreateCounter<long>("data_analysis_noticed_total", null,
             "Warnings about the timestamps, keys, values or ids of entries, by topic and reason: older-than-ttl, outdated, time-ahead, repeated-time, "
                 + "same-key, no-keys, null-key, no-series, beyond, other-unit, finer, partial, erased, tariff-positions, timestamp, unknown-time-zone, "
@@ -121,6 +126,8 @@ internal sealed class NodeMetrics : IDisposable
         meter.CreateObservableGauge("data_analysis_warm_records", () => Volatile.Read(ref warmRecords), null,
             "Number of records of warm history that remain in the partitions that this node reports. Modules of those topics are not called yet.");
         pendingCalls = meter.CreateGauge<long>("data_analysis_owed_calls", null, "Number of pending module calls, running or queued.");
+        pendingBytes = meter.CreateGauge<long>("data_analysis_owed_bytes", null,
+            "Estimated size in bytes of the inputs of pending module calls, summed over the shards of this node.");
         pendingSeconds = meter.CreateGauge<double>("data_analysis_owed_seconds", null, "Age in seconds of the oldest pending module call.");
 
         Forecasts = new ForecastMetrics(meter);
@@ -146,7 +153,7 @@ internal sealed class NodeMetrics : IDisposable
             "User and system CPU time of the process in seconds.");
 
         // Initialize counters without labels to zero, because a rate needs a sample before the first event.
-        foreach (var counter in new[] { processed, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateOutcomes }) counter.Add(0);
+        foreach (var counter in new[] { processed, batchSuccess, batchEmpty, batchRevisions, batchForgotten, batchLateOutcomes, notAwaited }) counter.Add(0);
     }
 
     /// <summary>The renderer of the /metrics response.</summary>
@@ -221,6 +228,10 @@ internal sealed class NodeMetrics : IDisposable
     public void LateItems(string topic, int count) => lateItems.Add(count, Topic(topic));
 
     public void RecordWarning(string topic, string reason, int count) => warnings.Add(count, Topic(topic), new("reason", reason));
+
+    public void RecordsOutOfOrder(string topic, int count) => outOfOrder.Add(count, Topic(topic));
+
+    public void ResultsNotAwaited(int count) => notAwaited.Add(count);
 
     public void RecordSkipped(string topic) => skipped.Add(1, Topic(topic));
 
@@ -329,6 +340,8 @@ internal sealed class NodeMetrics : IDisposable
         pendingCalls.Record(calls);
         pendingSeconds.Record(seconds);
     }
+
+    public void PendingInputs(long bytes) => pendingBytes.Record(bytes);
 
     /// <summary>Removes the lag series of a partition that this node has stopped reading.</summary>
     public void PartitionLost(string topic, int partition) => lags.TryRemove(new TopicPartition(topic, partition), out _);

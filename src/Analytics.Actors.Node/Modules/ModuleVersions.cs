@@ -49,6 +49,9 @@ internal static class ModuleVersions
         _ => [],
     };
 
+    /// <summary>Returns the version that new calls get, or null.</summary>
+    public static string? NewestOf(IModule? module) => module is PythonModule python ? python.Workers.Status.Version : Of(module).SingleOrDefault();
+
     // The compiler derives the module version id from the assembly's content. It identifies the loaded code, even if the file has been replaced.
     private static string CodeOf(IModule module) => $"{HandlerModule.TypeOf(module).Module.ModuleVersionId} {HandlerModule.TypeOf(module)}";
 

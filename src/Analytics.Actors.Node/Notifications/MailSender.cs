@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Analytics.Actors.Node.Configuration;
 using MailKit;
 using MailKit.Net.Smtp;
@@ -7,7 +8,7 @@ using MimeKit;
 namespace Analytics.Actors.Node.Notifications;
 
 /// <summary>Sends a notification as a plain-text e-mail.</summary>
-internal static class MailSender
+internal static partial class MailSender
 {
     public static async Task SendAsync(NotificationOptions target, Notification notification, CancellationToken cancellation)
     {
@@ -16,6 +17,9 @@ internal static class MailSender
         using var message = MessageOf(target, notification);
         // The certificates of a private CA often have no revocation list, and would be rejected.
         using var client = new SmtpClient { CheckCertificateRevocation = false };
+        // Opportunistic TLS (RFC 7435): where a connection without TLS is acceptable, so is an unknown certificate.
+        if (security == SecureSocketOptions.StartTlsWhenAvailable)
+            client.ServerCertificateValidationCallback = (_, certificate, _, _) => certificate is not null;
         try
         {
             await client.ConnectAsync(url.IdnHost, port, security, cancellation).ConfigureAwait(false);
@@ -25,7 +29,7 @@ internal static class MailSender
         }
         catch (Exception failure) when (ReasonOf(failure, client.IsConnected) is { } reason)
         {
-            throw new NotificationFailedException(reason);
+            throw new NotificationFailedException(reason) { IsPermanent = failure is AuthenticationException && !IsTemporary(failure) };
         }
 
         // MailKit ignores the errors of QUIT, including a cancellation.
@@ -35,10 +39,13 @@ internal static class MailSender
     /// <summary>Returns the port and the encryption. A password never leaves this machine without TLS.</summary>
     public static (int Port, SecureSocketOptions Security) ConnectionOf(Uri url)
     {
-        var (port, security) = url.Scheme == "smtps" ? (465, SecureSocketOptions.SslOnConnect)
-            : url.IsLoopback ? (25, SecureSocketOptions.None)
-            : url.UserInfo.Length > 0 ? (587, SecureSocketOptions.StartTls)
-            : (25, SecureSocketOptions.StartTlsWhenAvailable);
+        var (port, security) = url switch
+        {
+            { Scheme: "smtps" } => (465, SecureSocketOptions.SslOnConnect),
+            { IsLoopback: true, UserInfo: "" } => (25, SecureSocketOptions.None),
+            { IsLoopback: false, UserInfo: not "" } => (587, SecureSocketOptions.StartTls),
+            _ => (25, SecureSocketOptions.StartTlsWhenAvailable),
+        };
         return (url.Port > 0 ? url.Port : port, security);
     }
 
@@ -56,10 +63,21 @@ internal static class MailSender
         return message;
     }
 
+    private static bool IsTemporary(Exception failure) => failure.InnerException is SmtpCommandException { StatusCode: var status }
+        && (int)status is >= 400 and < 500;
+
     // The server's own text is omitted, because it can quote the user name.
     private static string? ReasonOf(Exception failure, bool isConnected) => failure switch
     {
-        AuthenticationException => "The mail server rejected the user name or the password.",
+        AuthenticationException when IsTemporary(failure) => "The mail server cannot check the login at the moment.",
+        AuthenticationException => EnhancedStatus().Match(failure.Message).Value switch
+        {
+            "" => "The mail server rejected the user name or the password.",
+            ("5.7.30" or "5.7.139") and var status =>
+                $"The mail server refused the login with status {status}, as Microsoft 365 does where passwords are disabled. "
+                + "If the password is right, use an SMTP relay or a Teams webhook. OAuth is not supported.",
+            var status => $"The mail server rejected the user name or the password with status {status}.",
+        },
         ServiceNotAuthenticatedException => "The mail server requires a user name and a password. Add them to the URL.",
         SmtpCommandException { Mailbox: { } mailbox } command =>
             $"The mail server rejected the address {mailbox.Address} with status {(int)command.StatusCode}.",
@@ -69,4 +87,7 @@ internal static class MailSender
         NotSupportedException => "The mail server does not offer STARTTLS, so the password was not sent. Use smtps:// or another port.",
         _ => null,
     };
+
+    [GeneratedRegex(@"\b[45]\.[0-9]\.[0-9]{1,3}\b")]
+    private static partial Regex EnhancedStatus();
 }

@@ -8,4 +8,7 @@ namespace Analytics.Actors.Node.Notifications;
 internal sealed class NotificationFailedException(string reason, TimeSpan retryAfter = default) : Exception(reason)
 {
     public TimeSpan RetryAfter => retryAfter;
+
+    /// <summary>True if the failure will probably last until an operator acts, as with a wrong password.</summary>
+    public bool IsPermanent { get; init; }
 }

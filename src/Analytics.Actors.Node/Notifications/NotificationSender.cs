@@ -39,7 +39,8 @@ internal static class NotificationSender
     private static string ReasonOf(Exception failure) => failure switch
     {
         MailKit.Security.SslHandshakeException or HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
-            "The TLS handshake failed. Check the scheme and the port of the URL, and that this machine trusts the server's certificate.",
+            "The TLS handshake failed. Check the scheme and the port of the URL, and that this machine trusts the server's certificate. "
+            + "The variable SSL_CERT_FILE can name the certificate of a private CA.",
         _ when failure.GetBaseException() is System.Net.Sockets.SocketException socket =>
             $"The connection failed ({socket.SocketErrorCode}). Check the host and the port of the URL.",
         HttpRequestException request => $"The request failed ({request.HttpRequestError}).",

@@ -29,13 +29,13 @@ internal static class NotificationText
     public static IReadOnlyList<string> Lines(Notification notification)
     {
         var sources = notification.Silent
-            .Select(source => $"Topic {Name(source.Topic)}: all chargers{(source.IsKeyed ? " of at least one partition" : "")} have been "
+            .Select(source => $"Topic {Name(source.Topic)}: all chargers have been "
                 + $"silent for {Duration(notification.AtMs - source.SinceMs)}. Check the backend.")
             .Concat(notification.Resumed.Select(topic => $"Topic {Name(topic)}: chargers are sending again."));
         var down = notification.Down.Select(connector =>
-            $"{Name(connector.Id)}: {connector.State}{Codes(connector)}, down for "
+            $"{Name(connector.Id)}: {StateOf(connector)}{Codes(connector)}, down for "
             + Duration(notification.AtMs - connector.DownSinceMs.GetValueOrDefault()));
-        var recovered = notification.Recovered.Select(connector => $"{Name(connector.Id)}: {connector.State} again");
+        var recovered = notification.Recovered.Select(connector => $"{Name(connector.Id)}: {StateOf(connector)} again");
         List<string> lines = [.. Limit([.. sources], SourcesListed), .. Limit([.. down, .. recovered], ConnectorsListed)];
         var earlier = notification.Reported.Connectors.Count - notification.Down.Count;
         if (earlier > 0) lines.Add(
@@ -64,6 +64,13 @@ internal static class NotificationText
         return lines.Count > count
             ? listed.Append(string.Create(CultureInfo.InvariantCulture, $"and {lines.Count - count:N0} more")) : listed;
     }
+
+    private static string StateOf(ConnectorState connector) => connector switch
+    {
+        { State: ConnectorState.Unknown, DownSinceMs: null } => "online",
+        { State: ConnectorState.Unknown } => "silent with its whole partition",
+        _ => connector.State,
+    };
 
     private static string Name(ConnectorId id) => $"{Name(id.Station)} connector {Name(id.Name)}";
 

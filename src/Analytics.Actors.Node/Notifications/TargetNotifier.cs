@@ -12,8 +12,8 @@ internal sealed record NotifierContext(
     ILogger Logger, TimeProvider Time);
 
 /// <summary>
-/// Keeps one target informed. It stores the reported outages only after the target has accepted the message, so a crash can repeat a
-/// message, and a takeover sends the changes that are still unreported.
+/// Keeps one target informed. It stores the subjects of a message as unconfirmed before it sends, so after a failure or a crash,
+/// the next message has their current states, whether or not the target has received the earlier one.
 /// </summary>
 internal sealed class TargetNotifier(NotificationOptions target, NotifierContext context)
 {
@@ -26,13 +26,18 @@ internal sealed class TargetNotifier(NotificationOptions target, NotifierContext
     /// <summary>A restart or a takeover interrupts fewer comparisons than this, and is no health problem.</summary>
     public const int PausesTolerated = 5;
 
+    /// <summary>The distance between failed attempts doubles up to this number of intervals.</summary>
+    public const int BackoffMax = 8;
+
+    // A server may lock an account after repeated attempts with a wrong password.
+    private const int PermanentBackoffMax = 64;
+
     private static readonly TimeSpan RetryAfterMax = TimeSpan.FromHours(1), WriteLimit = TimeSpan.FromSeconds(5);
 
     private HashSet<string> pending = [];
-    private NotifiedOutages? unsaved;
-    private int delays, pauses;
+    private int delays, pauses, backoff;
     private DateTimeOffset retryAt;
-    private string? problem;
+    private string? problem, deliveryProblem;
 
     public async Task RunAsync(CancellationToken stopping)
     {
@@ -51,9 +56,16 @@ internal sealed class TargetNotifier(NotificationOptions target, NotifierContext
         try
         {
             var reading = await context.ReadFleet(stopping).ConfigureAwait(false);
+            if (reading is FleetObservation.Unreliable unreliable)
+            {
+                Pause(unreliable.Reason);
+                return;
+            }
+
             if (reading is FleetObservation.Current fleet) await NotifyAsync(fleet, stopping).ConfigureAwait(false);
-            else if (reading is FleetObservation.Unreliable unreliable) Pause(unreliable.Reason);
             else Reset();
+            if (pauses > PausesTolerated) Report(deliveryProblem);
+            pauses = 0;
         }
         catch (Exception) when (stopping.IsCancellationRequested)
         {
@@ -62,8 +74,13 @@ internal sealed class TargetNotifier(NotificationOptions target, NotifierContext
         catch (NotificationFailedException failure)
         {
             context.Metrics.Count(target.Name, isSent: false);
-            retryAt = context.Time.GetUtcNow() + (failure.RetryAfter < RetryAfterMax ? failure.RetryAfter : RetryAfterMax);
-            Report($"Cannot send notifications to {target.Name}. {failure.Message} Run: analytics notify test {target.Name}");
+            pauses = 0;
+            backoff = Math.Clamp(2 * backoff, 1, failure.IsPermanent ? PermanentBackoffMax : BackoffMax);
+            // Half an interval less, so that a timer that fires early does not skip another comparison.
+            var waitMs = Math.Max((backoff - 0.5) * target.IntervalMs, failure.RetryAfter.TotalMilliseconds);
+            retryAt = context.Time.GetUtcNow().AddMilliseconds(Math.Min(waitMs, RetryAfterMax.TotalMilliseconds));
+            deliveryProblem = $"Cannot send notifications to {target.Name}. {failure.Message} Run: analytics notify test {target.Name}";
+            Report(deliveryProblem);
         }
         catch (Exception failure)
         {
@@ -73,34 +90,29 @@ internal sealed class TargetNotifier(NotificationOptions target, NotifierContext
 
     private async Task NotifyAsync(FleetObservation.Current fleet, CancellationToken stopping)
     {
-        await SaveAsync().ConfigureAwait(false);
         var reported = NotifiedOutages.Parse(await context.Store.ReadNotifiedAsync(target.Name, stopping).ConfigureAwait(false));
-        if (pauses > PausesTolerated) Report(null);
-        pauses = 0;
         var earlier = pending;
-        pending = [.. Notification.Compare(target, reported, fleet, context.StoreId()).Subjects];
+        pending = Notification.SubjectsOf(target, reported, fleet);
         if (pending.Count == 0) Reset();
         if (!pending.IsSubsetOf(earlier) && delays++ < DelaysMax) return;
         // Two comparisons must agree on a change, because the first one after a backlog or a takeover can read an outdated state.
         if (!pending.Overlaps(earlier) || context.Time.GetUtcNow() < retryAt) return;
 
         var notification = Notification.Compare(target, reported, fleet, context.StoreId(), earlier);
+        await SaveAsync(notification.Attempted).ConfigureAwait(false);
         await NotificationSender.SendAsync(target, notification, context.Time, stopping).ConfigureAwait(false);
         context.Metrics.Count(target.Name, isSent: true);
         var title = NotificationText.Title(notification);
         context.Logger.NotificationSent(target.Name, title);
         Reset();
-        unsaved = notification.Reported;
-        await SaveAsync().ConfigureAwait(false);
+        await SaveAsync(notification.Reported).ConfigureAwait(false);
     }
 
     // A shutdown does not cancel the write, because the next sender would repeat the message.
-    private async Task SaveAsync()
+    private async Task SaveAsync(NotifiedOutages reported)
     {
-        if (unsaved is null) return;
         using var limit = new CancellationTokenSource(WriteLimit, context.Time);
-        await context.Store.WriteNotifiedAsync(target.Name, unsaved.ToJson(), limit.Token).ConfigureAwait(false);
-        unsaved = null;
+        await context.Store.WriteNotifiedAsync(target.Name, reported.ToJson(), limit.Token).ConfigureAwait(false);
     }
 
     private void Pause(string reason)
@@ -111,7 +123,11 @@ internal sealed class TargetNotifier(NotificationOptions target, NotifierContext
 
     private void Reset()
     {
-        (pending, unsaved, delays, pauses) = ([], null, 0, 0);
+        pending = [];
+        delays = 0;
+        backoff = 0;
+        retryAt = default;
+        deliveryProblem = null;
         Report(null);
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Mime;
 using System.Security.Cryptography;
@@ -15,13 +16,15 @@ internal static partial class WebhookSender
     private const int ResponseBytesRead = 512;
 
     public static async Task SendAsync(
-        NotificationOptions target, Notification notification, DateTimeOffset now, CancellationToken cancellation)
+        NotificationOptions target, Notification notification, DateTimeOffset now, CancellationToken cancellation, IWebProxy? proxy = null)
     {
         var url = new Uri(target.Url.Reveal());
+        proxy ??= url.IsLoopback ? null : HttpClient.DefaultProxy;
+        var usesProxy = proxy?.GetProxy(url) is not null && !proxy.IsBypassed(url);
         var body = WebhookPayloads.Of(target.Format, notification).ToJsonString(ReadableJson.Compact);
         // Without a propagator, the handler creates no trace, which would contain the URL.
         using var handler =
-            new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = !url.IsLoopback, ActivityHeadersPropagator = null };
+            new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = usesProxy, Proxy = proxy, ActivityHeadersPropagator = null };
         using var http = new HttpMessageInvoker(handler);
         using var request = new HttpRequestMessage(HttpMethod.Post, url);
         request.Content = new StringContent(body, Encoding.UTF8, MediaTypeNames.Application.Json);
@@ -37,10 +40,32 @@ internal static partial class WebhookSender
             if (target.SigningKey is { } key) request.Headers.Add("webhook-signature", Signature(key, notification.Id, seconds, body));
         }
 
-        using var response = await http.SendAsync(request, cancellation).ConfigureAwait(false);
-        if (response.IsSuccessStatusCode && target.Format != NotificationFormat.Teams) return;
-        var text = await BeginningOfAsync(response.Content, cancellation).ConfigureAwait(false);
+        try
+        {
+            using var response = await http.SendAsync(request, cancellation).ConfigureAwait(false);
+            if (response.IsSuccessStatusCode && target.Format == NotificationFormat.Json) return;
+            Check(response, await BeginningOfAsync(response.Content, cancellation).ConfigureAwait(false), url, now);
+        }
+        catch (HttpRequestException failure) when (usesProxy && ProblemOfProxy(failure) is { } problem)
+        {
+            throw new NotificationFailedException($"{problem} Check the proxy, and the variables HTTPS_PROXY, HTTP_PROXY and NO_PROXY.");
+        }
+    }
+
+    private static string? ProblemOfProxy(HttpRequestException failure) => failure switch
+    {
+        { HttpRequestError: HttpRequestError.ProxyTunnelError, StatusCode: { } status } => $"The proxy responded with HTTP {(int)status}.",
+        { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.ProxyTunnelError } =>
+            "The connection to the proxy failed.",
+        _ => null,
+    };
+
+    private static void Check(HttpResponseMessage response, string text, Uri url, DateTimeOffset now)
+    {
         var status = (int)response.StatusCode;
+        // The content type does not show this, because Slack's "ok" is text/html too.
+        if (response.IsSuccessStatusCode && text.TrimStart('\uFEFF').StartsWith('<'))
+            throw new NotificationFailedException("The server responded with a web page, such as a sign-in page. Check the URL and the proxy.");
         // The older connectors of Teams report an error in the body of a successful response.
         if (response.IsSuccessStatusCode && TeamsError().Match(text) is var error)
         {
@@ -51,7 +76,10 @@ internal static partial class WebhookSender
         var code = SlackError().IsMatch(text) && !url.OriginalString.Contains(text, StringComparison.Ordinal) ? $" ({text})" : "";
         var retryAfter = response.Headers.RetryAfter?.Delta ?? response.Headers.RetryAfter?.Date - now;
         throw new NotificationFailedException(
-            $"The server responded with HTTP {status}{code}.{AdviceFor(status)}", retryAfter.GetValueOrDefault());
+            $"The server responded with HTTP {status}{code}.{AdviceFor(status)}", retryAfter.GetValueOrDefault())
+        {
+            IsPermanent = status is 401 or 410,
+        };
     }
 
     /// <summary>Returns the header <c>webhook-signature</c> of the specification Standard Webhooks.</summary>

@@ -26,6 +26,9 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
     /// <summary>The file line of the record that is being applied. Set it before each record, so that examples name the line instead of the offset.</summary>
     public long Line { get; set; }
 
+    /// <summary>True if examples must not name the partitions and offsets that the records of files were given.</summary>
+    public bool IsFromFiles { get; init; }
+
     public long DeadLetters => deadLetters.Values.Sum(tally => tally.Count);
 
     /// <summary>The dead letters by reason, each with the place and the detail of its first example.</summary>
@@ -127,7 +130,11 @@ internal sealed class OfflineSummary(PipelineConfiguration pipeline, string? fil
         // The dead letter of a view names the view, but has the partition and the offset of the source record.
         var source = pipeline.Topics.GetValueOrDefault(deadLetter.Source.Topic)?.SourceName ?? deadLetter.Source.Topic;
         var isCurrent = address == current || new RecordAddress(new TopicPartition(source, deadLetter.Source.Partition), deadLetter.Offset) == current;
-        return file is not null && Line > 0 && isCurrent ? string.Create(CultureInfo.InvariantCulture, $"at {file}:{Line}") : $"at {address}";
+        if (file is not null && Line > 0 && isCurrent) return string.Create(CultureInfo.InvariantCulture, $"at {file}:{Line}");
+        if (!IsFromFiles) return $"at {address}";
+        return isCurrent && Line > 0
+            ? string.Create(CultureInfo.InvariantCulture, $"in line {Line} of one of the files")
+            : string.Create(CultureInfo.InvariantCulture, $"in message {deadLetter.Offset + 1:N0} of the input");
     }
 
     // The text comes from records and modules, and must not control the terminal.

@@ -11,11 +11,13 @@ namespace Analytics.Actors.Samples.Outages;
 
 /// <summary>The input field <c>availability</c>, which the OCPP view of the same name provides.</summary>
 /// <param name="AsOfMs">The states are known up to this time.</param>
-internal sealed record AvailabilityInput(long AsOfMs, DateTimeZone Zone, IReadOnlyList<GunTimeline> Guns)
+internal sealed record AvailabilityInput(long AsOfMs, string TimeZone, DateTimeZone Zone, IReadOnlyList<AvailabilityTimeline> Timelines)
 {
     private const string FieldName = "availability";
 
     private static readonly ConcurrentDictionary<string, DateTimeZone> Zones = new(StringComparer.Ordinal);
+
+    public IReadOnlyList<GunTimeline> Guns { get; } = [.. Timelines.Select(GunOf)];
 
     public LocalDate Today => Instant.FromUnixTimeMilliseconds(AsOfMs).InZone(Zone).Date;
 
@@ -24,37 +26,37 @@ internal sealed record AvailabilityInput(long AsOfMs, DateTimeZone Zone, IReadOn
     {
         var owner = input.Fragments.LastOrDefault(topic => topic.Fragment?.Names.Contains(FieldName) == true);
         if (owner.Fragment is AvailabilityFragment typed && ZoneOf(typed.TimeZone) is { } known)
-        {
-            return new AvailabilityInput(
-                typed.AsOfMs, known, [.. typed.Guns.Select(gun => new GunTimeline(gun.GunNo, gun.Charger, new Intervals(gun.Intervals)))]);
-        }
+            return new AvailabilityInput(typed.AsOfMs, typed.TimeZone, known, typed.Guns);
 
         var view = Element(input, FieldName);
-        if (TimeOf(Field(view, "asOf")) is not { } asOfMs || ZoneOf(Text(Field(view, "timeZone"))) is not { } zone) return null;
-        List<GunTimeline> guns = [.. Items(Field(view, "guns")).Select(GunOf).OfType<GunTimeline>().DistinctBy(gun => gun.Name)];
-        return guns.Count == 0 ? null : new AvailabilityInput(asOfMs, zone, guns);
+        var timeZone = Text(Field(view, "timeZone"));
+        if (TimeOf(Field(view, "asOf")) is not { } asOfMs || ZoneOf(timeZone) is not { } zone) return null;
+        var guns = Items(Field(view, "guns")).Select(TimelineOf).OfType<AvailabilityTimeline>().DistinctBy(gun => gun.GunNo).ToList();
+        return guns.Count == 0 ? null : new AvailabilityInput(asOfMs, timeZone!, zone, guns);
     }
+
+    public static GunTimeline GunOf(AvailabilityTimeline gun) => new(gun.GunNo, gun.Charger, new Intervals(gun.Intervals));
 
     public long StartOf(LocalDate day) => Zone.AtStartOfDay(day).ToInstant().ToUnixTimeMilliseconds();
 
     /// <summary>Converts a local time. An ambiguous time maps to its first occurrence.</summary>
     public long ToUnixMs(DateTime local) => Zone.AtLeniently(LocalDateTime.FromDateTime(local)).ToInstant().ToUnixTimeMilliseconds();
 
-    private static GunTimeline? GunOf(JsonElement gun)
+    private static AvailabilityTimeline? TimelineOf(JsonElement gun)
     {
         var listed = Field(gun, "intervals");
-        var intervals = new List<StateInterval>(Count(listed));
+        var intervals = new List<TimelineInterval>(Count(listed));
         foreach (var interval in Items(listed))
         {
             if (TimeOf(Field(interval, "start")) is not { } startMs || (intervals is [.., var last] && last.StartMs >= startMs)) continue;
             var codes = Field(interval, "errorCodes");
             IReadOnlyList<string> errorCodes = Count(codes) == 0 ? [] : [.. Items(codes).Select(Text).OfType<string>()];
             var isOnline = Field(interval, "online").ValueKind == JsonValueKind.True;
-            intervals.Add(new StateInterval(startMs, StateOf(Text(Field(interval, "state"))), errorCodes, isOnline));
+            intervals.Add(new TimelineInterval(startMs, Text(Field(interval, "state")), errorCodes, isOnline));
         }
 
         return intervals.Count > 0 && Text(Field(gun, "gunNo")) is { } name
-            ? new GunTimeline(name, Text(Field(gun, "charger")) ?? "", intervals) : null;
+            ? new AvailabilityTimeline(name, Text(Field(gun, "charger")) ?? "", intervals) : null;
     }
 
     private static GunState StateOf(string? name) => name switch

@@ -23,9 +23,6 @@ internal sealed record GunTimeline(string Name, string Charger, IReadOnlyList<St
 {
     public StateInterval Current => Intervals[^1];
 
-    /// <summary>The gun's number on its charger. In a site, the name also contains the charger.</summary>
-    public string Connector => Name[(Name.LastIndexOf('/') + 1)..];
-
     /// <summary>Returns the end of an interval. The last interval has no end.</summary>
     public long EndOf(int index) => index + 1 < Intervals.Count ? Intervals[index + 1].StartMs : long.MaxValue;
 

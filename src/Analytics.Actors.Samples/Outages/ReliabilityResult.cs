@@ -1,4 +1,6 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Charging.Uptime;
 using NodaTime;
 using NodaTime.Text;
 
@@ -6,10 +8,9 @@ namespace Analytics.Actors.Samples.Outages;
 
 /// <summary>Writes one result of the module <c>reliability</c>. docs/reference/reliability.md describes the fields.</summary>
 /// <param name="CompletedDays">Null if the result has only alerts.</param>
-/// <param name="TimeOf">Returns the time of the port that consists of the given guns.</param>
 internal sealed record ReliabilityResult(
     AvailabilityInput View, AttemptCounts? Attempts, UptimeRule Rule, AlertState State, List<GunChange> Changes, DateInterval? CompletedDays,
-    List<GunTimeline[]> Ports, Func<GunTimeline[], PortTime> TimeOf)
+    StationUptime Uptime)
 {
     // An alert of a larger site has figures only for the guns that changed.
     private const int DetailedGunsMax = 20;
@@ -22,7 +23,7 @@ internal sealed record ReliabilityResult(
 
     public void Write(Utf8JsonWriter json)
     {
-        var ports = Ports.ConvertAll(guns => TimeOf(guns));
+        var ports = Uptime.Ports;
         WriteTime(json, "asOf", View.AsOfMs);
         json.WriteString("date", LocalDatePattern.Iso.Format(Day));
         json.WriteBoolean("dayCompleted", CompletedDays is not null);
@@ -32,11 +33,12 @@ internal sealed record ReliabilityResult(
         var guns = View.Guns.ToDictionary(gun => gun.Name);
         WriteObjects(json, "changes", Changes, change => WriteChange(json, change, guns.GetValueOrDefault(change.Gun)));
         Figures.WritePeriods(json, ports, Attempts?.Guns ?? []);
+        Figures.WriteMonth(json, ports, Attempts?.Guns ?? []);
         if (CompletedDays is { Length: > 1 } days) WriteObjects(json, "earlierDays", days.SkipLast(1), day => WriteEarlierDay(json, day, ports));
 
-        var ownPorts = ports.Where(port => port.Guns.Length == 1).ToDictionary(port => port.Guns[0].Name);
-        WriteObjects(json, "guns", View.Guns, gun => WriteGun(json, gun, ownPorts.GetValueOrDefault(gun.Name)));
-        WriteObjects(json, "ports", ports.Where(port => port.Guns.Length > 1 && port.Guns.Any(HasFigures)), port => WritePort(json, port));
+        var ownPorts = ports.Where(port => port.Guns.Count == 1).ToDictionary(port => port.Guns[0].GunNo);
+        WriteObjects(json, "guns", View.Timelines, gun => WriteGun(json, gun, ownPorts.GetValueOrDefault(gun.GunNo)));
+        WriteObjects(json, "ports", ports.Where(port => port.Guns.Count > 1 && port.Guns.Any(HasFigures)), port => WritePort(json, port));
     }
 
     private static void WriteObjects<T>(Utf8JsonWriter json, string name, IEnumerable<T> items, Action<T> writeFields)
@@ -78,33 +80,35 @@ internal sealed record ReliabilityResult(
         if (change.Withheld is { } withheld) json.WriteNumber("withheld", withheld);
     }
 
-    private bool HasFigures(GunTimeline gun) => CompletedDays is not null || View.Guns.Count <= DetailedGunsMax || changedGuns.Contains(gun.Name);
+    private bool HasFigures(AvailabilityTimeline gun) =>
+        CompletedDays is not null || View.Guns.Count <= DetailedGunsMax || changedGuns.Contains(gun.GunNo);
 
-    private void WriteEarlierDay(Utf8JsonWriter json, LocalDate day, List<PortTime> ports)
+    private void WriteEarlierDay(Utf8JsonWriter json, LocalDate day, IReadOnlyList<PortTime> ports)
     {
         json.WriteString("date", LocalDatePattern.Iso.Format(day));
         Figures.WriteFields(json, ports, Attempts?.Guns ?? [], new DateInterval(day, day));
     }
 
     // The target of NEVI applies to ports, so a connector that shares its port has no verdict.
-    private void WriteGun(Utf8JsonWriter json, GunTimeline gun, PortTime? ownPort)
+    private void WriteGun(Utf8JsonWriter json, AvailabilityTimeline timeline, PortTime? ownPort)
     {
+        var gun = AvailabilityInput.GunOf(timeline);
         json.WriteString("gunNo", gun.Name);
         json.WriteString("charger", gun.Charger);
         WriteState(json, gun.Current);
         WriteTime(json, "since", gun.Current.StartMs);
         if (State.IsFlapping(gun.Name)) json.WriteBoolean("flapping", true);
-        if (!HasFigures(gun)) return;
-        if (ownPort is not null && !Rule.IsUk) Figures.WriteMeetsTarget(json, [ownPort]);
-        Figures.WritePeriods(json, [ownPort ?? TimeOf([gun])], [gun.Name]);
+        if (!HasFigures(timeline)) return;
+        if (ownPort is not null && Rule != UptimeRule.Uk) Figures.WriteMeetsTarget(json, [ownPort]);
+        Figures.WritePeriods(json, [ownPort ?? Uptime.TimeOf(timeline)], [gun.Name]);
     }
 
     private void WritePort(Utf8JsonWriter json, PortTime port)
     {
-        var names = Array.ConvertAll(port.Guns, gun => gun.Name);
+        var names = port.Guns.Select(gun => gun.GunNo).ToList();
         json.WriteString("charger", port.Guns[0].Charger);
         WriteTexts(json, "guns", names);
-        if (!Rule.IsUk) Figures.WriteMeetsTarget(json, [port]);
+        if (Rule != UptimeRule.Uk) Figures.WriteMeetsTarget(json, [port]);
         Figures.WritePeriods(json, [port], names);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Analytics.Actors.Core.Charging.Uptime;
 using NodaTime;
 
 namespace Analytics.Actors.Samples.Outages;
@@ -16,7 +17,7 @@ internal sealed class UptimeFigures(AvailabilityInput view, AttemptCounts? attem
         WritePeriod("day", new DateInterval(day, day));
         WritePeriod("last30Days", new DateInterval(day.PlusDays(-29), day));
         WritePeriod("last12Months", last12Months);
-        if (rule.IsUk) WritePeriod("calendarYear", calendarYear);
+        if (rule == UptimeRule.Uk) WritePeriod("calendarYear", calendarYear);
 
         void WritePeriod(string name, DateInterval days)
         {
@@ -26,10 +27,18 @@ internal sealed class UptimeFigures(AvailabilityInput view, AttemptCounts? attem
         }
     }
 
+    /// <summary>Only the station has this period, because the result of a large site must stay below its size limit.</summary>
+    public void WriteMonth(Utf8JsonWriter json, IReadOnlyList<PortTime> ports, IEnumerable<string> guns)
+    {
+        json.WriteStartObject("calendarMonth");
+        WriteFields(json, ports, guns, new DateInterval(new LocalDate(day.Year, day.Month, 1), day));
+        json.WriteEndObject();
+    }
+
     public void WriteFields(Utf8JsonWriter json, IReadOnlyList<PortTime> ports, IEnumerable<string> guns, DateInterval days)
     {
         var time = Sum(ports, days);
-        ResultWriting.WriteNumber(json, "uptime", rule.UptimeOf(time));
+        ResultWriting.WriteNumber(json, "uptime", time.Uptime);
         ResultWriting.WriteMinutes(json, "observedMinutes", time.ObservedMs);
         ResultWriting.WriteMinutes(json, "downMinutes", time.DownMs + time.ExcludedMs);
         ResultWriting.WriteMinutes(json, "excludedMinutes", time.ExcludedMs);
@@ -43,15 +52,16 @@ internal sealed class UptimeFigures(AvailabilityInput view, AttemptCounts? attem
     public void WriteMeetsTarget(Utf8JsonWriter json, IReadOnlyList<PortTime> ports)
     {
         // False sorts before true, and Min skips null.
-        var isMet = rule.IsUk ? rule.IsMetBy(Sum(ports, calendarYear)) : ports.Min(port => rule.IsMetBy(Sum([port], last12Months)));
+        var isMet = rule == UptimeRule.Uk
+            ? rule.IsMetBy(Sum(ports, calendarYear).Uptime) : ports.Min(port => rule.IsMetBy(Sum([port], last12Months).Uptime));
         if (isMet is { } known) json.WriteBoolean("meetsTarget", known);
         else json.WriteNull("meetsTarget");
     }
 
-    private Durations Sum(IReadOnlyList<PortTime> ports, DateInterval days)
+    private UptimeDurations Sum(IReadOnlyList<PortTime> ports, DateInterval days)
     {
         var fromMs = view.StartOf(days.Start);
         var toMs = Math.Min(view.AsOfMs, view.StartOf(days.End.PlusDays(1)));
-        return ports.Aggregate(default(Durations), (sum, port) => sum.Plus(port.Between(fromMs, toMs)));
+        return ports.Aggregate(default(UptimeDurations), (sum, port) => sum.Plus(port.Between(fromMs, toMs)));
     }
 }

@@ -17,7 +17,7 @@ internal sealed class OwnedChangeLogs(ChangeLogLimits limits) : IDisposable
     private readonly Lock gate = new();
     private volatile bool hasEarlierNodes;
 
-    /// <summary>True while a node runs that cannot read a change log. That node must be able to take over any shard, so nothing is appended.</summary>
+    /// <summary>True while a node runs that cannot read a change log with patches. It must be able to take over any shard, so nothing is appended.</summary>
     public bool HasEarlierNodes { get => hasEarlierNodes; set => hasEarlierNodes = value; }
 
     public OwnedChangeLog? Find(ShardId shard) => logs.GetValueOrDefault(shard);

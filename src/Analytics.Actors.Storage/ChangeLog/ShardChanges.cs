@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Storage.Patches;
 
 namespace Analytics.Actors.Storage.ChangeLog;
 
@@ -55,6 +56,7 @@ internal sealed class ShardChanges
         for (var index = 0; index < checkpoint.Entities.Count; index++)
         {
             var entity = checkpoint.Entities[index];
+            if (entities.Remove((PatchRows.PatchKindOf(entity.Kind), entity.Key), out var patch)) Bytes -= BytesOf(patch);
             ref var slot = ref CollectionsMarshal.GetValueRefOrAddDefault(entities, (entity.Kind, entity.Key), out _);
             Bytes += BytesOf(entity) - (slot is null ? 0 : BytesOf(slot));
             slot = entity;
@@ -75,12 +77,15 @@ internal sealed class ShardChanges
         }
     }
 
+    /// <summary>Returns the last version or the deletion of an entity, without its patch. Returns null if the log has neither.</summary>
+    public EntityState? Find(EntityKind kind, string key) => entities.GetValueOrDefault((kind, key));
+
     /// <summary>
-    /// Returns the changed entities of one kind, including the deleted ones. If <paramref name="keys"/> is null, returns all of them.
+    /// Returns the changed entities of one kind, including the deleted ones, and their patches. If <paramref name="keys"/> is null, returns all of them.
     /// </summary>
     public List<EntityState> Entities(EntityKind kind, IReadOnlyList<string>? keys) => keys is null
-        ? [.. entities.Values.Where(entity => entity.Kind == kind)]
-        : [.. keys.Select(key => entities.GetValueOrDefault((kind, key))).OfType<EntityState>()];
+        ? [.. entities.Values.Where(entity => entity.Kind == kind || entity.Kind == PatchRows.PatchKindOf(kind))]
+        : [.. keys.Select(key => Find(kind, key)).Concat(keys.Select(key => Find(PatchRows.PatchKindOf(kind), key))).OfType<EntityState>()];
 
     /// <summary>
     /// Returns one checkpoint with the effect of all added checkpoints on the entities, the deduplication offsets and the outbox.
@@ -98,12 +103,12 @@ internal sealed class ShardChanges
         OutboxRemoved = [.. acknowledged.Select(pair => new OutboxAcknowledgement(pair.Key, pair.Value))],
     };
 
-    /// <summary>Applies the changes to the state that a takeover has read from the tables.</summary>
+    /// <summary>Applies the changes, apart from patches, to the state that a takeover has read from the tables.</summary>
     public RecoveredShard ApplyTo(RecoveredShard stored) => last is null ? stored : stored with
     {
         ShardState = last.ShardState,
         Entities = Merge(
-            stored.Entities, [.. entities.Values.Where(entity => entity.Kind is not (EntityKind.Station or EntityKind.Window))]),
+            stored.Entities, [.. entities.Values.Where(entity => entity.Kind is EntityKind.Batch or EntityKind.Global or EntityKind.HandlerCall)]),
         DedupOffsets =
         [
             .. offsets.Values.Concat(stored.DedupOffsets).DistinctBy(offset => (offset.Log, offset.Source))

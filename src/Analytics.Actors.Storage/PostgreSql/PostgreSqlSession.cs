@@ -38,6 +38,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
 
     public override string Kind => "postgresql";
     public override string Location => place;
+    public override bool HasPatches => true;
 
     // Uses the current time and not the transaction's start time, because the transaction may have waited for a lock.
     public override string NowMs => "(extract(epoch FROM clock_timestamp()) * 1000)::bigint";
@@ -264,6 +265,7 @@ internal sealed partial class PostgreSqlSession(NpgsqlConnection connection, str
         var columns = string.Join(", ", Enumerable.Range(1, values).Select(column => $"p{column}"));
         var source = $"unnest({string.Join(", ", Enumerable.Range(1, values).Select(column => $"${column}"))})";
         var where = sql.IndexOf("WHERE", StringComparison.Ordinal);
+        while (sql.AsSpan(0, where).Count('(') > sql.AsSpan(0, where).Count(')')) where = sql.IndexOf("WHERE", where + 1, StringComparison.Ordinal);
         var (before, after) = (Parameter().Replace(sql[..where], "given.p$1"), Parameter().Replace(sql[where..], "given.p$1"));
         return sql[0] == 'S'
             ? $"{before}, {source} WITH ORDINALITY AS given ({columns}, place) {after} ORDER BY place"

@@ -6,18 +6,22 @@ using SQLitePCL;
 namespace Analytics.Actors.Storage.Sqlite;
 
 /// <summary>
-/// The checkpoint store for a single machine: a SQLite file in WAL mode. An acknowledged checkpoint survives a power failure. One connection writes
-/// checkpoints, another writes the node's registration, and a few others read concurrently. Several processes may share the file. SQLite blocks the
-/// calling thread on disk I/O, so every operation runs on the thread pool.
+/// The checkpoint store for a single machine: a SQLite file in WAL mode. An acknowledged checkpoint survives a power failure. One connection writes, and a
+/// few others read concurrently. Several processes may share the file. SQLite blocks the calling thread on disk I/O, so every operation runs on the
+/// thread pool.
 /// </summary>
 internal sealed class SqliteCheckpointStore : CheckpointStore
 {
     private readonly string path;
     private readonly SqliteStoreOptions options;
-    private readonly Writer committing = new();
-    private readonly Writer registering = new();
     private readonly SemaphoreSlim reading;
     private readonly ConcurrentBag<SqliteSession> idleReaders = [];
+
+    // SQLite has one write lock and no queue for it. A second write connection would poll, and fail during a long checkpoint or a series of short ones.
+    private readonly Writer writer = new();
+
+    // All writes except membership writes queue here first, so a heartbeat waits for at most one of them.
+    private readonly SemaphoreSlim ordinaryWrites = new(1);
 
     // Stays open for the store's lifetime, only to detect whether the file at the path is still the same file. A write to a removed file would be
     // acknowledged and lost.
@@ -100,8 +104,8 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
 
     public override async ValueTask DisposeAsync()
     {
-        await committing.Gate.WaitAsync().ConfigureAwait(false);
-        await registering.Gate.WaitAsync().ConfigureAwait(false);
+        await ordinaryWrites.WaitAsync().ConfigureAwait(false);
+        await writer.Gate.WaitAsync().ConfigureAwait(false);
         try
         {
             if (disposed) return;
@@ -109,30 +113,45 @@ internal sealed class SqliteCheckpointStore : CheckpointStore
             for (var i = 0; i < options.ReadConnections; i++) await reading.WaitAsync().ConfigureAwait(false);
             while (idleReaders.TryTake(out var reader)) reader.Dispose();
             reading.Release(options.ReadConnections);
-            // Close the writers last. The last connection to close checkpoints the WAL into the file, which a read-only connection cannot do.
+            // Close the writer last. The last connection to close checkpoints the WAL into the file, which a read-only connection cannot do.
             anchor?.Dispose();
             anchor = null;
-            registering.Close();
-            committing.Close();
+            writer.Close();
         }
         finally
         {
-            registering.Gate.Release();
-            committing.Gate.Release();
+            writer.Gate.Release();
+            ordinaryWrites.Release();
         }
     }
 
     /// <summary>Gives access to the settings and hooks of the write connection, for tests that inject failures.</summary>
     internal Task<T> WithWriter<T>(Func<SqliteSession, T> work) =>
-        WriteAsync(committing, session => ValueTask.FromResult(work(session)), CancellationToken.None);
+        QueueWriteAsync(session => ValueTask.FromResult(work(session)), CancellationToken.None);
 
     protected override Task<T> WriteAsync<T>(WriteKind kind, Func<StoreSession, ValueTask<T>> work,
         CancellationToken cancellation, Func<T, bool>? commits = null) =>
-        WriteAsync(kind == WriteKind.Nodes ? registering : committing, session => session.WriteAsync(work, commits), cancellation);
+        kind == WriteKind.Nodes
+            ? WriteAsync(session => session.WriteAsync(work, commits), options.StallTimeout, cancellation)
+            : QueueWriteAsync(session => session.WriteAsync(work, commits), cancellation);
 
-    private async Task<T> WriteAsync<T>(Writer writer, Func<SqliteSession, ValueTask<T>> work, CancellationToken cancellation)
+    private async Task<T> QueueWriteAsync<T>(Func<SqliteSession, ValueTask<T>> work, CancellationToken cancellation)
     {
-        await writer.Gate.WaitAsync(cancellation).ConfigureAwait(false);
+        await ordinaryWrites.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            return await WriteAsync(work, Timeout.InfiniteTimeSpan, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            ordinaryWrites.Release();
+        }
+    }
+
+    private async Task<T> WriteAsync<T>(Func<SqliteSession, ValueTask<T>> work, TimeSpan timeout, CancellationToken cancellation)
+    {
+        if (!await writer.Gate.WaitAsync(timeout, cancellation).ConfigureAwait(false))
+            throw new StoreUnavailableException($"{path}: A write of this node has not finished within {timeout.TotalSeconds:0} s. Check the disk.");
         try
         {
             ObjectDisposedException.ThrowIf(disposed, this);

@@ -6,6 +6,9 @@ internal sealed record SqliteStoreOptions
     /// <summary>How long a statement waits for another process that is writing to the same file.</summary>
     public TimeSpan BusyTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long a membership write waits for another write of this process. The failed heartbeat then reports a stalled disk.</summary>
+    public TimeSpan StallTimeout { get; init; } = TimeSpan.FromSeconds(60);
+
     /// <summary>The number of connections that can read, for takeovers and station activations, while one connection writes.</summary>
     public int ReadConnections { get; init; } = 4;
 

@@ -41,6 +41,6 @@ internal static class ZoneKey
         return Replace(bytes, reader.BytesConsumed, reader.BytesConsumed, $"\n  {entry},");
     }
 
-    private static string Replace(byte[] bytes, long start, long end, string added) =>
+    public static string Replace(byte[] bytes, long start, long end, string added) =>
         Encoding.UTF8.GetString(bytes.AsSpan(0, (int)start)) + added + Encoding.UTF8.GetString(bytes.AsSpan((int)end));
 }

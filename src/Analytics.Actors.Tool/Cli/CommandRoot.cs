@@ -4,6 +4,7 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Tool.Cli.Authoring;
 using Analytics.Actors.Tool.Cli.Offline;
@@ -11,6 +12,8 @@ using Analytics.Actors.Tool.Cli.Processes;
 using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Demo;
 using Analytics.Actors.Tool.Demo.Ocpp;
+using Analytics.Actors.Tool.RecordFiles;
+using Analytics.Actors.Tool.Reporting.Fleet;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Cli;
@@ -36,6 +39,7 @@ internal static class CommandRoot
     internal static async Task<int> RunAsync(
         string[] args, CliContext context, TextWriter output, TextWriter error, CancellationToken stop, WorkshopCommands? workshop = null)
     {
+        FleetFiles.ReadTable = (path, key) => FleetTableFile.Read(path, key, new FileSettings());
         var root = Root(context, workshop);
         var parsed = root.Parse(args);
         // A command line that is being completed is unfinished, so its parse errors are ignored.
@@ -173,7 +177,7 @@ internal static class CommandRoot
         };
         var command = new Command("demo",
             "Run the whole system on this machine: a Kafka broker, nodes, simulated stations and a live view. "
-            + "Then verify that no record was lost or duplicated.")
+            + "Then verify that no record was lost or duplicated. With --bootstrap, the demo writes only to temporary topics of its own.")
         {
             duration, stations, rate, nodes, data, report, fault, seed, pipeline, keep, bootstrap, exactlyOnce, ocpp, port,
         };

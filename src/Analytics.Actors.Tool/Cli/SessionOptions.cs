@@ -6,8 +6,8 @@ namespace Analytics.Actors.Tool.Cli;
 /// <summary>The options that name the columns of a table of sessions.</summary>
 internal sealed class SessionOptions
 {
-    private readonly Option<string?> station = Column("--station", "Column with the station of a session, or none for one station.");
-    private readonly Option<string?> gun = Column("--gun", "Column with the connector of a session, or none.");
+    private readonly Option<string?> station = Column("--station", "Column with the station of a row, or none for one station.");
+    private readonly Option<string?> gun = Column("--gun", "Column with the connector of a row, or none.");
     private readonly Option<string?> start = Column("--start", "Column with the start of a session. Write DATE+TIME for two columns.");
     private readonly Option<string?> end = Column("--end", "Column with the end of a session. Write DATE+TIME for two columns.");
     private readonly Option<string?> duration = Column("--duration", "Column with the duration of a session, in place of its end or its start.");

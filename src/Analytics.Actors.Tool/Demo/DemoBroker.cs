@@ -6,8 +6,8 @@ using Analytics.Actors.Kafka.Embedded;
 namespace Analytics.Actors.Tool.Demo;
 
 /// <summary>
-/// The Kafka cluster of a demo: an embedded broker that stops with the demo, or the user's brokers. On the user's brokers, the demo reads
-/// existing topics from their latest offsets, and deletes everything that it created when it ends.
+/// The Kafka cluster of a demo: an embedded broker that stops with the demo, or the user's brokers. On the user's brokers, the demo uses
+/// only topics that it creates, and deletes them when it ends.
 /// </summary>
 internal sealed class DemoBroker : IAsyncDisposable
 {
@@ -49,29 +49,25 @@ internal sealed class DemoBroker : IAsyncDisposable
     public bool IsEmbedded => embedded is not null;
 
     /// <summary>The partition count of each source topic.</summary>
-    public required IReadOnlyDictionary<string, int> SourcePartitions { get; init; }
+    public IReadOnlyDictionary<string, int> SourcePartitions => field ??= Topics.Sources;
 
-    /// <summary>The offsets at which the demo's own uploads and dead letters begin.</summary>
-    public required IReadOnlyDictionary<TopicPartition, long> ReadBackFrom { get; init; }
+    /// <summary>What precedes the names that the topics have in the user's pipeline.</summary>
+    public string TopicPrefix { get; private init; } = "";
+
+    /// <summary>The partitions of the uploads and dead letters.</summary>
+    public IEnumerable<TopicPartition> OutputPartitions => Topics.Outputs.Append(new(Topics.DeadLetters, Topics.Internal[Topics.DeadLetters]))
+        .SelectMany(topic => Enumerable.Range(0, topic.Value), (topic, partition) => new TopicPartition(topic.Key, partition));
 
     public static DemoBroker StartEmbedded(PipelineConfiguration pipeline, int nodes)
     {
         const string Group = "demo";
         var shards = ShardsPerNode * nodes;
-        var topics = new DemoTopics(pipeline, Group, shards);
-        var broker = EmbeddedBroker.Start(1,
-            topics.Internal.Concat(topics.Sources).Concat(topics.Outputs).DistinctBy(topic => topic.Key)
-                .ToDictionary(StringComparer.Ordinal));
-        return new DemoBroker(Group, KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers), pipeline, shards, null, broker)
-        {
-            SourcePartitions = topics.Sources,
-            ReadBackFrom = topics.Outputs.Append(new(topics.DeadLetters, topics.Internal[topics.DeadLetters]))
-                .SelectMany(topic => Partitions(topic.Key, topic.Value)).ToDictionary(partition => partition, _ => 0L),
-        };
+        var broker = EmbeddedBroker.Start(1, new DemoTopics(pipeline, Group, shards).All);
+        return new DemoBroker(Group, KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers), pipeline, shards, null, broker);
     }
 
     /// <summary>
-    /// Creates the missing topics on these brokers. Fails within seconds, with the reason, if the brokers cannot be used.
+    /// Creates the demo's topics on these brokers. Fails within seconds, with the reason, if the brokers cannot be used.
     /// </summary>
     /// <param name="left">Receives a message about anything that could not be deleted at the end.</param>
     public static async Task<DemoBroker> ConnectAsync(
@@ -83,32 +79,15 @@ internal sealed class DemoBroker : IAsyncDisposable
         var temporary = new TemporaryTopics(kafka, left);
         try
         {
-            var shards = await ShardsAsync(pipeline, nodes, temporary.Admin).ConfigureAwait(false);
+            var shards = ShardsPerNode * nodes;
+            // Nodes and consumers may read the topics of the pipeline, or may be waiting for them.
+            // The group followed by a dot is reserved for the internal topics.
+            var prefix = $"{group}-";
+            pipeline = DemoTopics.WithPrefix(pipeline, prefix);
             var topics = new DemoTopics(pipeline, group, shards);
-            foreach (var (topic, partitions) in topics.Internal)
-                await temporary.EnsureAsync(topic, partitions, cancellation).ConfigureAwait(false);
-            var sources = new Dictionary<string, int>(StringComparer.Ordinal);
-            foreach (var (topic, partitions) in topics.Sources)
-            {
-                sources[topic] = pipeline.FindKafkaTopic(topic)!.Keyed
-                    ? (await temporary.EnsureAsync(topic, partitions, cancellation).ConfigureAwait(false)).Partitions
-                    : (await temporary.GetOrCreateAsync(topic, partitions, cancellation).ConfigureAwait(false)).Partitions;
-            }
-
-            var begins = new Dictionary<TopicPartition, long>();
-            foreach (var (topic, partitions) in topics.Outputs.Append(new(topics.DeadLetters, topics.Internal[topics.DeadLetters])))
-            {
-                var state = await temporary.GetOrCreateAsync(topic, partitions, cancellation).ConfigureAwait(false);
-                // A newly created topic may not have leaders yet.
-                var isNew = state.Created || topics.Internal.ContainsKey(topic);
-                foreach (var partition in Partitions(topic, state.Partitions))
-                    begins[partition] = isNew ? 0 : (await temporary.Admin.QueryOffsetsAsync(partition).ConfigureAwait(false)).High;
-            }
-
-            await temporary.RequireAclsAsync([group, $"{group}.router"], [.. topics.Internal.Keys, .. sources.Keys, .. topics.Outputs.Keys],
-                topics.DeadLetters).ConfigureAwait(false);
-            return new DemoBroker(group, kafka, DemoTopics.StartAtLatest(pipeline), shards, temporary,
-                null) { SourcePartitions = sources, ReadBackFrom = begins };
+            foreach (var (topic, partitions) in topics.All) await temporary.EnsureAsync(topic, partitions, cancellation).ConfigureAwait(false);
+            await temporary.RequireAclsAsync([group, $"{group}.router"], [.. topics.All.Keys], topics.DeadLetters).ConfigureAwait(false);
+            return new DemoBroker(group, kafka, pipeline, shards, temporary, null) { TopicPrefix = prefix };
         }
         catch
         {
@@ -122,18 +101,4 @@ internal sealed class DemoBroker : IAsyncDisposable
         embedded?.Dispose();
         if (temporary is not null) await temporary.DisposeAsync().ConfigureAwait(false);
     }
-
-    // A topic that is keyed by station needs one partition per shard.
-    private static async Task<int> ShardsAsync(PipelineConfiguration pipeline, int nodes, TopicAdmin admin)
-    {
-        foreach (var topic in pipeline.KafkaTopics.Where(topic => topic.Keyed))
-        {
-            if (await admin.GetPartitionCountAsync(topic.Name).ConfigureAwait(false) is { } count) return count;
-        }
-
-        return ShardsPerNode * nodes;
-    }
-
-    private static IEnumerable<TopicPartition> Partitions(string topic, int count) =>
-        Enumerable.Range(0, count).Select(partition => new TopicPartition(topic, partition));
 }

@@ -22,9 +22,13 @@ internal sealed class DemoFeed(StationProducer producer, DemoLedger ledger, Func
     private long producedBytes;
     private long readBytes;
 
+    /// <inheritdoc cref="DemoBroker.TopicPrefix"/>
+    public string TopicPrefix { get; init; } = "";
+
     /// <summary>Sends one record. Waits while the number of unacknowledged records is at its limit.</summary>
     public async Task SendAsync(DemoRecord record, int shards, CancellationToken cancellation)
     {
+        record = record with { Topic = TopicPrefix + record.Topic };
         await capacity.WaitAsync(cancellation).ConfigureAwait(false);
         producer.Send(record, (partition, outcome) =>
         {

@@ -3,6 +3,8 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Cluster;
+using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tool.Demo.Verification;
 using Analytics.Actors.Tool.Terminal;
 
@@ -54,15 +56,16 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
 
     public async Task<string> PendingWorkAsync()
     {
-        var own = await ReadAllAsync("shards").ConfigureAwait(false);
-        var running = own.Count(shard => (string?)shard["phase"] == "running");
+        var own = ApiJson.ReadAll<ShardView>(await ReadAllAsync("shards").ConfigureAwait(false));
+        var running = own.Count(shard => shard.IsRunning);
         if (running < shards) return $"only {running} of {shards} shards are running";
-        var calls = Total(own, "running_calls");
-        var batches = Total(own, "batches");
-        var outputs = Total(own, "outbox");
+        var calls = own.Sum(shard => shard.RunningCalls ?? 0);
+        var batches = own.Sum(shard => shard.Batches ?? 0);
+        var outputs = own.Sum(shard => shard.Outbox ?? 0);
         if (calls + batches + outputs > 0)
             return string.Create(CultureInfo.InvariantCulture, $"{calls} running calls, {batches} open batches, {outputs} unsent outputs");
-        var lag = Total(own, "lag") + Total(await ReadAllAsync("sources").ConfigureAwait(false), "lag");
+        var sources = ApiJson.ReadAll<SourceView>(await ReadAllAsync("sources").ConfigureAwait(false));
+        var lag = own.Sum(shard => shard.Lag ?? 0) + sources.Sum(source => source.Lag ?? 0);
         return lag == 0 ? "" : $"lag of {lag} records";
     }
 
@@ -157,11 +160,11 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
             var counters = await ReadAsync(process, "counters", "").ConfigureAwait(false);
             if (counters.Count == 0) return process.Counted;
             var modules = await ReadAsync(process, "modules", "").ConfigureAwait(false);
-            var sources = await ReadAsync(process, "sources", "").ConfigureAwait(false);
-            var own = await ReadAsync(process, "shards", "").ConfigureAwait(false);
+            var sources = ApiJson.ReadAll<SourceView>(await ReadAsync(process, "sources", "").ConfigureAwait(false));
+            var own = ApiJson.ReadAll<ShardView>(await ReadAsync(process, "shards", "").ConfigureAwait(false));
             return process.Counted = new DemoActivity
             {
-                Stations = (int)Total(own, "stations"),
+                Stations = (int)own.Sum(shard => shard.Stations ?? 0),
                 FetchedByTopic = Counts(counters[0]["records_fetched"]),
                 UploadsByTopic = Counts(counters[0]["uploads"]),
                 BatchesCompleted = Number(counters[0]["batches_completed"]),
@@ -169,8 +172,7 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
                 Missing = Number(counters[0]["missing_records"]),
                 Calls = CallsOf(modules),
                 OpenBatchesByModule = modules.ToDictionary(module => (string)module["module"]!, module => Number(module["batches_open"])),
-                LagByTopic = sources.GroupBy(source => (string)source["topic"]!)
-                    .ToDictionary(topic => topic.Key, topic => Total(topic, "lag")),
+                LagByTopic = sources.GroupBy(source => source.Topic).ToDictionary(topic => topic.Key, topic => topic.Sum(source => source.Lag ?? 0)),
             };
         }
         catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
@@ -213,8 +215,6 @@ internal sealed class DemoNodeProcesses(IReadOnlyList<string> files, int shards,
                 $"Cannot read /api/v1/{what} from the demo's node at {process.Address}: {failure.Message}", failure);
         }
     }
-
-    private static long Total(IEnumerable<JsonObject> lines, string field) => lines.Sum(line => Number(line[field]));
 
     private static long Number(JsonNode? value) => value is null ? 0 : value.GetValue<long>();
 

@@ -61,7 +61,11 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
             ? await DemoBroker.ConnectAsync(servers, pipeline, options.Nodes, output.WriteLine, cancellation).ConfigureAwait(false)
             : DemoBroker.StartEmbedded(pipeline, options.Nodes);
         if (!broker.IsEmbedded)
-            await output.WriteLineAsync($"brokers {options.BootstrapServers}  group {broker.Group}").ConfigureAwait(false);
+        {
+            await output.WriteLineAsync($"brokers {options.BootstrapServers}  group {broker.Group}  topics {broker.TopicPrefix}*")
+                .ConfigureAwait(false);
+        }
+
         await using var store = new SqliteCheckpointStore(Path.Combine(directory, "demo.db"));
         await using var cluster = await ClusterAsync(directory, broker, store, logging, cancellation).ConfigureAwait(false);
         if (options.Nodes == 1) await output.WriteLineAsync(cluster.Addresses).ConfigureAwait(false);
@@ -74,19 +78,22 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
     private async Task<int> RunStationsAsync(DemoBroker broker, IDemoCluster cluster, CancellationToken cancellation)
     {
         var sources = broker.SourcePartitions.Keys.ToHashSet(StringComparer.Ordinal);
-        var ledger = new DemoLedger(pipeline, broker.Shards) { IsExactlyOnce = options.IsExactlyOnce };
-        await using var view = new DemoView(cluster, ledger.Progress, pipeline, options.Duration);
+        var ledger = new DemoLedger(broker.Pipeline, broker.Shards) { IsExactlyOnce = options.IsExactlyOnce };
+        await using var view = new DemoView(cluster, ledger.Progress, broker.Pipeline, options.Duration);
         view.Show();
         await cluster.StartAsync(cancellation).ConfigureAwait(false);
         if (options.Nodes > 1) await output.WriteLineAsync(cluster.Addresses).ConfigureAwait(false);
 
         var readBack = new DemoReadBack(ledger, broker.Topics.DeadLetters);
         await using var reader = new DataConsumer(broker.Kafka, $"{broker.Group}.read-back", readBack);
-        foreach (var (partition, begin) in broker.ReadBackFrom) await reader.Assign(partition, begin).ConfigureAwait(false);
+        foreach (var partition in broker.OutputPartitions) await reader.Assign(partition, 0).ConfigureAwait(false);
 
         using var producer = new StationProducer(broker.Kafka, topic => broker.SourcePartitions[topic]);
         await producer.PrepareAsync(sources, PrepareLimit).ConfigureAwait(false);
-        using var feed = new DemoFeed(producer, ledger, broker.IsEmbedded ? _ => cluster.AppliedEventsAsync(sources) : null);
+        using var feed = new DemoFeed(producer, ledger, broker.IsEmbedded ? _ => cluster.AppliedEventsAsync(sources) : null)
+        {
+            TopicPrefix = broker.TopicPrefix,
+        };
         ledger.SteadyFromMs = DemoFeed.NowMs + DemoReport.SteadyFromSecond * 1_000;
         view.Phase = "running";
         var begun = Stopwatch.StartNew();
@@ -149,7 +156,7 @@ internal sealed class DemoRunner(DemoOptions options, PipelineConfiguration pipe
         var plan = NodePlan.Of(NodeConfiguration.Read(files[0], new Dictionary<string, string>(), []));
         var faults = new FaultInjector(options.Drop, options.Duplicate,
             topic => ocpp is not null
-                ? topic == ocpp.Topic : pipeline.FindKafkaTopic(topic) is { OutputOf: null, Scope: not TopicScope.Global });
+                ? topic == ocpp.Topic : broker.Pipeline.FindKafkaTopic(topic) is { OutputOf: null, Scope: not TopicScope.Global });
         var dependencies = plan.Dependencies(store, logging);
         var node = new NodeHost(plan.Options, (ocpp?.RecordInputs(dependencies) ?? dependencies) with
         {

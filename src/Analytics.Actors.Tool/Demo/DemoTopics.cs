@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Tool.Demo;
 
@@ -28,14 +29,44 @@ internal sealed class DemoTopics(PipelineConfiguration pipeline, string group, i
     public IReadOnlyDictionary<string, int> Outputs => pipeline.Modules.Values.Where(module => module.Enabled).Select(module => module.OutputTopic).Distinct()
         .ToDictionary(topic => topic, _ => OutputPartitions, StringComparer.Ordinal);
 
-    /// <summary>Returns the pipeline with every topic set to start at the latest offset, because existing records do not belong to the demo.</summary>
-    public static PipelineConfiguration StartAtLatest(PipelineConfiguration pipeline)
+    public IReadOnlyDictionary<string, int> All => Internal.Concat(Sources).Concat(Outputs).DistinctBy(topic => topic.Key).ToDictionary();
+
+    /// <summary>Returns the pipeline with a prefix in front of the name of every topic.</summary>
+    public static PipelineConfiguration WithPrefix(PipelineConfiguration pipeline, string prefix)
     {
-        if (pipeline.Topics.Values.All(topic => topic.Start.Kind == StartKind.Latest)) return pipeline;
         var root = JsonNode.Parse(pipeline.Text,
             documentOptions: new JsonDocumentOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true })!;
-        foreach (var (_, topic) in root["topics"]!.AsObject()) topic!["start"] = "latest";
+        foreach (var reader in Entries("topics").Concat(Entries("lookups")))
+            if (reader.Value?["source"] is { } source) source.ReplaceWith($"{prefix}{source}");
+        foreach (var section in new[] { root["topics"], root["sources"] }.OfType<JsonObject>()) RenameKeys(section, _ => true);
+        foreach (var (name, module) in Entries("modules"))
+        {
+            foreach (var (_, value) in module!.AsObject().Where(key => key.Key is not ("settings" or "dependsOn")).ToList()) RenameReferences(value);
+            module["output"] = prefix + pipeline.Modules[name].OutputTopic;
+        }
+
         var reading = PipelineReader.Read(JsonSerializer.SerializeToUtf8Bytes(root), "the demo's pipeline");
-        return reading.Configuration ?? throw new InvalidOperationException(string.Join("; ", reading.Problems));
+        return reading.Configuration ?? throw new BadArgumentsException(
+            $"The demo cannot add its prefix to the topics of this pipeline. Omit --bootstrap. {string.Join("; ", reading.Problems)}");
+
+        JsonObject Entries(string section) => root[section] as JsonObject ?? [];
+
+        void RenameKeys(JsonObject section, Func<string, bool> isTopic)
+        {
+            for (var index = 0; index < section.Count; index++)
+            {
+                var (name, value) = section.GetAt(index);
+                if (isTopic(name)) section.SetAt(index, prefix + name, value?.DeepClone());
+            }
+        }
+
+        void RenameReferences(JsonNode? node)
+        {
+            if (node is JsonArray list) list.ToList().ForEach(RenameReferences);
+            if (node is JsonValue && pipeline.Topics.ContainsKey($"{node}")) node.ReplaceWith($"{prefix}{node}");
+            if (node is not JsonObject keys) return;
+            RenameKeys(keys, pipeline.Topics.ContainsKey);
+            foreach (var (_, value) in keys.ToList()) RenameReferences(value);
+        }
     }
 }

@@ -21,9 +21,12 @@ internal sealed class LiveTable
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true });
 
     /// <param name="console">Null selects the process's console.</param>
-    public LiveTable(IAnsiConsole? console = null) =>
-        this.console = console
-        ?? AnsiConsole.Create(new AnsiConsoleSettings { Interactive = Screen.IsLive ? InteractionSupport.Detect : InteractionSupport.No });
+    public LiveTable(IAnsiConsole? console = null)
+    {
+        // The library's own detection would also switch the table off if only standard error is redirected.
+        var interaction = Screen.IsLive && !Console.IsInputRedirected ? InteractionSupport.Yes : InteractionSupport.No;
+        this.console = console ?? AnsiConsole.Create(new AnsiConsoleSettings { Interactive = interaction });
+    }
 
     /// <summary>Publishes the newest snapshot without blocking.</summary>
     public void Show(DemoSnapshot snapshot) => snapshots.Writer.TryWrite(snapshot);

@@ -13,8 +13,7 @@ internal static class KafkaMerge
     // The default limit of nodes and brokers for timestamps that are ahead of the clock.
     private const long AheadMaxMs = 3_600_000;
 
-    // Earlier times come from clocks that were never set.
-    private const long Year2000Ms = 946_684_800_000;
+    private const long Year2000Ms = ArrivalEstimate.Year2000Ms;
 
     /// <summary>
     /// Returns the records with the estimated time of their arrival, which never decreases and never exceeds <paramref name="nowMs"/>.
@@ -41,7 +40,7 @@ internal static class KafkaMerge
     /// <param name="previousMs">The estimate for the previous record, or null if there is none.</param>
     internal static long ArrivalMs(Func<int, long?> timestampAt, long? previousMs, long nowMs)
     {
-        var ownMs = RecordTimestamp.Read(timestampAt(0)!.Value);
+        var ownMs = OwnMs(timestampAt, previousMs ?? 0);
         var isPossible = ownMs != RecordTimestamp.None && ownMs <= nowMs + AheadMaxMs;
         if (isPossible && previousMs is { } previous && ownMs <= previous + AheadMaxMs) return Math.Min(Math.Max(ownMs, previous), nowMs);
 
@@ -64,5 +63,17 @@ internal static class KafkaMerge
         var estimateMs = isPossible && ownMs >= Year2000Ms && !isContradicted
             ? ownMs : previousMs ?? nextMs ?? (isPossible ? ownMs : nowMs);
         return Math.Min(Math.Max(estimateMs, previousMs ?? 0), nowMs);
+    }
+
+    // Corrects a producer's clock that is ahead in the same way as a node.
+    private static long OwnMs(Func<int, long?> timestampAt, long previousMs)
+    {
+        var timeMs = RecordTimestamp.Read(timestampAt(0)!.Value);
+        if (timeMs < Year2000Ms || ArrivalEstimate.Continues(timeMs, previousMs)) return timeMs;
+        Span<long> following = stackalloc long[ArrivalEstimate.Witnesses];
+        var count = 0;
+        while (count < following.Length && timestampAt(count + 1) is { } timestamp) following[count++] = RecordTimestamp.Read(timestamp);
+        // The caller judges a timestamp that is further ahead.
+        return ArrivalEstimate.Of(timeMs, previousMs, following[..count]) is { } estimateMs && timeMs - estimateMs <= AheadMaxMs ? estimateMs : timeMs;
     }
 }

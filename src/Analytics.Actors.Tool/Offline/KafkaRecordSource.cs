@@ -139,6 +139,8 @@ internal sealed class KafkaRecordSource(KafkaTarget target, long nowMs, TextWrit
     private IEnumerable<RecordedLine> Lines(
         PipelineConfiguration pipeline, List<OffsetRange> ranges, long? untilMs, long[] read, CancellationToken cancellation)
     {
+        // The merge breaks ties by the order of the ranges.
+        ranges = [.. ranges.OrderBy(range => (pipeline.Groups.RankOf(range.Partition.Topic), range.Partition.Partition))];
         using var reader = KafkaLog.Reader(target, ranges, cancellation);
         using var schemas = SchemaDecoder.For(target.Kafka, null, Warn, TimeProvider.System);
         var settings = new ShardSettings { Pipeline = pipeline, Group = target.Group, ShardCount = 1, StoreId = "" };

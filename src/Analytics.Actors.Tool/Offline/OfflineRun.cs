@@ -20,7 +20,7 @@ internal static class OfflineRun
         PastRecords past, IOfflineObserver observer, TextWriter error, CancellationToken cancellation, TextWriter? summaryOutput = null)
     {
         var progress = ProgressLine.ForStderr(error);
-        var summary = new OfflineSummary(past.Pipeline, past.File);
+        var summary = new OfflineSummary(past.Pipeline, past.File) { IsFromFiles = past.IsFromFiles };
         var watched = summary.Watch(new GuardedObserver(observer, cancellation));
         OfflineRunner? runner = null;
         var records = 0L;

@@ -16,6 +16,9 @@ internal sealed record PastRecords(PipelineConfiguration Pipeline, CodeOptions C
     /// <summary>The name of the records' file, for messages. Null if the records come from Kafka.</summary>
     public string? File { get; init; }
 
+    /// <summary>True if messages must not name the partitions and offsets that the records of files were given.</summary>
+    public bool IsFromFiles { get; init; }
+
     /// <summary>The start of the requested time range in Unix milliseconds. Earlier records only fill the windows.</summary>
     public long FromMs { get; init; } = long.MinValue;
 

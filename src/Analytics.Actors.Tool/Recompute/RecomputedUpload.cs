@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using static Analytics.Actors.Node.History.Feed.UploadFields;
 
 namespace Analytics.Actors.Tool.Recompute;
 
@@ -20,7 +21,6 @@ internal sealed class RecomputedUpload
     /// </summary>
     public const string ResultIdHeader = "aa-result-id";
 
-    private const int DepthMax = 256;
     private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = DepthMax };
 
     private readonly JsonElement root;
@@ -38,23 +38,21 @@ internal sealed class RecomputedUpload
     /// <summary>The value of the header <c>aa-batch</c>, or null if nodes write none.</summary>
     public string? BatchHeader => BatchId ?? (Text(Field(root, "window"), "start") is { } start ? $"{Module}:{start}" : null);
 
-    public int Revision => (Field(Field(root, "window"), "revision") is { ValueKind: JsonValueKind.Number } inner ? inner : Field(root, "revision")) is
-        { ValueKind: JsonValueKind.Number } number && number.TryGetInt32(out var revision) ? revision : 1;
+    public int Revision => RevisionOf(root);
 
     /// <summary>The time of the record or timer that caused the upload, or else of the upload itself, in Unix milliseconds.</summary>
     public long TimeMs => Milliseconds("record_timestamp") ?? Milliseconds("timestamp") ?? 0;
 
     public int ResultCount => BatchId is null ? 1 : Items(Results).Count();
 
-    private JsonElement Results => Field(root, "stations") is { ValueKind: JsonValueKind.Array } current ? current : Field(root, "results");
+    private JsonElement Results => ResultsOf(root);
 
     /// <summary>Returns null if the bytes are not a JSON object. Other applications may write to an output topic.</summary>
     public static RecomputedUpload? Read(ReadOnlySpan<byte> json)
     {
         try
         {
-            return JsonElement.Parse(json, new JsonDocumentOptions { MaxDepth = DepthMax }) is { ValueKind: JsonValueKind.Object } root
-                ? new(root) : null;
+            return JsonElement.Parse(json, Options) is { ValueKind: JsonValueKind.Object } root ? new(root) : null;
         }
         catch (JsonException)
         {
@@ -136,9 +134,6 @@ internal sealed class RecomputedUpload
 
     private static bool IsOf(JsonElement item, string station) =>
         (item.ValueKind == JsonValueKind.String ? item.GetString() : Text(item, "station_id")) == station;
-
-    private static JsonElement Field(JsonElement parent, string name) =>
-        parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var value) ? value : default;
 
     private static string? Text(JsonElement parent, string name)
     {

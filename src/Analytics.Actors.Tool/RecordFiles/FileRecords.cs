@@ -36,6 +36,7 @@ internal static class FileRecords
         if (isForText && textTopics is [var textTopic]
             && (settings.Topic is not null || format != FileFormat.Csv || pipeline.KafkaTopics.Count(IsInput) == 1))
             return new TextRecords(file, textTopic);
+        if (ocppTopics.Count > 0 && FrameFile.Find(file, format) is { } dumped) return Frames(dumped);
         var readsLogs = settings.NamesChargers || TopicsWith(pipeline, settings, reader => reader.Entries is not null).Count > 0;
         if (format == FileFormat.OcppLog || (format == FileFormat.Json && readsLogs && IsLogInJson(file)))
             return Frames(new TextLog(file.Lines));
@@ -82,6 +83,7 @@ internal static class FileRecords
     /// <summary>Returns the frames of a log or a table, or null if the file has none.</summary>
     public static IFrameSource? FramesOf(InputFile file, FileFormat format, FileSettings settings) => format switch
     {
+        _ when FrameFile.Find(file, format) is { } dumped => dumped,
         FileFormat.Json => settings.NamesChargers && IsLogInJson(file) ? new TextLog(file.Lines) : null,
         FileFormat.OcppLog => new TextLog(file.Lines),
         _ => FindFrames(file, format, settings),

@@ -60,6 +60,9 @@ internal sealed record FileSettings
     /// </summary>
     public bool SortsByTime { get; init; }
 
+    /// <summary>True to read a column such as <c>timestamp</c> as any other column, unless a declaration names it.</summary>
+    public bool IgnoresTimes { get; init; }
+
     /// <summary>For a table with one column per station, the field that its cells hold.</summary>
     public string? WideField { get; init; }
 

@@ -20,12 +20,15 @@ internal sealed class RecordInput : IDisposable
     private readonly List<IDisposable> owned = [];
     private readonly List<IEnumerable<RecordedLine>> sources = [];
     private readonly Dictionary<string, FrameRecords> logs = new(StringComparer.Ordinal);
+    private readonly List<ReceiptTimes> receipts = [];
+    private readonly TopicGroups groups;
     private bool isSorted;
+
+    // True if a file that is not a table begins with a record without a timestamp.
+    private bool hasUntimedRecords;
     private long position;
 
-    private RecordInput()
-    {
-    }
+    private RecordInput(TopicGroups groups) => this.groups = groups;
 
     /// <summary>The name of the only file, for messages. Null if there are several files.</summary>
     public string? Name { get; private set; }
@@ -33,8 +36,14 @@ internal sealed class RecordInput : IDisposable
     /// <summary>The number of lines and rows in the files.</summary>
     public long Count { get; private set; }
 
-    /// <summary>True if a file that is not a table begins with a record without a timestamp.</summary>
-    public bool HasUntimedRecords { get; private set; }
+    /// <summary>True if a file does not say when its OCPP messages were received.</summary>
+    public bool HasUntimedMessages { get; private set; }
+
+    /// <summary>What the readers of OCPP messages have assumed and found.</summary>
+    public IEnumerable<LogNotes> Notes => Logs.Select(log => log.Notes).Concat(receipts.Select(times => times.Notes));
+
+    /// <summary>The time zones of the times of receipt that have no offset.</summary>
+    public IEnumerable<ChosenZone> Zones => Logs.Select(log => log.Zone).Concat(receipts.Select(times => times.Zone)).OfType<ChosenZone>();
 
     /// <summary>The frames of the logs, for each topic.</summary>
     public IEnumerable<FrameRecords> Logs => logs.Values;
@@ -59,7 +68,7 @@ internal sealed class RecordInput : IDisposable
     public static RecordInput Open(
         PipelineConfiguration pipeline, IReadOnlyList<string> files, FileSettings settings, InputFile? first = null)
     {
-        var input = new RecordInput();
+        var input = new RecordInput(pipeline.Groups);
         try
         {
             var paths = first is null ? Expand(files, settings) : files.Select(Split).ToList();
@@ -74,7 +83,8 @@ internal sealed class RecordInput : IDisposable
             foreach (var log in input.logs.Values)
             {
                 log.Complete();
-                input.HasUntimedRecords |= !log.HasTimes;
+                input.hasUntimedRecords |= !log.HasTimes;
+                input.HasUntimedMessages |= !log.HasTimes;
                 if (log.HasTimes) input.AddSorted(log.Records(), log.Count);
                 else input.AddWithDefaults(pipeline, input.Name ?? log.Topic, settings, log.Records());
             }
@@ -124,7 +134,10 @@ internal sealed class RecordInput : IDisposable
             if (ListDocument.SplitSessions(pipeline, parsed.Read()) is not { } sessions)
             {
                 ListDocument.WarnOfUndivided(pipeline, parsed.Read(), file.Name, settings.Error);
-                AddWithDefaults(pipeline, path, settings, parsed.Read());
+                using var timed = new RecordSorter();
+                var times = FindReceipts(pipeline, file.Name, parsed.Read(), settings);
+                times?.CopyTo(timed, sorts: false);
+                AddWithDefaults(pipeline, path, settings, (times is null ? parsed : timed).Read());
                 return;
             }
 
@@ -138,8 +151,25 @@ internal sealed class RecordInput : IDisposable
 
         if (records is FrameRecords) return;
         owned.Add(records);
+        if (records is TableRecords { Receipts: { } column }) receipts.Add(column);
+        else HasUntimedMessages |= ReceiptTimes.ReaderOf(pipeline, records.Topic) is not null;
         if (records is TableRecords) AddSorted(records.Records(), records.Count);
         else AddWithDefaults(pipeline, path, settings, records.Records());
+    }
+
+    // Saved records have their own timestamps, and directives set the time themselves.
+    private ReceiptTimes? FindReceipts(PipelineConfiguration pipeline, string file, IEnumerable<RecordedLine> lines, FileSettings settings)
+    {
+        if (!pipeline.Sources.Keys.Any(source => ReceiptTimes.ReaderOf(pipeline, source) is not null)) return null;
+        var inferred = new Lazy<string?>(() => RecordDefaults.InferTopic(pipeline, lines.Where(line => line is { IsRecord: true, Topic: null })));
+        if (lines.FirstOrDefault(line => line.IsRecord && ReaderOf(line) is not null) is not { TimestampMs: null } first) return null;
+        var arePlain = lines.All(line => line is { IsRecord: true, TimestampMs: null, AgoMs: null } && line.Topic == first.Topic);
+        var found = arePlain ? ReceiptTimes.Find(file, lines, ReaderOf(first)!.TimeZone ?? pipeline.TimeZone, settings) : null;
+        if (found is null) HasUntimedMessages = true;
+        else receipts.Add(found);
+        return found;
+
+        TopicConfiguration? ReaderOf(RecordedLine line) => ReceiptTimes.ReaderOf(pipeline, line.Topic ?? inferred.Value);
     }
 
     private void AddSorted(IEnumerable<RecordedLine> lines, long count)
@@ -153,11 +183,21 @@ internal sealed class RecordInput : IDisposable
     {
         var complete = new RecordSorter();
         owned.Add(complete);
-        HasUntimedRecords |= lines.FirstOrDefault(line => line.IsRecord) is { TimestampMs: null };
-        var sorts = settings.SortsByTime && !HasUntimedRecords;
+        hasUntimedRecords |= lines.FirstOrDefault(line => line.IsRecord) is { TimestampMs: null };
+        var sorts = settings.SortsByTime && !hasUntimedRecords;
+        var isTimed = true;
+        HashSet<long> twoTimes = [];
+        lines = lines.Select(line =>
+        {
+            isTimed &= line is not { IsRecord: true, TimestampMs: null };
+            if (twoTimes.Count < 2 && line.TimestampMs is { } timestamp) twoTimes.Add(timestamp);
+            return line;
+        });
         Copy(RecordDefaults.Apply(pipeline, path, lines), complete, $"{(path == "-" ? "standard input" : path)}: checking",
             settings, sorts);
-        sources.Add(sorts ? HoldClock(complete.Read()) : RecordClock.Apply(complete.Read()));
+        var timed = sorts ? HoldClock(complete.Read()) : RecordClock.Apply(complete.Read());
+        // If timestamps are missing or all the same, only the file can give the order.
+        sources.Add(isTimed && twoTimes.Count > 1 ? TiedRecords.Sort(timed, groups) : timed);
         isSorted |= sorts;
         Count += complete.Count;
     }
@@ -202,7 +242,7 @@ internal sealed class RecordInput : IDisposable
             lines => lines.Select(line => (long?)line.VirtualTimeMs).FirstOrDefault(ms => ms != RecordTimestamp.None)).Min()
             ?? RecordDefaults.StartMs;
         Dictionary<TopicPartition, long> nextOffsets = [];
-        var heads = new PriorityQueue<IEnumerator<RecordedLine>, (long ClockMs, int File)>();
+        var heads = new PriorityQueue<IEnumerator<RecordedLine>, (long ClockMs, int Rank, int File)>();
         for (var index = 0; index < sources.Count; index++) Advance(sources[index].GetEnumerator(), index);
         while (heads.TryDequeue(out var head, out var order))
         {
@@ -222,8 +262,10 @@ internal sealed class RecordInput : IDisposable
 
         void Advance(IEnumerator<RecordedLine> lines, int file)
         {
-            if (lines.MoveNext()) heads.Enqueue(lines, (lines.Current.VirtualTimeMs, file));
+            if (lines.MoveNext()) heads.Enqueue(lines, (lines.Current.VirtualTimeMs, RankOf(lines.Current), file));
             else lines.Dispose();
         }
+
+        int RankOf(RecordedLine line) => line is { Topic: { } topic, TimestampMs: not null } && !hasUntimedRecords ? groups.RankOf(topic) : 0;
     }
 }

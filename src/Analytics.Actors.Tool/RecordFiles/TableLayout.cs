@@ -16,7 +16,7 @@ internal sealed class TableLayout
         var matches = table.Columns.Select(column => topic.Find(column.Name)).ToList();
         var names = table.Columns.Select(column => column.Name).ToList();
         var time = declared?.TimeField is { } path ? matches.FindIndex(field => field?.Path == path)
-            : topic.IsSource || declared?.Scope == TopicScope.Global ? -1
+            : topic.IsSource || declared?.Scope == TopicScope.Global || settings.IgnoresTimes ? -1
             : names.FindIndex(TopicFields.IsTimeName);
         Columns = [.. names.Index().Where(column => !TopicFields.IsIndexName(column.Item)).Select(column =>
         {

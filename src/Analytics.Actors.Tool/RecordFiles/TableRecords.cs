@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.RecordFiles.Logs;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.RecordFiles;
@@ -35,7 +36,8 @@ internal sealed class TableRecords : IFileRecords
             DecideNotations(pipeline.IdCase);
             if (layout.Station is not null && !layout.Columns.Any(column => column.Field.IsPerKey && column.HasLists))
                 gunColumns = [.. layout.Columns.Where(column => column.Field is { IsPerKey: true, Kind: FieldKind.Id })];
-            Sort(pipeline);
+            if (layout.Time is null && ReceiptTimes.ReaderOf(pipeline, Topic) is { } reader) SortByReceipt(reader.TimeZone ?? pipeline.TimeZone);
+            if (Receipts is null) Sort(pipeline);
         }
         catch
         {
@@ -45,6 +47,9 @@ internal sealed class TableRecords : IFileRecords
     }
 
     public string Topic => layout.Topic.Name;
+
+    /// <summary>For OCPP messages, the column that has given the timestamps. Null if there is none.</summary>
+    public ReceiptTimes? Receipts { get; private set; }
 
     /// <summary>The path of each column in a record.</summary>
     public IEnumerable<string> Paths => layout.Columns.Select(column => column.Field.Path);
@@ -84,6 +89,21 @@ internal sealed class TableRecords : IFileRecords
         foreach (var column in columns) column.Decide(point == comma ? null : point ? '.' : ',');
     }
 
+    private void SortByReceipt(LocalClock usual)
+    {
+        using var rows = new RecordSorter();
+        foreach (var (line, cells) in Rows("read")) rows.Add(RecordOf(line, cells) with { Key = KeyOf(cells) });
+        Receipts = ReceiptTimes.Find(layout.Table.Name, rows.Read(), usual, settings);
+        Receipts?.CopyTo(sorter, sorts: true);
+    }
+
+    private RecordedLine RecordOf(long line, string[] cells) =>
+        new(line, Topic, gunColumns.Length == 0 ? writer.Item([cells]) : JsonSerializer.SerializeToUtf8Bytes(cells));
+
+    private byte[]? KeyOf(string[] cells) => layout.Station is { } column && cells[column.Index] is { Length: > 0 } id
+        ? Encoding.UTF8.GetBytes(CsvText.WithoutFormula(id))
+        : null;
+
     private void Sort(PipelineConfiguration pipeline)
     {
         var declared = layout.Topic.Declaration;
@@ -102,11 +122,7 @@ internal sealed class TableRecords : IFileRecords
         long? timeMs = null;
         foreach (var (line, cells) in Rows("sorted"))
         {
-            var station = layout.Station is { } column && cells[column.Index] is { Length: > 0 } id
-                ? Encoding.UTF8.GetBytes(CsvText.WithoutFormula(id))
-                : null;
-            var record = new RecordedLine(
-                line, Topic, gunColumns.Length == 0 ? writer.Item([cells]) : JsonSerializer.SerializeToUtf8Bytes(cells));
+            var record = RecordOf(line, cells);
             // A row with an invalid time stays next to the row before it, and becomes a dead letter.
             if (isTimedByRecord
                 && RecordDefaults.OwnTime(pipeline, Topic, record with { Value = writer.Item([cells]) }, split, items) is { } ownMs)
@@ -114,7 +130,7 @@ internal sealed class TableRecords : IFileRecords
             else if (layout.Time is { } time && time.Times.TryRead(cells[time.Index], out var parsed)) timeMs = parsed.ToUtcMs(zone);
             else if (layout.Time is { } other && declared?.TimeField is null)
                 throw other.Error(line, "the row has no valid time. Enter the time, or remove the row.");
-            record = record with { Key = station, TimestampMs = timeMs };
+            record = record with { Key = KeyOf(cells), TimestampMs = timeMs };
             // Sessions overlap, so the order of their ends shows nothing.
             var isLocal = !zone.IsFixed && !layout.Topic.IsOfSpans
                 && !(layout.Time is { } own && own.Times.TryRead(cells[own.Index], out var written) && written.IsUtc);

@@ -4,37 +4,16 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Offline;
-using static Analytics.Actors.Tool.Reporting.ReportFormat;
 
 namespace Analytics.Actors.Tool.Reporting;
 
-/// <summary>The site of each charger of a report.</summary>
-/// <param name="Origin">The file or the lookup, for messages.</param>
-/// <param name="SiteOf">Returns null for a charger without a site.</param>
+/// <summary>The station of each charger in a pipeline's lookup.</summary>
+/// <param name="Origin">The lookup, for messages.</param>
+/// <param name="SiteOf">Returns null for a charger without an entry.</param>
 internal sealed record ChargerSites(string Origin, Func<string, string?> SiteOf)
 {
-    private const int NamedChargersMax = 5;
-
     /// <summary>For a lookup whose entries come from a topic, the receiver of that topic's records. Null otherwise.</summary>
     public TopicLookup? Lookup { get; init; }
-
-    /// <summary>Returns the report with its sites, and with a warning if chargers have no site.</summary>
-    public FleetReport AddTo(FleetReport report)
-    {
-        List<SiteReport> sites = [.. report.Chargers.GroupBy(charger => SiteOf(charger.Station), SiteReport.Of)];
-        var added = report with
-        {
-            Sites = sites.Exists(site => site.Name is not null) ? report.WorstFirst(sites, site => site.Totals) : [],
-        };
-        if (sites.Find(site => site.Name is null) is not { Chargers: var missing }) return added;
-        var named = string.Join(", ", missing.Select(charger => charger.Station).Order(StringComparer.Ordinal).Take(NamedChargersMax));
-        var advice = Lookup is { HasRecords: false }
-            ? $"The input has no record of the topic {Lookup.Topic}. Pass --sites FILE." : "Add them there.";
-        return added with
-        {
-            Warnings = [.. report.Warnings, $"no-site: Chargers without an entry in {Origin}: {Count(missing.Count)}, first {named}. {advice}"],
-        };
-    }
 }
 
 /// <summary>Applies the records of a lookup's topic as a node does, and returns the latest entry of each charger.</summary>

@@ -20,11 +20,15 @@ internal sealed class ErrorCodes
         var begun = active.Except(activeByCharger.GetValueOrDefault(charger, []));
         activeByCharger[charger] = active;
         if (!isCounted) return;
-        foreach (var tally in begun.Select(Of))
-        {
-            tally.Count++;
-            tally.Chargers.Add(charger);
-        }
+        foreach (var code in begun) Add(charger, code);
+    }
+
+    /// <summary>Counts that a charger has begun to report a code.</summary>
+    public void Add(string charger, string code)
+    {
+        var tally = Of(code);
+        tally.Count++;
+        tally.Chargers.Add(charger);
     }
 
     /// <param name="step">1 for a new attempt, and -1 for a withdrawn one.</param>

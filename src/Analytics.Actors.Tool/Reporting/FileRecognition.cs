@@ -20,14 +20,46 @@ internal static partial class FileRecognition
         + "For another format, pass --pipeline FILE with an OCPP view. For a table of sessions, pass --start, --end and --energy.";
 
     /// <summary>Returns null if the file has no OCPP messages.</summary>
-    /// <exception cref="BadArgumentsException">The file is empty or cannot be read.</exception>
+    /// <exception cref="BadArgumentsException">The file is empty, cannot be read, or is an export that shows no figures.</exception>
     public static ReportViews? Recognize(InputFile file, FileSettings settings)
     {
-        var quiet = settings with { Error = TextWriter.Null };
+        var quiet = settings with { Error = TextWriter.Null, IgnoresTimes = true };
         var format = file.Format(settings.Separator);
+        ReportViews? views;
+        try
+        {
+            views = Find(file, format, quiet);
+        }
+        catch (BadArgumentsException failure) when (format is FileFormat.Csv or FileFormat.Json)
+        {
+            // The reader has taken another kind of text for a table or for JSON, so its advice would mislead.
+            var isOtherText = file.IsPlainText() || failure is TraceInputException;
+            if ((UnreadableExports.OfDump(file) ?? (isOtherText ? UnreadableExports.OfText(file) : null)) is not { } kind) throw;
+            throw new BadArgumentsException(kind);
+        }
+
+        if (views is not null)
+        {
+            views.Declared[0]["allowZeroId"] = true;
+            return views;
+        }
+
+        var refusal = file.IsPlainText() ? UnreadableExports.OfText(file) : null;
+        if (format != FileFormat.Json) refusal ??= UnreadableExports.OfTable(file.Table(format, _ => false, quiet));
+        return refusal is null ? null : throw new BadArgumentsException(refusal);
+    }
+
+    /// <summary>Returns the error for a file that has neither OCPP messages nor sessions.</summary>
+    public static BadArgumentsException NotRecognized(InputFile file, string? topic) => new(
+        (topic is null && file.Format() == FileFormat.Json ? UnreadableExports.OfText(file) : null)
+        ?? $"{file.Name} has no OCPP messages{(topic is null ? "" : $" of the topic {topic}")} in its first 2,000 records, and is not a table of sessions. "
+        + $"The report does not support tables of meter readings. {Expected}");
+
+    private static ReportViews? Find(InputFile file, FileFormat format, FileSettings settings)
+    {
         var topic = settings.Topic ?? ReportViews.DefaultTopic;
         var frames = new ReportViews(topic, [new JsonObject { [OcppFormats.Key] = OcppFormats.Log, ["allowZeroId"] = true }], []);
-        if (FileRecords.FramesOf(file, format, quiet) is not null) return frames;
+        if (FileRecords.FramesOf(file, format, settings) is not null) return frames;
         if (format == FileFormat.Json) return OfJson(file, settings.Topic, frames);
 
         var undeclared = frames.Pipeline(LocalClock.Utc, null) with
@@ -35,15 +67,10 @@ internal static partial class FileRecognition
             Topics = new Dictionary<string, TopicConfiguration>(), Sources = new Dictionary<string, SourceConfiguration>(),
         };
         using var table = TableWarnings.Collect(
-            quiet with { Topic = topic }, collecting => TableRecords.Read(undeclared, file, format, collecting));
+            settings with { Topic = topic }, collecting => TableRecords.Read(undeclared, file, format, collecting));
         var rows = table.Records().Take(SampleSize).Select(row => row with { Key = null, TimestampMs = null });
         return ReportViews.Recognize(topic, rows);
     }
-
-    /// <summary>Returns the error for a file that has neither OCPP messages nor sessions.</summary>
-    public static BadArgumentsException NotRecognized(InputFile file, string? topic) => new(
-        $"{file.Name} has no OCPP messages{(topic is null ? "" : $" of the topic {topic}")} in its first 2,000 records, and is not a table of sessions. "
-        + $"The report does not support tables of meter readings. {Expected}");
 
     /// <param name="ofLog">The views of a file that is read as a log.</param>
     private static ReportViews? OfJson(InputFile file, string? topic, ReportViews ofLog)

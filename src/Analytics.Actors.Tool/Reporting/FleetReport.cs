@@ -1,7 +1,7 @@
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
-using Analytics.Actors.Node.Http.Fleet;
 
 namespace Analytics.Actors.Tool.Reporting;
 
@@ -19,10 +19,18 @@ internal sealed record FleetReport(
     /// <summary>False for a table of sessions, which shows neither states nor attempts.</summary>
     public bool HasStatuses => Guns.Any(gun => gun.HasStatuses);
 
-    public Totals Fleet { get; } = Totals.Of(Guns.Select(gun => gun.Totals));
+    /// <summary>False for a history of statuses, which shows no attempts, sessions or energy.</summary>
+    public bool HasActivity { get; init; } = true;
 
-    /// <summary>The uptime that each gun should reach, from 0 to 1.</summary>
-    public double Target { get; init; } = UptimeTarget.Default;
+    public Totals Fleet => field ??= Totals.Of(Guns.Select(gun => gun.Totals));
+
+    public UptimeRule Rule { get; init; } = UptimeRule.Nevi;
+
+    /// <summary>The value of <c>--target</c>, or null.</summary>
+    public double? GivenTarget { get; init; }
+
+    /// <summary>The adjusted uptime that each gun should reach, from 0 to 1.</summary>
+    public double Target => GivenTarget ?? Rule.Target;
 
     /// <summary>The column that the revenue comes from, for messages. Null if the report has no revenue.</summary>
     public string? CostColumn { get; init; }
@@ -36,30 +44,43 @@ internal sealed record FleetReport(
     /// <summary>In the order of <see cref="WorstFirst"/>. Empty if no charger has a site.</summary>
     public IReadOnlyList<SiteReport> Sites { get; init; } = [];
 
-    /// <summary>The number of guns that have an uptime.</summary>
-    public int RatedGunCount => Guns.Count(gun => gun.Totals.Uptime is not null);
+    /// <summary>The column of <c>--group-by</c>, or null.</summary>
+    public string? GroupColumn { get; init; }
+
+    /// <summary>The chargers by their value of <see cref="GroupColumn"/>, in the order of <see cref="WorstFirst"/>.</summary>
+    public IReadOnlyList<SiteReport> Groups { get; init; } = [];
+
+    /// <summary>The number of guns that have an adjusted uptime.</summary>
+    public int RatedGunCount => CountRated(Guns);
 
     /// <summary>All outages, sorted by start.</summary>
     public IEnumerable<(GunReport Gun, Outage Outage)> Outages =>
         Guns.SelectMany(gun => gun.Outages.Select(outage => (gun, outage))).OrderBy(entry => entry.outage.StartMs);
 
+    public static int CountRated(IEnumerable<GunReport> guns) => guns.Count(gun => gun.Totals.AdjustedUptime is not null);
+
     /// <summary>Returns the kinds of the warnings that affect a charger's uptime in the reported time.</summary>
     public IEnumerable<string> WarningsOf(ChargerReport charger) => charger.Basis.WarningsSince(FromMs).Select(warning => warning.Kind);
 
-    public bool IsBelowTarget(Totals totals) => totals.Uptime < Target;
+    public bool IsBelowTarget(Totals totals) =>
+        GivenTarget is null ? Rule.IsMetBy(totals.AdjustedUptime) == false : totals.AdjustedUptime < GivenTarget;
 
     public int CountBelowTarget(IEnumerable<GunReport> guns) => guns.Count(gun => IsBelowTarget(gun.Totals));
 
-    /// <summary>Sorts by the lowest uptime, and then by the most failed attempts. Without statuses, the most energy comes first.</summary>
+    /// <summary>Sorts by the lowest adjusted uptime, and then by the most failed attempts. Without statuses, the most energy comes first.</summary>
     public IReadOnlyList<T> WorstFirst<T>(IEnumerable<T> parts, Func<T, Totals> totalsOf) => HasStatuses
-        ? [.. parts.OrderBy(part => totalsOf(part).Uptime ?? 1).ThenByDescending(part => totalsOf(part).FailedAttempts)]
+        ? [.. parts.OrderBy(part => (totalsOf(part).AdjustedUptime ?? 1, totalsOf(part).Uptime ?? 1))
+            .ThenByDescending(part => totalsOf(part).FailedAttempts)]
         : [.. parts.OrderByDescending(part => totalsOf(part).EnergyKwh)];
 }
 
-/// <param name="Name">Null for the chargers without a site.</param>
+/// <summary>The chargers of a site, or those with the same label.</summary>
+/// <param name="Name">Null for the chargers without a value.</param>
 internal sealed record SiteReport(string? Name, IReadOnlyList<ChargerReport> Chargers, Totals Totals)
 {
-    public string Label => Name ?? "(no site)";
+    public string Unnamed { get; init; } = "(no site)";
+
+    public string Label => Name ?? Unnamed;
 
     public IEnumerable<GunReport> Guns => Chargers.SelectMany(charger => charger.Guns);
 
@@ -80,7 +101,22 @@ internal sealed record GunReport(string Station, string? Gun, Totals Totals, Gun
     /// <summary>False if the input has no statuses. The durations, the uptime and the attempts are then written as null.</summary>
     public bool HasStatuses { get; init; } = true;
 
-    public IEnumerable<Outage> Outages => Timeline?.Outages ?? [];
+    /// <summary>The timelines under the charger's former ids, oldest first.</summary>
+    public IReadOnlyList<GunHistory> Earlier { get; init; } = [];
+
+    public IEnumerable<GunHistory> Timelines => Timeline is null ? [] : Earlier.Append(Timeline);
+
+    public IEnumerable<Outage> Outages => Timelines.SelectMany(timeline => timeline.Outages);
+
+    /// <summary>Adds up the figures of one gun under several ids of its charger.</summary>
+    public static GunReport Join(string currentId, IReadOnlyList<GunReport> parts)
+    {
+        if (parts is [var only]) return only with { Station = currentId };
+        var timelines = parts.SelectMany(part => part.Timelines).OrderBy(timeline => timeline.ObservedUntilMs).ToList();
+        var totals = Totals.Of(parts.Select(part => part.Totals));
+        totals.PortTime = parts.Aggregate(default(UptimeDurations), (sum, part) => sum.Plus(part.Totals.PortTime ?? default));
+        return parts[0] with { Station = currentId, Totals = totals, Timeline = timelines.LastOrDefault(), Earlier = [.. timelines.SkipLast(1)] };
+    }
 }
 
 /// <param name="Count">How often a charger began to report the code.</param>

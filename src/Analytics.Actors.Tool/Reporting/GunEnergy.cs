@@ -6,7 +6,8 @@ namespace Analytics.Actors.Tool.Reporting;
 /// Turns the samples of one gun into energy per hour, with the aggregators of the view <c>power</c>. Unlike the view's window, it passes
 /// each hour on once, when no sample can change the hour.
 /// </summary>
-/// <param name="deliver">Takes the start of an hour and its energy in kWh.</param>
+/// <param name="hours">Hours, or minutes if a bound of the report is not a full hour.</param>
+/// <param name="deliver">Takes the start of a period and its energy in kWh.</param>
 internal sealed class GunEnergy(SampleBuffers buffers, Periods hours, long latenessMs, Action<long, double> deliver)
 {
     private const int SamplesPerSettling = 64;

@@ -11,7 +11,8 @@ namespace Analytics.Actors.Tool.Reporting;
 /// Invariant: the durations in the totals add up to the time from <paramref name="observedFromMs"/> to the end of the last counted
 /// interval.
 /// </remarks>
-internal sealed class GunHistory(long observedFromMs, Totals totals, FleetHours hours)
+/// <param name="untilMs">Later times do not count.</param>
+internal sealed class GunHistory(long observedFromMs, long untilMs, Totals totals, FleetHours hours)
 {
     private readonly List<GunInterval> recent = [];
     private readonly List<Outage> outages = [];
@@ -19,6 +20,14 @@ internal sealed class GunHistory(long observedFromMs, Totals totals, FleetHours 
     private long countedUntilMs = observedFromMs;
 
     public long ObservedFromMs { get; } = observedFromMs;
+
+    public long ObservedUntilMs => countedUntilMs;
+
+    /// <summary>Returns when the gun's charger leaves service. The first message of a successor can bring that time forward.</summary>
+    public Func<long> ServiceEndMs { get; init; } = () => long.MaxValue;
+
+    /// <summary>True after <see cref="Finish"/> if the dates of service leave no time of the report.</summary>
+    public bool IsOutOfService { get; private set; }
 
     public IReadOnlyList<Outage> Outages => outages;
 
@@ -32,7 +41,7 @@ internal sealed class GunHistory(long observedFromMs, Totals totals, FleetHours 
     public void Apply(AvailabilityItem item)
     {
         GunIntervals.Replace(recent, item.Intervals, item.UntilMs);
-        Basis = item.Basis ?? Basis;
+        if (item.AsOfMs <= untilMs || Basis is null) Basis = item.Basis ?? Basis;
     }
 
     public void Inherit(GunHistory other) => recent.AddRange(other.recent.Select(interval => interval.Clone()));
@@ -57,12 +66,35 @@ internal sealed class GunHistory(long observedFromMs, Totals totals, FleetHours 
         }
 
         recent.Clear();
+        var endMs = Math.Min(toMs, untilMs);
+        IsOutOfService = ServiceEndMs() <= ObservedFromMs || ObservedFromMs > endMs;
+        // The outage of a retired charger ends with its service.
+        if (ServiceEndMs() <= endMs) Outage.Append(outages, new GunInterval { State = Availability.Up }, countedUntilMs, countedUntilMs);
+    }
+
+    /// <summary>Returns the counted states. Available and occupied time is <c>up</c>.</summary>
+    public AvailabilityTimeline ToTimeline(string name, string charger)
+    {
+        List<TimelineInterval> intervals = [new(ObservedFromMs, Availability.Up, [], false)];
+        var others = outages.SelectMany(outage => outage.Parts).Concat(unknown.Select(part => (part.StartMs, part.EndMs, State: Availability.Unknown)));
+        foreach (var (startMs, endMs, state) in others.Where(part => part.StartMs < part.EndMs).OrderBy(part => part.StartMs))
+        {
+            if (intervals[^1].StartMs == startMs) intervals.RemoveAt(intervals.Count - 1);
+            intervals.AddRange([new(startMs, state, [], false), new(endMs, Availability.Up, [], false)]);
+        }
+
+        return new AvailabilityTimeline(name, charger, intervals);
     }
 
     private void Count(GunInterval interval, long endMs, bool isOpen)
     {
+        var limitMs = Math.Min(untilMs, ServiceEndMs());
+        var isObserved = ObservedFromMs < limitMs && ObservedFromMs <= endMs;
+        if (!isObserved) return;
+        endMs = Math.Min(endMs, limitMs);
         // The timeline of a gun that is named late begins after its charger's first message.
         Cover(Availability.Unknown, Math.Min(interval.StartMs, endMs));
+        if (interval.StartMs >= limitMs) return;
         if (endMs > countedUntilMs || isOpen) Outage.Append(outages, interval, countedUntilMs, Math.Max(countedUntilMs, endMs));
         Cover(interval.State, endMs);
     }

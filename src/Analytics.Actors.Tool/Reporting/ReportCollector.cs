@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Samples;
 using Analytics.Actors.Core.Windows.Validation;
 using Analytics.Actors.Node.Configuration;
@@ -23,6 +24,9 @@ namespace Analytics.Actors.Tool.Reporting;
 /// </summary>
 internal sealed class ReportCollector : IOfflineObserver
 {
+    /// <summary>The records of this time after the end complete the last attempts, sessions and silences.</summary>
+    public const long LookAheadMs = 30 * DayMs;
+
     private const double MismatchKwh = 0.05, UnknownShare = 0.1;
     private const long LongGapMs = 30 * DayMs;
 
@@ -32,9 +36,11 @@ internal sealed class ReportCollector : IOfflineObserver
     private readonly EventTimeValidator times;
     private readonly SampleReader samples;
     private readonly FleetHours hours;
-    private readonly long sinceMs;
+    private readonly Periods energyPeriods;
+    private readonly long sinceMs, untilMs;
+    private readonly Dictionary<string, int> laterDeadLetters = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Charger, string Gun), Gun> guns = [];
-    private readonly Dictionary<string, long> firstMessageMs = new(StringComparer.Ordinal);
+    private readonly ServiceDates service;
     private readonly HashSet<(string Charger, ChargeAttempt Attempt)> undecided = [];
     private readonly ErrorCodes errors = new();
     private long firstMs = long.MaxValue, lastMs = long.MinValue;
@@ -51,8 +57,11 @@ internal sealed class ReportCollector : IOfflineObserver
         times = new EventTimeValidator(input.Zone, null, power.AheadMaxMs ?? HourMs);
         samples = new SampleReader(power, times);
         hours = new FleetHours(input.Zone);
-        // Energy is known per hour, so all figures begin at a full hour.
-        sinceMs = input.SinceMs is { } ms ? hours.Periods.Floor(ms) : long.MinValue;
+        sinceMs = input.SinceMs ?? long.MinValue;
+        untilMs = input.UntilMs ?? long.MaxValue;
+        service = new ServiceDates(input.Chargers, sinceMs, untilMs, hours);
+        var hasFullHours = new[] { input.SinceMs, input.UntilMs }.OfType<long>().All(boundMs => hours.Periods.Floor(boundMs) == boundMs);
+        energyPeriods = hasFullHours ? hours.Periods : new Periods(new PeriodAxis(input.Zone, MinuteMs));
     }
 
     private DataWarnings Warnings => input.Warnings;
@@ -73,7 +82,7 @@ internal sealed class ReportCollector : IOfflineObserver
         switch (happened)
         {
             case ViewItemDiverted { Topic.Ocpp: OcppView.Power } item:
-                TakeSample(item, runner.NowMs);
+                AddSample(item, runner.NowMs);
                 break;
             case ViewItemDiverted { Topic.Ocpp: OcppView.Sessions } item:
                 TakeSession(ReportedSession.Read(item.Device, item.Item));
@@ -85,31 +94,44 @@ internal sealed class ReportCollector : IOfflineObserver
                 TakeAttempt(item.Item);
                 break;
             case ViewItemDiverted { Topic.Ocpp: OcppView.Errors } item:
-                errors.Take(item.Device, item.Item, isCounted: item.RecordMs >= sinceMs);
+                errors.Take(item.Device, item.Item, isCounted: IsReported(item.RecordMs));
                 break;
-            case ChargerWarned { Warning: var warning, Charger: var charger }
-                when warning.AffectsUptime ? !isFrozen && UptimeDoubts.Concerns(runner.NowMs, sinceMs) : runner.NowMs >= sinceMs:
+            case ChargerWarned { Warning: var warning, Charger: var charger } when ConcernsReport(warning, runner.NowMs):
                 Warnings.Add(warning.Name, () => warning.Describe(charger), charger, warning.Kwh);
                 break;
-            case WarningsRaised { Station: var station } raised when runner.NowMs >= sinceMs:
+            case ChargerWarned { Warning: { AffectsUptime: false, Gun.Length: > 0 } later, Charger: var charger } when later.TimeMs >= untilMs:
+                GunOf(charger, later.Gun).LaterWarnings.TryAdd(later.Name, later);
+                break;
+            case WarningsRaised { Station: var station } raised when IsReported(runner.NowMs):
                 foreach (var (kind, what, count) in raised.Warnings.Describe(station))
                     Warnings.Add(kind, () => WindowWarnings.Format(count, what), station);
                 break;
-            case SourceSilent silent:
+            case DeadLettered rejected when lastMs >= untilMs:
+                CollectionsMarshal.GetValueRefOrAddDefault(laterDeadLetters, rejected.DeadLetter.Reason.Code, out _)++;
+                break;
+            case SourceSilent silent when silent.FromMs < untilMs:
                 silentFromMs = silent.UntilMs is null ? silent.FromMs : null;
-                if (silent.UntilMs is { } untilMs && untilMs > sinceMs) WarnOfSilence(silent.FromMs, untilMs);
+                if (silent.UntilMs is { } endMs && endMs > sinceMs) WarnOfSilence(silent.FromMs, endMs);
                 break;
             default:
                 break;
         }
     }
 
+    private bool IsReported(long timeMs) => timeMs >= sinceMs && timeMs < untilMs;
+
+    private bool ConcernsReport(ChargerWarning warning, long nowMs)
+    {
+        if (warning.TimeMs >= untilMs) return false;
+        return warning.AffectsUptime ? input.ShowsStates && !isFrozen && UptimeDoubts.Concerns(nowMs, sinceMs) : nowMs >= sinceMs;
+    }
+
     private IEnumerable<RecordedLine> UntilFlushed(IEnumerable<RecordedLine> lines)
     {
-        long restMs = 0;
         foreach (var line in lines)
         {
             if (!line.IsRecord) continue;
+            if (lastMs >= untilMs && line.Topic != power.SourceName) continue;
             var isEntry = line.Topic == input.Lookup?.Topic;
             if (isEntry) input.Lookup?.Add(line);
             if (line.Topic != power.SourceName)
@@ -118,19 +140,14 @@ internal sealed class ReportCollector : IOfflineObserver
                 continue;
             }
 
-            if (line.VirtualTimeMs >= input.UntilMs)
-            {
-                if (firstMs <= lastMs) restMs = RestUntil(input.UntilMs.Value, line.VirtualTimeMs);
-                break;
-            }
+            if (line.VirtualTimeMs >= untilMs && EndsInput(line.VirtualTimeMs)) break;
 
             if (line.VirtualTimeMs is var timeMs and not RecordTimestamp.None) NoteRecord(timeMs);
             yield return line;
         }
 
         // The timers that the last record has set may be due at its own time.
-        yield return new RecordedLine(0, null, null) { AdvanceMs = restMs };
-        lastMs += restMs;
+        yield return new RecordedLine(0, null, null) { AdvanceMs = 0 };
         if (firstMs <= lastMs && input.ExpectedUntilMs - lastMs > HourMs)
             Warnings.Add("no-recent-records",
                 () => $"The report ends at the last record, {RecordTimestamp.Format(lastMs)}. Later outages are missing.");
@@ -141,12 +158,14 @@ internal sealed class ReportCollector : IOfflineObserver
     }
 
     // A record after a long gap may have a wrong timestamp, so it does not show that the input covers the requested time.
-    private long RestUntil(long untilMs, long nextRecordMs)
+    private bool EndsInput(long nextRecordMs)
     {
-        if (nextRecordMs - lastMs <= LongGapMs) return untilMs - lastMs;
+        if (firstMs > lastMs) return true;
+        if (lastMs >= untilMs) return nextRecordMs - untilMs > LookAheadMs;
+        if (nextRecordMs - lastMs <= LongGapMs) return false;
         Warnings.Add("long-gap", () => $"The report ends at {RecordTimestamp.Format(lastMs)}, because the next record is from "
             + $"{RecordTimestamp.Format(nextRecordMs)}. If that timestamp is right, an outage is missing. Omit --until to include it.");
-        return 0;
+        return true;
     }
 
     private void NoteRecord(long timeMs)
@@ -161,9 +180,9 @@ internal sealed class ReportCollector : IOfflineObserver
         lastMs = Math.Max(lastMs, timeMs);
     }
 
-    private void WarnOfSilence(long fromMs, long untilMs) =>
+    private void WarnOfSilence(long fromMs, long endMs) =>
         Warnings.Add(
-            "source-silent", () => $"No charger sent a message from {RecordTimestamp.Format(fromMs)} to {RecordTimestamp.Format(untilMs)}. "
+            "source-silent", () => $"No charger sent a message from {RecordTimestamp.Format(fromMs)} to {RecordTimestamp.Format(endMs)}. "
             + "The backend or its log is the probable cause, so this time does not count as offline.");
 
     private void WarnOfOtherTopic(string? topic) =>
@@ -172,25 +191,26 @@ internal sealed class ReportCollector : IOfflineObserver
     private Gun GunOf(string charger, string name) =>
         CollectionsMarshal.GetValueRefOrAddDefault(guns, (charger, name), out _) ??= new Gun();
 
-    private void TakeSample(ViewItemDiverted item, long nowMs)
+    private void AddSample(ViewItemDiverted item, long nowMs)
     {
         times.Begin(item.RecordMs, nowMs);
         if (samples.Read(item.Item.Span, item.RecordMs) is { } rejected)
         {
-            Warnings.Add(rejected.Code, () => $"Charger {item.Device}: {rejected.Detail}", item.Device);
+            if (item.RecordMs < untilMs) Warnings.Add(rejected.Code, () => $"Charger {item.Device}: {rejected.Detail}", item.Device);
             return;
         }
 
         var gun = GunOf(item.Device, samples.Keys[0]);
         gun.Energy ??= NewEnergy(gun.Totals);
-        if (!gun.Energy.Add(samples.Samples[0], samples.Samples.ValuesOf(0))) WarnOfLateSample(item.Device, samples.Samples[0].TimeMs);
+        var sample = samples.Samples[0];
+        if (!gun.Energy.Add(sample, samples.Samples.ValuesOf(0)) && sample.TimeMs < untilMs) WarnOfLateSample(item.Device, sample.TimeMs);
     }
 
-    private GunEnergy NewEnergy(Totals totals) => new(samples.Buffers, hours.Periods, power.LatenessMs, (hourMs, kwh) =>
+    private GunEnergy NewEnergy(Totals totals) => new(samples.Buffers, energyPeriods, power.LatenessMs, (startMs, kwh) =>
     {
-        if (hourMs < sinceMs) return;
+        if (!IsReported(startMs)) return;
         totals.EnergyKwh += kwh;
-        hours.At(hourMs).EnergyKwh += kwh;
+        hours.At(startMs).EnergyKwh += kwh;
     });
 
     private void WarnOfLateSample(string charger, long timeMs) => Warnings.Add("late-sample",
@@ -201,7 +221,8 @@ internal sealed class ReportCollector : IOfflineObserver
     {
         var gun = GunOf(session.Station, session.Gun!);
         gun.SessionsKwh += session.EnergyKwh ?? 0;
-        if (session.EndMs < sinceMs) return;
+        if (session.EndMs >= untilMs) gun.LastCountedMs ??= session.StartMs < untilMs ? session.EndMs : untilMs;
+        if (!IsReported(session.EndMs)) return;
         gun.Totals.Sessions++;
         hours.At(session.EndMs).Sessions++;
         tables?.Add(session);
@@ -210,12 +231,13 @@ internal sealed class ReportCollector : IOfflineObserver
     private void TakeIntervals(AvailabilityItem item, long finalUntilMs)
     {
         var gun = GunOf(item.Charger, item.Gun);
+        if (!input.ShowsStates) return;
         if (item.IsRemoved) gun.Timeline = null;
         if (item.Intervals is not [var first, ..]) return;
-        firstMessageMs.TryAdd(item.Charger, first.StartMs);
+        if (service.NoteMessage(item.Charger, first.StartMs) >= untilMs) return;
         if (gun.Timeline is null)
         {
-            gun.Timeline = new GunHistory(Math.Max(sinceMs, firstMessageMs[item.Charger]), gun.Totals, hours);
+            gun.Timeline = service.NewHistory(item.Charger, gun.Totals);
             // The first named gun inherits the outages of the gun that has stood for the charger.
             if (item.Gun != ChargerIds.WholeCharger
                 && guns.GetValueOrDefault((item.Charger, ChargerIds.WholeCharger))?.Timeline is { } whole)
@@ -230,7 +252,7 @@ internal sealed class ReportCollector : IOfflineObserver
     private void TakeAttempt(ReadOnlyMemory<byte> json)
     {
         var item = ReliabilityJson.ReadAttempt(json);
-        if (item.Attempt is not { } attempt || attempt.StartMs < sinceMs) return;
+        if (item.Attempt is not { } attempt || !IsReported(attempt.StartMs)) return;
         if (item.IsWithdrawn && undecided.Remove((item.Charger, attempt))) return;
         // The driver may have plugged in after the last record.
         if (isFrozen && !item.IsWithdrawn && attempt.Failure == AttemptFailure.NoTransaction
@@ -249,10 +271,13 @@ internal sealed class ReportCollector : IOfflineObserver
 
     private FleetReport Finish(OfflineSummary summary)
     {
-        List<string> rejected = [.. summary.DeadLettersByReason.Select(entry =>
-            Invariant($"{entry.Reason}: Rejected messages: {entry.Count:N0}, first {entry.Example}"))];
+        var rejected = (
+            from entry in summary.DeadLettersByReason
+            let count = entry.Count - laterDeadLetters.GetValueOrDefault(entry.Reason)
+            where count > 0
+            select Invariant($"{entry.Reason}: Rejected messages: {count:N0}, first {entry.Example}")).ToList();
         if (firstMs > lastMs)
-            throw new BadArgumentsException($"{input.Name} has no records of the topic {power.SourceName} in the requested time.");
+            throw new BadArgumentsException($"{input.Name} has no OCPP messages in the requested time.");
         if (lastMs < sinceMs)
             throw new BadArgumentsException(
                 $"{input.Name} ends at {RecordTimestamp.Format(lastMs)}, which is before --since. Pass an earlier time.");
@@ -264,7 +289,8 @@ internal sealed class ReportCollector : IOfflineObserver
         {
             gun.Timeline?.Finish(lastMs);
             gun.Energy?.Finish();
-            if (gun is { Timeline: null, Totals: { Attempts: 0, Sessions: 0, EnergyKwh: 0 } }) continue;
+            var hasHiddenStates = !input.ShowsStates && name != ChargerIds.WholeCharger;
+            if (gun is { Timeline: null, Totals: { Attempts: 0, Sessions: 0, EnergyKwh: 0 } } && !hasHiddenStates) continue;
             Check(charger, name, gun);
             reports.Add(new GunReport(charger, name, gun.Totals, gun.Timeline));
         }
@@ -275,11 +301,15 @@ internal sealed class ReportCollector : IOfflineObserver
         if (reports.Count == 0)
             throw new BadArgumentsException(string.Join('\n', rejected.Prepend($"{input.Name} has no valid OCPP message of a charger.")));
         return new FleetReport(
-            Math.Max(firstMs, sinceMs), lastMs, input.Zone, reports, hours.All, errors.Finish(reports), [.. Warnings.Lines, .. rejected]);
+            Math.Max(firstMs, sinceMs), Math.Min(lastMs, untilMs), input.Zone, reports, hours.All, errors.Finish(reports),
+            [.. Warnings.Lines, .. rejected]);
     }
 
     private void Check(string charger, string name, Gun gun)
     {
+        // A doubt about a session that runs at the end also concerns its energy before the end.
+        foreach (var warning in gun.LaterWarnings.Values.Where(warning => warning.TimeMs <= (gun.LastCountedMs ?? long.MaxValue)))
+            Warnings.Add(warning.Name, () => warning.Describe(charger), charger, warning.Kwh);
         var unknownMs = gun.Totals.MsOf(Availability.Unknown);
         if (unknownMs > UnknownShare * gun.Totals.ObservedMs)
         {
@@ -314,5 +344,11 @@ internal sealed class ReportCollector : IOfflineObserver
 
         /// <summary>The energy of all sessions, also of those before the start of the report.</summary>
         public double SessionsKwh { get; set; }
+
+        /// <summary>The first warning of each kind after the end of the report.</summary>
+        public Dictionary<string, ChargerWarning> LaterWarnings => field ??= [];
+
+        /// <summary>The end of the session that runs at the end of the report, or that end. Null until a later session shows it.</summary>
+        public long? LastCountedMs { get; set; }
     }
 }

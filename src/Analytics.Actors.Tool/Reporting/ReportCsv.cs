@@ -1,8 +1,6 @@
-using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Texts;
 using Analytics.Actors.Tool.Export;
@@ -54,11 +52,14 @@ internal sealed class ReportCsv : IDisposable
 
     public AttemptLog Attempts { get; } = new();
 
+    /// <summary>Returns the id under which a charger is listed.</summary>
+    public Func<string, string> CurrentIdOf { get; set; } = charger => charger;
+
     public static string[] PathsIn(string folder) => Array.ConvertAll(Names, name => Path.Combine(folder, name));
 
     public void Add(ReportedSession session) => WriteRow(sessions,
     [
-        session.Station, session.Gun, session.Id, Time(session.StartMs), Time(session.EndMs), session.EnergyKwh, session.PeakKw,
+        CurrentIdOf(session.Station), session.Gun, session.Id, Time(session.StartMs), Time(session.EndMs), session.EnergyKwh, session.PeakKw,
         session.StopReason,
         session.ErrorCodes, session.Warnings,
     ]);
@@ -97,22 +98,31 @@ internal sealed class ReportCsv : IDisposable
         [
             "station", "gun", "from", "to", "energy_kwh", "sessions", "attempts", "failed_attempts", "uptime", "outage_minutes",
             .. Totals.States.Select(state => $"{ReliabilityJson.NameOf(state)}_minutes"),
+            "adjusted_uptime", "adjusted_outage_minutes", "excluded_minutes", "site",
         ]);
+        var sites = report.Sites.SelectMany(site => site.Chargers, (site, charger) => (charger.Station, site.Name)).ToDictionary(StringComparer.Ordinal);
         foreach (var gun in report.Guns)
         {
             var totals = gun.Totals;
+            var port = totals.PortTime ?? default;
             object?[] ofStatuses =
             [
-                totals.Attempts, totals.FailedAttempts, ReportFormat.Uptime(totals), ReportFormat.Minutes(totals.DownMs),
+                IfActivity(totals.Attempts), IfActivity(totals.FailedAttempts), ReportFormat.Uptime(totals),
+                ReportFormat.Minutes(totals.DownMs),
                 .. ReportFormat.MinutesByState(totals).Cast<object>(),
+                ReportFormat.AdjustedUptime(totals), ReportFormat.Minutes(port.DownMs + port.ExcludedMs), ReportFormat.Minutes(port.ExcludedMs),
             ];
             WriteRow(csv,
             [
-                gun.Station, gun.Gun, Time(gun.Timeline?.ObservedFromMs ?? report.FromMs), Time(report.ToMs),
-                Math.Round(totals.EnergyKwh, 3), totals.Sessions,
+                gun.Station, gun.Gun, Time(gun.Timelines.Min(timeline => (long?)timeline.ObservedFromMs) ?? report.FromMs),
+                Time(Math.Min(gun.Timeline?.ServiceEndMs() ?? long.MaxValue, report.ToMs)),
+                IfActivity(Math.Round(totals.EnergyKwh, 3)), IfActivity(totals.Sessions),
                 .. gun.HasStatuses ? ofStatuses : new object?[ofStatuses.Length],
+                sites.GetValueOrDefault(gun.Station),
             ]);
         }
+
+        object? IfActivity(object figure) => report.HasActivity ? figure : null;
     }
 
     private void WriteOutages(FleetReport report)
@@ -136,7 +146,7 @@ internal sealed class ReportCsv : IDisposable
             var hasFailed = attempt.Failure != AttemptFailure.None;
             WriteRow(csv,
             [
-                charger, attempt.Gun, Time(attempt.StartMs), Time(attempt.EndMs), hasFailed ? "failed" : "succeeded",
+                CurrentIdOf(charger), attempt.Gun, Time(attempt.StartMs), Time(attempt.EndMs), hasFailed ? "failed" : "succeeded",
                 hasFailed ? ReliabilityJson.NameOf(attempt.Failure) : null, attempt.HasKwh ? attempt.Kwh : null, attempt.ErrorCodes,
             ]);
         }
@@ -161,12 +171,11 @@ internal sealed class ReportCsv : IDisposable
                 case string { Length: > 0 } text:
                     csv.WriteField(isForSpreadsheet ? SpreadsheetText.AsFormula(text) : SpreadsheetText.AsText(text), shouldQuote: true);
                     break;
-                // All times have the same format, because pandas infers the format of a column from its first value.
                 case DateTimeOffset time:
-                    csv.WriteField(ReportFormat.Local(time.ToUnixTimeMilliseconds(), LocalClock.Utc, "yyyy-MM-dd'T'HH:mm:ss.fff'Z'"));
+                    csv.WriteField(CsvCells.Time(time.ToUnixTimeMilliseconds()));
                     break;
                 case var other:
-                    csv.WriteField((other as IFormattable)?.ToString("0.######", CultureInfo.InvariantCulture) ?? "");
+                    csv.WriteField(CsvCells.Number(other as IFormattable));
                     break;
             }
         }

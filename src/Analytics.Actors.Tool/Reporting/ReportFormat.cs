@@ -28,10 +28,20 @@ internal static class ReportFormat
     public static decimal OutageMinutes(long ms) => Math.Max(Minutes(ms), 0.01m);
 
     /// <summary>Rounds down, so that a gun with an outage never shows a limit such as 97% or 100% that it has missed.</summary>
-    public static double? Uptime(Totals totals, int digits = 6) =>
-        totals.Uptime is { } uptime ? (double)Math.Round((decimal)uptime, digits, MidpointRounding.ToZero) : null;
+    public static double? Uptime(Totals totals, int digits = 6) => RoundDown(totals.Uptime, digits);
 
-    public static string UptimeText(Totals totals) => Uptime(totals, 4) is { } uptime
+    /// <inheritdoc cref="Uptime"/>
+    public static double? AdjustedUptime(Totals totals, int digits = 6) => RoundDown(totals.AdjustedUptime, digits);
+
+    /// <summary>True if the adjusted uptime is shown beside the uptime.</summary>
+    public static bool IsAdjusted(Totals totals) => totals.AdjustedUptime is not null && AdjustedUptime(totals, 4) != Uptime(totals, 4);
+
+    public static string UptimeText(Totals totals) =>
+        IsAdjusted(totals) ? $"{PlainUptimeText(totals)} (adjusted {AdjustedUptimeText(totals)})" : PlainUptimeText(totals);
+
+    public static string AdjustedUptimeText(Totals totals) => AdjustedUptime(totals, 4)?.ToString("0.00%", CultureInfo.InvariantCulture) ?? "-";
+
+    public static string PlainUptimeText(Totals totals) => Uptime(totals, 4) is { } uptime
         ? uptime.ToString("0.00%", CultureInfo.InvariantCulture) + (totals.IsMostlyUnknown ? MostlyUnknown : "")
         : "-";
 
@@ -63,4 +73,7 @@ internal static class ReportFormat
 
     public static string Period(FleetReport report) =>
         $"{Local(report.FromMs, report.Zone)} to {Local(report.ToMs, report.Zone)} ({report.Zone.Text})";
+
+    private static double? RoundDown(double? share, int digits) =>
+        share is { } known ? (double)Math.Round((decimal)known, digits, MidpointRounding.ToZero) : null;
 }

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Tool.Offline;
 
@@ -10,11 +11,16 @@ namespace Analytics.Actors.Tool.Reporting;
 /// <param name="Warnings">The warnings from opening the input. The run adds its own.</param>
 internal sealed record ReportInput(string Name, PastRecords Records, LocalClock Zone, long? SinceMs, DataWarnings Warnings)
 {
-    /// <summary>For a file, the end of the requested time.</summary>
+    /// <summary>The end of the requested time. Later records only complete what has begun before it.</summary>
     public long? UntilMs { get; init; }
+
+    /// <summary>False if the times of the statuses are unknown. The guns then have no timeline.</summary>
+    public bool ShowsStates { get; init; } = true;
 
     /// <summary>For a file, the lookup that receives the records of its topic.</summary>
     public TopicLookup? Lookup { get; init; }
+
+    public ChargerTable Chargers { get; init; } = new([]);
 
     /// <summary>For a topic, the time up to which records are expected.</summary>
     public long? ExpectedUntilMs { get; init; }

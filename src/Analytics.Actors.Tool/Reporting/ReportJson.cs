@@ -19,12 +19,18 @@ internal static class ReportJson
         json.WriteString("from", ReportFormat.Utc(report.FromMs));
         json.WriteString("to", ReportFormat.Utc(report.ToMs));
         json.WriteString("timeZone", report.Zone.Text);
+        json.WriteString("rule", report.HasStatuses ? report.Rule.Name : null);
         WriteNumber(json, "target", report.HasStatuses ? report.Target : null);
         WriteNumber(json, "gunsBelowTarget", report.HasStatuses ? report.CountBelowTarget(report.Guns) : null);
+        json.WriteStartObject("fleet");
+        WriteTotals(json, report, report.Fleet);
+        json.WriteEndObject();
         WriteList("halves", report.Halves() is { } halves ? [(report.FromMs, halves.First), (halves.MiddleMs, halves.Second)] : [],
             ((long FromMs, Totals Totals) half) => WriteSums("from", ReportFormat.Utc(half.FromMs), half.Totals));
         WriteList("days", report.ByDay(), day => WriteSums("date", ReportFormat.Local(day.Key, LocalClock.Utc, "yyyy-MM-dd"), day.Value));
-        WriteList("sites", report.Sites, site => WriteSite(json, report, site));
+        WriteList("sites", report.Sites, site => WriteGroup(json, report, "site", site));
+        json.WriteString("groupBy", report.GroupColumn);
+        WriteList("groups", report.Groups, group => WriteGroup(json, report, "value", group));
         WriteList("guns", report.Guns, gun => WriteGun(json, report, gun));
         WriteList("chargers",
             report.Chargers.Where(charger => charger.Basis is not null).OrderBy(charger => charger.Station, StringComparer.Ordinal),
@@ -65,21 +71,23 @@ internal static class ReportJson
 
     private static void WriteTotals(Utf8JsonWriter json, FleetReport report, Totals totals)
     {
-        json.WriteNumber("energyKwh", Math.Round(totals.EnergyKwh, 3));
-        json.WriteNumber("sessions", totals.Sessions);
-        WriteNumber(json, "attempts", report.HasStatuses ? totals.Attempts : null);
+        WriteNumber(json, "energyKwh", report.HasActivity ? Math.Round(totals.EnergyKwh, 3) : null);
+        WriteNumber(json, "sessions", report.HasActivity ? totals.Sessions : null);
+        WriteNumber(json, "attempts", report.HasStatuses && report.HasActivity ? totals.Attempts : null);
         WriteNumber(json, "failedAttempts", report.HasStatuses ? totals.FailedAttempts : null);
         WriteNumber(json, "uptime", ReportFormat.Uptime(totals));
+        WriteNumber(json, "adjustedUptime", ReportFormat.AdjustedUptime(totals));
+        WriteNumber(json, "excludedMinutes", report.HasStatuses ? (double)ReportFormat.Minutes((totals.PortTime ?? totals.Adjusted).ExcludedMs) : null);
         json.WriteBoolean("mostlyUnknown", totals.IsMostlyUnknown);
         if (report.HasStatuses) return;
         json.WriteNumber("sessionMinutes", (double)ReportFormat.Minutes(totals.SessionMs));
         WriteNumber(json, "revenue", report.CostColumn is null ? null : Math.Round(totals.Revenue, 4));
     }
 
-    private static void WriteSite(Utf8JsonWriter json, FleetReport report, SiteReport site)
+    private static void WriteGroup(Utf8JsonWriter json, FleetReport report, string key, SiteReport site)
     {
         json.WriteStartObject();
-        json.WriteString("site", site.Name);
+        json.WriteString(key, site.Name);
         WriteTexts(json, "stations", site.Chargers.Select(charger => charger.Station));
         WriteNumber(json, "gunsBelowTarget", report.HasStatuses ? report.CountBelowTarget(site.Guns) : null);
         WriteTotals(json, report, site.Totals);

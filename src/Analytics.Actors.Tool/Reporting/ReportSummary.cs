@@ -13,8 +13,7 @@ internal static class ReportSummary
         ? $"{Count(report.Chargers.Count, "station")}, {Kwh(report.Fleet.EnergyKwh)} kWh in {Count(report.Fleet.Sessions, "session")}."
             + (report.CostColumn is null ? "" : $" The revenue is {Money(report.Fleet.Revenue)}.")
         : $"{Count(report.Chargers.Count, "charger")}, uptime {UptimeText(report.Fleet)}, {Count(report.Guns.Sum(gun => gun.Outages.Count()), "outage")}, "
-        + $"{Count(report.Fleet.FailedAttempts)} of {Count(report.Fleet.Attempts, "attempt")} failed, "
-        + $"{Kwh(report.Fleet.EnergyKwh)} kWh in {Count(report.Fleet.Sessions, "session")}.";
+        + Activity(report);
 
     public static void Write(FleetReport report, TextWriter output)
     {
@@ -29,17 +28,21 @@ internal static class ReportSummary
             + $"{Count(report.CountBelowTarget(report.Guns))} of {Count(report.RatedGunCount)}.");
         if (report.Halves() is { } halves)
         {
-            output.WriteLine($"From the first half to the second: uptime {UptimeText(halves.First)} to {UptimeText(halves.Second)}, "
-                + $"failed attempts {Percent(halves.First.FailedShare)} to {Percent(halves.Second.FailedShare)}.");
+            output.WriteLine($"From the first half to the second: uptime {PlainUptimeText(halves.First)} to {PlainUptimeText(halves.Second)}"
+                + (!report.HasActivity ? "."
+                    : $", failed attempts {Percent(halves.First.FailedShare)} to {Percent(halves.Second.FailedShare)}."));
         }
 
+        string[] adjusted = report.Guns.Any(gun => IsAdjusted(gun.Totals)) ? [">ADJUSTED"] : [];
+        WriteTable(report.GroupColumn?.ToUpperInvariant() ?? "", report.Groups.Select(group => (group.Label, group.Totals)), "worst groups");
         WriteTable("SITE", report.Sites.Select(site => (site.Label, site.Totals)), "worst sites");
         WriteTable("CHARGER", report.Chargers.Select(charger => (charger.Station, charger.Totals)), "worst chargers");
 
         var limits = report.Chargers.Where(charger => charger.Basis is not null).Select(charger => (
             charger.Station, charger.Basis!.OfflineAfterMs, ReliabilityJson.NameOf(charger.Basis.Source),
             string.Join(", ", report.WarningsOf(charger))));
-        output.WriteLine($"\n{OfflineLimitTable.Render(["OFFLINE AFTER", "SOURCE", "UPTIME WARNINGS", "CHARGERS"], limits)}");
+        if (report.Chargers.Any(charger => charger.Basis is not null))
+            output.WriteLine($"\n{OfflineLimitTable.Render(["OFFLINE AFTER", "SOURCE", "UPTIME WARNINGS", "CHARGERS"], limits)}");
 
         var longest = report.Outages.OrderByDescending(entry => entry.Outage.DownMs).Take(OutagesMax).Select(entry => (string[])
         [
@@ -62,10 +65,11 @@ internal static class ReportSummary
         WriteWarnings(report, output);
 
         void WriteTable(string name, IEnumerable<(string Name, Totals Totals)> rows, string what) => WriteFirst(
-            output, [name, ">UPTIME", ">DOWNTIME", ">ATTEMPTS", ">FAILED", ">SESSIONS", ">KWH"], what, rows.Select(row => (string[])
+            output, [Tables.Visible(name).TrimStart('>'), ">UPTIME", .. adjusted, ">DOWNTIME", .. ActivityColumns(report)], what,
+            rows.Select(row => (string[])
             [
-                row.Name, UptimeText(row.Totals), Duration(row.Totals.DownMs), Count(row.Totals.Attempts), Count(row.Totals.FailedAttempts),
-                Count(row.Totals.Sessions), Kwh(row.Totals.EnergyKwh),
+                row.Name, PlainUptimeText(row.Totals), .. adjusted.Select(_ => AdjustedUptimeText(row.Totals)),
+                Duration(row.Totals.DownMs), .. ActivityCells(report, row.Totals),
             ]));
     }
 
@@ -74,9 +78,23 @@ internal static class ReportSummary
         foreach (var warning in report.Warnings) output.WriteLine($"Warning: {Tables.Visible(warning)}");
     }
 
+    private static string Activity(FleetReport report) => report.HasActivity
+        ? $"{Count(report.Fleet.FailedAttempts)} of {Count(report.Fleet.Attempts, "attempt")} failed, "
+            + $"{Kwh(report.Fleet.EnergyKwh)} kWh in {Count(report.Fleet.Sessions, "session")}."
+        : $"utilization {Percent(report.Fleet.Utilization)}.";
+
+    private static string[] ActivityColumns(FleetReport report) =>
+        report.HasActivity ? [">ATTEMPTS", ">FAILED", ">SESSIONS", ">KWH"] : [">UTILIZATION"];
+
+    private static string[] ActivityCells(FleetReport report, Totals totals) => report.HasActivity
+        ? [Count(totals.Attempts), Count(totals.FailedAttempts), Count(totals.Sessions), Kwh(totals.EnergyKwh)]
+        : [Percent(totals.Utilization)];
+
     private static void WriteStations(FleetReport report, TextWriter output)
     {
-        string[] columns = [">SESSIONS", ">KWH", ">HOURS", ">MEAN DURATION", .. report.CostColumn is null ? [] : (string[])[">REVENUE"]];
+        var columns = Array.ConvertAll(SessionColumns.Headings(report), heading => heading.ToUpperInvariant());
+        WriteFirst(output, [Tables.Visible(report.GroupColumn ?? "").ToUpperInvariant().TrimStart('>'), ">STATIONS", .. columns], "groups with the most energy",
+            report.Groups.Select(group => Row(group.Label, Count(group.Chargers.Count), group.Totals)));
         WriteFirst(output, ["SITE", ">STATIONS", .. columns], "sites with the most energy",
             report.Sites.Select(site => Row(site.Label, Count(site.Chargers.Count), site.Totals)));
         WriteFirst(output, ["STATION", ">CONNECTORS", .. columns], "stations with the most energy",
@@ -85,11 +103,7 @@ internal static class ReportSummary
         if (report.Warnings.Count > 0) output.WriteLine();
         WriteWarnings(report, output);
 
-        string[] Row(string name, string parts, Totals totals) =>
-        [
-            name, parts, Count(totals.Sessions), Kwh(totals.EnergyKwh), Hours(totals.SessionMs), Duration(totals.MeanSessionMs),
-            .. report.CostColumn is null ? [] : (string[])[Money(totals.Revenue)],
-        ];
+        string[] Row(string name, string parts, Totals totals) => [name, parts, .. SessionColumns.Cells(report, totals)];
     }
 
     private static void WriteFirst(TextWriter output, string[] columns, string what, IEnumerable<string[]> rows)

@@ -2,12 +2,12 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Suggest;
 using Analytics.Actors.Tool.Suggest.Ocpp;
@@ -34,7 +34,7 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
 
     public IdCase IdCase { get; private init; }
 
-    public double Target { get; private init; } = UptimeTarget.Default;
+    public UptimePolicy Policy { get; private init; } = UptimePolicy.Default;
 
     /// <summary>The lookup of the user's views, with its declaration. Null if each charger is a station.</summary>
     private (TopicConfiguration Window, JsonElement Declaration)? Lookup { get; init; }
@@ -66,7 +66,7 @@ internal sealed record ReportViews(string Topic, IReadOnlyList<JsonObject> Decla
         return new ReportViews(chosen.SourceName, declared, [evidence])
         {
             Zone = new PipelineZone(chosen.TimeZone ?? pipeline.TimeZone, "the zone of the pipeline"), IdCase = pipeline.IdCase,
-            Target = UptimeTarget.Of(pipeline),
+            Policy = UptimePolicy.Of(pipeline),
             Lookup = lookup is null
                 ? null : (pipeline.DeviceWindows[lookup.WindowName], file.GetProperty("lookups").GetProperty(lookup.Name)),
         };

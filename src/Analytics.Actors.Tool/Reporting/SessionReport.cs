@@ -46,7 +46,7 @@ internal sealed class SessionReport(SessionLayout layout, LocalClock zone, Local
     public FleetReport Finish(long? sinceMs, long? untilMs, IEnumerable<string> fileWarnings, ReportCsv? tables)
     {
         var hours = new FleetHours(zone);
-        var (fromMs, toMs) = (sinceMs is { } ms ? hours.Periods.Floor(ms) : long.MinValue, untilMs ?? long.MaxValue);
+        var (fromMs, toMs) = (sinceMs ?? long.MinValue, untilMs ?? long.MaxValue);
         var covered = sessions.Sessions.Where(session => session.PlausibleEndMs >= fromMs && session.StartMs < toMs)
             .OrderBy(session => session.PlausibleEndMs).ToList();
         if (covered.Count == 0)

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Tool.Reporting;
@@ -38,12 +39,24 @@ internal sealed class Totals
     public long DownMs => States.Where(state => state.IsDown()).Sum(MsOf);
 
     /// <summary>Null if no state is known.</summary>
-    public double? Uptime => ShareOfKnown(MsOf(Availability.Available) + MsOf(Availability.Occupied));
+    public double? Uptime => Plain.Uptime;
 
-    public bool IsMostlyUnknown => UptimeDoubts.IsMostlyUnknown(ObservedMs - MsOf(Availability.Unknown), MsOf(Availability.Unknown));
+    /// <summary>The time under the <see cref="UptimePolicy"/>. Only the first gun of a port has it, so that sums are right.</summary>
+    public UptimeDurations Adjusted { get; set; }
+
+    /// <summary>For a gun, the adjusted time of its port. Otherwise null.</summary>
+    public UptimeDurations? PortTime { get; set; }
+
+    /// <summary>Decides the target. Null if no time counts.</summary>
+    public double? AdjustedUptime => (PortTime ?? Adjusted).Uptime;
+
+    public bool IsMostlyUnknown => Plain.IsMostlyUnknown;
 
     /// <summary>The share of the time with a known state in which the guns were occupied. Null if no state is known.</summary>
     public double? Utilization => ShareOfKnown(MsOf(Availability.Occupied));
+
+    private UptimeDurations Plain =>
+        States.Aggregate(default(UptimeDurations), (sum, state) => sum.Plus(UptimeRule.Nevi.DurationsOf(state, MsOf(state))));
 
     public static Totals Of(IEnumerable<Totals> parts)
     {
@@ -55,6 +68,7 @@ internal sealed class Totals
             sum.SessionMs += part.SessionMs;
             sum.TimedSessions += part.TimedSessions;
             sum.Revenue += part.Revenue;
+            sum.Adjusted = sum.Adjusted.Plus(part.Adjusted);
             foreach (var (index, ms) in part.stateMs.Index()) sum.stateMs[index] += ms;
             foreach (var (index, count) in part.outcomes.Index()) sum.outcomes[index] += count;
         }

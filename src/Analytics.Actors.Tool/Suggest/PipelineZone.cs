@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Literals;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Tool.RecordFiles.Logs;
 
 namespace Analytics.Actors.Tool.Suggest;
 
@@ -30,6 +31,18 @@ internal sealed partial record PipelineZone(LocalClock Zone, string Origin, stri
         foreach (var found in texts.SelectMany(text => TimeWithOffset().Matches(text)))
             if (TimeParts.Read(found.ValueSpan, out var offsetMs) is { } time && Math.Abs(offsetMs) <= 14 * Milliseconds.HourMs)
                 times.Add((time.Ms, offsetMs));
+        return OfOffsets(times);
+    }
+
+    /// <summary>Returns the local zone that the times of logs show, or null.</summary>
+    /// <param name="zones">The zones that were chosen for times without an offset.</param>
+    public static PipelineZone? OfLogs(IEnumerable<ChosenZone?> zones, IEnumerable<FrameRecords> logs) =>
+        zones.FirstOrDefault(zone => zone is { IsFromLog: true } && zone.Zone != LocalClock.Utc) is { } local
+            ? new PipelineZone(local.Zone, "the zone of the log")
+            : OfOffsets(logs.SelectMany(log => log.Offsets).ToList());
+
+    private static PipelineZone? OfOffsets(List<(long UtcMs, long OffsetMs)> times)
+    {
         var offsets = times.CountBy(time => time.OffsetMs).ToList();
         var seasonal = offsets.Count != 2
             ? null : SeasonalZones.Select(name => LocalClock.TryParse(name, out var zone) ? zone : LocalClock.Utc)

@@ -23,7 +23,15 @@ internal static class Screen
         isTerminal && term is not "dumb" && string.IsNullOrEmpty(noColor);
 
     /// <summary>Returns the display width of a text in columns. A Chinese character takes two.</summary>
-    public static int Cells(string text) => Ascii.IsValid(text) ? text.Length : new Segment(text).CellCount();
+    public static int Cells(string text)
+    {
+        if (Ascii.IsValid(text)) return text.Length;
+        var cells = 0;
+        // The library returns -1 for a whole text if it has one control character, such as a tab.
+        for (var parts = StringInfo.GetTextElementEnumerator(text); parts.MoveNext();)
+            cells += new Segment(parts.GetTextElement()).CellCount() is >= 0 and var width ? width : 1;
+        return cells;
+    }
 
     /// <summary>Wraps a line to the width, at word boundaries where possible. Continuation lines are indented.</summary>
     public static IEnumerable<string> Wrap(string line, int width, int indent = 0)

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tool.Topics;
@@ -37,15 +38,13 @@ internal sealed record ModuleUpload(
     /// <summary>The number of results beyond the requested limit.</summary>
     public int Omitted { get; init; }
 
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = 256 };
-
     /// <summary>Returns null if the record is not an upload. Other applications may also write to the topic.</summary>
     /// <param name="batchHeader">The header <c>aa-batch</c>. It is also the key of a batch's upload, whatever the value is.</param>
     public static ModuleUpload? Read(in LogRecord record, string? batchHeader = null)
     {
         try
         {
-            using var value = JsonDocument.Parse(record.Value, Deep);
+            using var value = JsonDocument.Parse(record.Value, UploadFields.Options);
             if (Read(value.RootElement) is not JsonObject upload) return null;
             var place = new TailPosition(record.TimestampMs, record.Partition.Partition, record.Offset);
             if (batchHeader is not null && record.Key is { } key && Encoding.UTF8.GetString(key.Span) == batchHeader && !IsStandard(upload))

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Pipeline;
@@ -48,6 +49,9 @@ internal sealed class TopicTail<T>(
     /// <summary>True if a partition has records in the requested range that the scan did not reach.</summary>
     public bool HasOlder => tails.Exists(tail => tail.From > tail.Low);
 
+    /// <summary>True if retention has removed records of the range before they were read.</summary>
+    public bool WasTrimmed { get; private set; }
+
     /// <summary>The existing topics that this user is authorized to see.</summary>
     public IEnumerable<string> Topics { get; private set; } = [];
 
@@ -65,9 +69,51 @@ internal sealed class TopicTail<T>(
     /// <exception cref="BrokerUnavailableException">The brokers do not respond in time.</exception>
     public async Task<IReadOnlyList<T>?> NewestAsync(int least, CancellationToken cancellation, long? sinceMs = null, long? untilMs = null)
     {
+        if (!await OpenAsync(sinceMs, untilMs, cancellation).ConfigureAwait(false)) return null;
+        for (var step = Math.Max(FirstStep, least); ; step = Math.Min(step * StepGrowth, ScannedMax))
+        {
+            // Any single partition may contain all of the newest items.
+            var incomplete = tails.Where(tail => tail.Count < least && tail.From > tail.Low && tail.High - tail.From < ScannedMax).ToList();
+            if (incomplete.Count == 0) break;
+            await Task.WhenAll(incomplete.Select(tail => ReadBackAsync(tail, step))).WaitAsync(cancellation).ConfigureAwait(false);
+        }
+
+        return [.. tails.SelectMany(tail => tail.Found).OrderByDescending(found => found.Place)];
+    }
+
+    /// <summary>Yields all items of the opened range, oldest first. The items of a partition stay in log order.</summary>
+    public async IAsyncEnumerable<T> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        PriorityQueue<IAsyncEnumerator<T>, TailPosition> heads = new();
+        foreach (var tail in tails) await AdvanceAsync(ReadForwardAsync(tail).GetAsyncEnumerator(cancellation)).ConfigureAwait(false);
+        while (heads.TryDequeue(out var oldest, out _))
+        {
+            yield return oldest.Current;
+            await AdvanceAsync(oldest).ConfigureAwait(false);
+        }
+
+        async ValueTask AdvanceAsync(IAsyncEnumerator<T> items)
+        {
+            if (await items.MoveNextAsync().ConfigureAwait(false)) heads.Enqueue(items, items.Current.Place);
+        }
+
+        async IAsyncEnumerable<T> ReadForwardAsync(PartitionTail tail)
+        {
+            var step = Math.Max(FirstStep, ScannedMax / tails.Count);
+            for (var offset = tail.Low; offset < tail.High; offset += step)
+            {
+                var reading = ReadAsync(tail, offset, Math.Min(offset + step, tail.High));
+                foreach (var item in await reading.WaitAsync(cancellation).ConfigureAwait(false)) yield return item;
+            }
+        }
+    }
+
+    /// <summary>Finds the offsets of a time range. Returns false if the topic does not exist.</summary>
+    public async Task<bool> OpenAsync(long? sinceMs, long? untilMs, CancellationToken cancellation)
+    {
         var counts = await lookup.PartitionCountsAsync().WaitAsync(cancellation).ConfigureAwait(false);
         Topics = counts.Keys;
-        if (!counts.TryGetValue(topic, out var count)) return null;
+        if (!counts.TryGetValue(topic, out var count)) return false;
         var logs = await lookup.ReadAsync(
             Enumerable.Range(0, count).ToDictionary(partition => new TopicPartition(topic, partition), _ => (long?)null))
             .WaitAsync(cancellation).ConfigureAwait(false);
@@ -85,15 +131,7 @@ internal sealed class TopicTail<T>(
         }
 
         consumer = new DataConsumer(kafka, $"{group}.{role}", new RangeSink(null, 0, 0, (_, _) => { }), role: role, aclErrors: rights);
-        for (var step = Math.Max(FirstStep, least); ; step = Math.Min(step * StepGrowth, ScannedMax))
-        {
-            // Any single partition may contain all of the newest items.
-            var incomplete = tails.Where(tail => tail.Count < least && tail.From > tail.Low && tail.High - tail.From < ScannedMax).ToList();
-            if (incomplete.Count == 0) break;
-            await Task.WhenAll(incomplete.Select(tail => ReadBackAsync(tail, step))).WaitAsync(cancellation).ConfigureAwait(false);
-        }
-
-        return [.. tails.SelectMany(tail => tail.Found).OrderByDescending(found => found.Place)];
+        return true;
     }
 
     /// <summary>Yields the items that arrive after the scan of <see cref="NewestAsync"/>, until cancellation.</summary>
@@ -124,11 +162,19 @@ internal sealed class TopicTail<T>(
     private async Task ReadBackAsync(PartitionTail tail, int step)
     {
         var from = Math.Max(tail.Low, tail.From - step);
+        var found = await ReadAsync(tail, from, tail.From).ConfigureAwait(false);
+        tail.From = from;
+        tail.Found.AddRange(found);
+        tail.Count += found.Sum(wanted => wanted.Count);
+    }
+
+    private async Task<List<T>> ReadAsync(PartitionTail tail, long from, long until)
+    {
         List<T> found = [];
-        var sink = new RangeSink(schemas, from, tail.From, (record, headers) =>
+        var sink = new RangeSink(schemas, from, until, (record, headers) =>
         {
             if (read(record, headers) is { } wanted) found.Add(wanted);
-        });
+        }, () => WasTrimmed = true);
         await consumer!.Assign(tail.Partition, from, sink).ConfigureAwait(false);
         try
         {
@@ -142,9 +188,7 @@ internal sealed class TopicTail<T>(
         if (rights.All.GetValueOrDefault(tail.Partition.ToString()) is { } refused)
             throw new TopicException($"This user is not authorized to read {tail.Partition}: {refused}");
         await consumer.Unassign(tail.Partition).ConfigureAwait(false);
-        tail.From = from;
-        tail.Found.AddRange(found);
-        tail.Count += found.Sum(wanted => wanted.Count);
+        return found;
     }
 
     /// <summary>The offset range of one partition, and the items read from its end so far.</summary>
@@ -210,8 +254,8 @@ internal sealed class TopicTail<T>(
 
         public void OnOutOfRange(TopicPartition partition, long position)
         {
-            done.TrySetResult();
             lost?.Invoke();
+            done.TrySetResult();
         }
     }
 }

@@ -38,7 +38,8 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         var check = new Option<bool>("--check") { Description = "Exit with code 1 if a goal is not met." };
         var cold = new Option<bool>("--no-warm-up") { Description = "Skip the warm-up and measure from the first run." };
         var bootstrap = BootstrapOption.Create("BENCH_BOOTSTRAP", "an embedded broker");
-        var exactlyOnce = ExactlyOnceOption.Create("Run the nodes with kafka.exactlyOnce, except in the \"wal\" scenario.");
+        var exactlyOnce = ExactlyOnceOption.Create(
+            "Run the nodes with kafka.exactlyOnce, except in the \"wal\" scenario. Kafka Streams then uses transactions too.");
         var program = new Option<FileInfo>("--program")
         {
             Description = "Installed executable that the \"fleet\", \"kafka-streams\", \"restart\" and \"wal\" scenarios measure. "
@@ -54,7 +55,7 @@ internal sealed class BenchCommand(IReadOnlyList<IBenchScenario> scenarios)
         };
         var cases = new Option<string>("--cases")
         {
-            Description = $"Comma-separated cases of \"fleet\" ({FleetCase.Names}), \"kafka-streams\" "
+            Description = $"Comma-separated cases of \"counts\" (week, quarter), \"fleet\" ({FleetCase.Names}), \"kafka-streams\" "
                 + $"({string.Join(", ", PeerCase.Names)}) or \"scale-out\" ({ScaleOutCase.Names}). [default: all]",
             HelpName = "LIST",
         };

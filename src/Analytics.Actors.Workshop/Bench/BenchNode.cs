@@ -2,6 +2,8 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tool.Demo.Verification;
 using Analytics.Actors.Tool.Terminal;
 using Analytics.Actors.Workshop.Bench.Nodes;
@@ -130,12 +132,15 @@ internal sealed partial class BenchNode(NodeLaunch? launch = null) : IAsyncDispo
             last.Checkpoints - first.Checkpoints, last.Uploads - first.Uploads, process.ResidentBytes(), first.ProcessorSeconds);
     }
 
+    /// <summary>Returns the shards that the node runs, or none while the node does not respond.</summary>
+    public async Task<List<ShardView>> RunningShardsAsync(CancellationToken cancellation) =>
+        ApiJson.ReadAll<ShardView>((await GetAsync("shards?scope=node", cancellation).ConfigureAwait(false))?.AsArray()).FindAll(shard => shard.IsRunning);
+
     /// <summary>Waits until the node runs every shard.</summary>
     public async Task AwaitShardsAsync(CancellationToken cancellation)
     {
         var waited = Stopwatch.StartNew();
-        static int Running(JsonNode? shards) => shards?.AsArray().Count(shard => (string?)shard!["phase"] == "running") ?? 0;
-        while (Running(await GetAsync("shards?scope=node", cancellation).ConfigureAwait(false)) != Shards)
+        while ((await RunningShardsAsync(cancellation).ConfigureAwait(false)).Count != Shards)
         {
             if (waited.Elapsed > StallTimeout)
                 throw new BenchFailedException(

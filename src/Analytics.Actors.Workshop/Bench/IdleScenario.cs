@@ -82,10 +82,9 @@ internal sealed class IdleScenario : IBenchScenario
                 throw new BenchFailedException(
                     $"The node did not start in time. It has {running} running shards and {counted} of {stations} stations.");
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
-            if (await node.GetAsync("shards?scope=node", cancellation).ConfigureAwait(false) is not JsonArray shards) continue;
-            var own = shards.Where(shard => (string?)shard!["phase"] == "running").ToList();
+            var own = await node.RunningShardsAsync(cancellation).ConfigureAwait(false);
             running = own.Count;
-            counted = own.Sum(shard => (long)shard!["stations"]!);
+            counted = own.Sum(shard => shard.Stations ?? 0);
         }
     }
 }

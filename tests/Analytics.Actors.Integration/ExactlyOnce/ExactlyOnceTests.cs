@@ -192,6 +192,33 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
+    public async Task A_partition_without_enough_replicas_holds_only_its_own_outputs()
+    {
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await using var cluster = await StartAsync();
+        await admin.ConfigureOnAllBrokersAsync(Cluster.Guidance, "min.insync.replicas", "3");
+        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 10_000, perSecond: 5);
+        var node = cluster.StartNode("node-1");
+        await FlowsAsync(cluster, 5);
+
+        await kafka.Server.KillAsync(3);
+        try
+        {
+            await Wait.UntilAsync(
+                async () => $"{await node.GetAsync("health")}".Contains("fewer in-sync replicas", StringComparison.Ordinal), Limit, cluster.State);
+            var sent = feed.Count;
+            await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.Evaluation) >= sent, Limit, cluster.State);
+        }
+        finally
+        {
+            await kafka.Server.RestartAsync(3);
+        }
+
+        await admin.InSyncAsync(Cluster.Guidance, 1, 2, 3);
+        await JudgeAsync(cluster, feed);
+    }
+
+    [RealKafkaFact]
     public async Task A_rejected_upload_becomes_one_dead_letter_and_an_expired_transactional_id_costs_nothing()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);

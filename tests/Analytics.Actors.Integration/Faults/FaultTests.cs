@@ -44,7 +44,6 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
         var run = Stopwatch.StartNew();
         var faults = Draw(count, random);
         var takeovers = new List<double>();
-        var aborts = 0;
         var address = server.NewSchema();
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync(3, (_, node) => $"store.url={address};Application Name={node}");
@@ -75,15 +74,7 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
                     victim.Process.Send(Signal.Continue);
                     break;
                 case Fault.Restart:
-                    if (await victim.EndAsync(Signal.Terminate) is var exit && exit != 0)
-                    {
-                        // librdkafka before 2.3 aborts if a group leader leaves before its first assignment (confluentinc/librdkafka issue 4312). The abort
-                        // is equivalent to a kill and loses no data.
-                        victim.Process.State().ShouldContain("rd_kafka_sticky_assignor_state_destroy");
-                        exit.ShouldBe(134);
-                        aborts++;
-                    }
-
+                    await victim.StopAsync();
                     cluster.StartNode(victim.Name);
                     break;
                 case Fault.DatabaseStop or Fault.DatabaseCrash:
@@ -114,19 +105,13 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
         await cluster.SettledAsync(Limit, cluster.Nodes);
         await feed.EndAsync();
         var verdict = await Verdict.OfUploadsAsync(cluster, feed.Count);
-        foreach (var exit in await Task.WhenAll(cluster.Nodes.Select(node => node.EndAsync(Signal.Terminate))))
-        {
-            if (exit == 134 && cluster.State().Contains("rd_kafka_sticky_assignor_state_destroy", StringComparison.Ordinal)) aborts++;
-            else exit.ShouldBe(0, cluster.State());
-        }
-
+        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
         await using (var store = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address))) await verdict.VerifyStoreAsync(cluster, store);
         var commits = await audit.ReadAsync();
         output.WriteLine(
             $"{count} faults ({string.Join(", ", faults.CountBy(fault => fault).OrderBy(kind => kind.Key).Select(kind => $"{kind.Value} {kind.Key}"))}) "
                 + $"in {run.Elapsed.TotalSeconds:0} s");
         output.WriteLine($"{verdict}; {commits}");
-        if (aborts > 0) output.WriteLine($"{aborts} nodes that were to stop were aborted by librdkafka (issue 4312)");
         output.WriteLine($"until others ran all shards of a killed or frozen node: {Describe(takeovers)}");
         verdict.Wrong.ShouldBe("");
         commits.Stale.ShouldBe(0);
@@ -167,7 +152,7 @@ public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : ICl
         var fenced = cluster.Nodes.Sum(node => node.Logged("ShardFenced: "));
         var ended = cluster.Nodes.Sum(
             node => node.Logged("Cannot write a checkpoint to the store") + node.Logged("The outcome of a checkpoint commit is unknown"));
-        foreach (var node in cluster.Nodes) (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
+        foreach (var node in cluster.Nodes) await node.StopAsync();
         await using (var store = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address))) await verdict.VerifyStoreAsync(cluster, store);
         var commits = await audit.ReadAsync();
         output.WriteLine(

@@ -106,7 +106,7 @@ public class NetworkPartitionTests(ITestOutputHelper output)
 
         await feed.EndAsync();
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{count} cuts in {run.Elapsed.TotalSeconds:0} s"));
-        var moves = (await Pauses.OfRunAsync(cluster, cluster.Nodes, feed.Count, 0, $"{server.Administration};Search Path=hosts", audit, output)).Moves;
+        var moves = (await Pauses.OfRunAsync(cluster, cluster.Nodes, feed.Count, $"{server.Administration};Search Path=hosts", audit, output)).Moves;
         foreach (var one in cuts)
         {
             var taken = moves.Where(move => move.From == one.Node && move.At > one.At && (one.TakenOver is { } limit) && move.At < one.At.AddSeconds(limit + 1))

@@ -41,19 +41,18 @@ internal sealed class Pauses
     /// <summary>Finishes a run. Asserts that every record was applied exactly once, and then logs and returns how long the shards paused.</summary>
     /// <param name="running">The nodes that must still be stopped.</param>
     /// <param name="records">The number of acknowledged feed records.</param>
-    /// <param name="aborts">The number of nodes that librdkafka has aborted so far.</param>
     /// <param name="since">Records that arrived before this time are ignored. By default, all records count.</param>
     public static async Task<Pauses> OfRunAsync(
-        Cluster cluster, IEnumerable<Cluster.ClusterNode> running, int records, int aborts, string address, CommitAudit audit, ITestOutputHelper output,
+        Cluster cluster, IEnumerable<Cluster.ClusterNode> running, int records, string address, CommitAudit audit, ITestOutputHelper output,
         DateTime since = default)
     {
         var verdict = await Verdict.OfUploadsAsync(cluster, records);
-        foreach (var node in running) aborts += await node.StopAsync();
+        foreach (var node in running) await node.StopAsync();
         await using (var store = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address))) await verdict.VerifyStoreAsync(cluster, store);
         var commits = await audit.ReadAsync();
         var pauses = await ReadAsync(cluster, audit, since);
         output.WriteLine($"{verdict}; {commits}");
-        output.WriteLine(pauses.Report(aborts));
+        output.WriteLine(pauses.Report());
         verdict.Wrong.ShouldBe("");
         commits.Stale.ShouldBe(0);
         return pauses;
@@ -82,11 +81,8 @@ internal sealed class Pauses
         + $"records of shards that stayed "
         + $"waited {Seconds.Describe(others)}{(Retaken.Count == 0 ? "" : $"; {Retaken.Count} shards taken over again by their owner: paused {Seconds.Describe(Retaken.Select(move => move.Pause))}")}";
 
-    /// <summary>Returns <see cref="ToString"/>, followed by the three longest moves and the number of nodes that librdkafka aborted.</summary>
-    private string Report(int aborts) => string.Join('\n', [
-        $"{this}", .. Moves.OrderByDescending(move => move.Pause).Take(3).Select(move => $"  {move}"),
-        .. aborts > 0 ? [$"{aborts} nodes that were to stop were aborted by librdkafka (issue 4312)"] : Array.Empty<string>(),
-    ]);
+    /// <summary>Returns <see cref="ToString"/>, followed by the three longest moves.</summary>
+    private string Report() => string.Join('\n', [$"{this}", .. Moves.OrderByDescending(move => move.Pause).Take(3).Select(move => $"  {move}")]);
 
     private void Add(IEnumerable<CommitAudit.ShardChange> changes, List<Waiting> waiting)
     {

@@ -48,7 +48,6 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
         await using var feed = new NumberedFeed(cluster, seed);
         var stopped = Enumerable.Range(1, peakNodes).Select(number => string.Create(CultureInfo.InvariantCulture, $"node-{number}")).ToList();
         List<Cluster.ClusterNode> nodes = [];
-        var aborts = 0;
         await StartOneAsync();
         await cluster.SettledAsync(Limit, nodes);
         for (var round = 0; round < rounds; round++)
@@ -65,7 +64,7 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
                 var leaving = nodes[random.Next(nodes.Count)];
                 nodes.Remove(leaving);
                 stopped.Add(leaving.Name);
-                aborts += await leaving.StopAsync();
+                await leaving.StopAsync();
             }
 
             await cluster.SettledAsync(Limit, nodes);
@@ -76,7 +75,7 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
         output.WriteLine(
             string.Create(CultureInfo.InvariantCulture,
                 $"{rounds} rounds from one node to {peakNodes} and back in {run.Elapsed.TotalSeconds:0} s, seed {seed}"));
-        return await Pauses.OfRunAsync(cluster, nodes, feed.Count, aborts, address, audit, output);
+        return await Pauses.OfRunAsync(cluster, nodes, feed.Count, address, audit, output);
 
         async Task StartOneAsync()
         {

@@ -49,7 +49,6 @@ public class RollingRestartTests(PostgreSqlServer server, ITestOutputHelper outp
         var rolls = TestOptions.Number("ANALYTICS_ROLLS", 1);
         var run = Stopwatch.StartNew();
         var address = server.NewSchema();
-        var aborts = 0;
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
         await using var feed = new NumberedFeed(cluster, 1, perSecond: recordsPerSecond);
@@ -61,7 +60,7 @@ public class RollingRestartTests(PostgreSqlServer server, ITestOutputHelper outp
         {
             foreach (var node in cluster.Nodes)
             {
-                aborts += await node.StopAsync();
+                await node.StopAsync();
                 cluster.StartNode(node.Name);
                 await cluster.StartedAsync(node);
                 await cluster.SettledAsync(Limit, cluster.Nodes);
@@ -74,6 +73,6 @@ public class RollingRestartTests(PostgreSqlServer server, ITestOutputHelper outp
             string.Create(CultureInfo.InvariantCulture,
                 $"{rolls * cluster.Nodes.Count} nodes restarted in {run.Elapsed.TotalSeconds:0} s; from a record to its batch's "
                     + $"upload {Seconds.Describe(Seconds.FromRecordToUpload(cluster, begun))}"));
-        return await Pauses.OfRunAsync(cluster, cluster.Nodes, feed.Count, aborts, address, audit, output, since);
+        return await Pauses.OfRunAsync(cluster, cluster.Nodes, feed.Count, address, audit, output, since);
     }
 }

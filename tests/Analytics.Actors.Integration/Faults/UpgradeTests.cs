@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.PostgreSql;
@@ -12,11 +13,13 @@ namespace Analytics.Actors.Integration.Faults;
 
 /// <summary>
 /// Runs nodes of a released version and then current nodes, on the same brokers and store. ANALYTICS_TEST_RELEASE names the analytics.dll of each
-/// release. The tests are skipped if it is not set.
+/// release, as tests/build-release.sh prints it. The tests are skipped if it is not set.
 /// </summary>
 [Trait("Tier", "Full")]
 public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
 {
+    private const string Station = "station-0-0";
+
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     public static IEnumerable<object[]> Cases => ReleaseTheoryAttribute.Programs
@@ -68,8 +71,8 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
     }
 
     /// <summary>
-    /// Replaces three nodes of the last listed release one by one, while records of an unkeyed topic arrive. Each new node takes the port of its
-    /// predecessor.
+    /// Replaces three nodes of the last listed release one by one, while records of an unkeyed topic arrive and both modules keep a history. Each new
+    /// node takes the port of its predecessor.
     /// </summary>
     /// <param name="killsFirst">True to kill the first node. The other nodes of 978e3610 then try to reopen their relay connections to its port.</param>
     [ReleaseTheory]
@@ -80,9 +83,13 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
         var program = Path.GetFullPath(ReleaseTheoryAttribute.Programs[^1], SharedData.Checkout ?? Environment.CurrentDirectory);
         var address = server.NewSchema();
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
+        var pipeline = JsonNode.Parse(await File.ReadAllTextAsync(cluster.Pipeline))!;
+        foreach (var (_, module) in pipeline["modules"]!.AsObject()) module!["history"] = "1d";
+        await File.WriteAllTextAsync(cluster.Pipeline, pipeline.ToJsonString());
         await using var feed = new NumberedFeed(cluster, 1, 100);
         var settings = Enumerable.Range(1, 3).ToDictionary(
             number => $"node-{number}", _ => new[] { "cluster.host=127.0.0.1", $"cluster.port={FreePort()}", "cluster.relay=true" });
+        var storedResults = 0;
         foreach (var (name, more) in settings) cluster.StartNode(name, program: program, more: more);
         await AwaitResultsAsync();
 
@@ -95,6 +102,7 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
 
         await feed.EndAsync();
         var verdict = await Verdict.OfUploadsAsync(cluster, feed.Count, isUpgraded: true);
+        await verdict.VerifyHistoryAsync(cluster.Nodes[0]);
         await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
         await using var store = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address));
         await verdict.VerifyStoreAsync(cluster, store);
@@ -111,6 +119,14 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
         {
             await cluster.SettledAsync(Limit, cluster.Nodes);
             await cluster.UploadedAsync(feed.Count + 20, Limit);
+            // The history must advance in a mixed cluster, and nodes of both versions must read what the others have written.
+            foreach (var node in cluster.Nodes)
+            {
+                var count = 0;
+                await Wait.UntilAsync(async () => (count = (await node.HistoryAsync(Station)).Count) > storedResults, Limit,
+                    () => $"more than {storedResults} results of {Station} in the history; {node.Name} {node.Process.State()}");
+                storedResults = count;
+            }
         }
     }
 

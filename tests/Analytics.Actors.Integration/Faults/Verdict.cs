@@ -108,6 +108,22 @@ internal sealed class Verdict
         }
     }
 
+    /// <summary>Waits until a node's history has as many results as were uploaded, and then verifies them for every station.</summary>
+    public async Task VerifyHistoryAsync(Cluster.ClusterNode node)
+    {
+        foreach (var station in windows.Keys)
+        {
+            var sums = batches.Where(batch => batch.Value.ContainsKey(station)).Select(batch => (batch.Key, batch.Value[station])).Order().ToList();
+            List<JsonElement> results = [];
+            await Wait.UntilAsync(async () => (results = await node.HistoryAsync(station)).Count >= 2 * sums.Count, Limit,
+                () => $"{2 * sums.Count} results of {station} in the history, which has {results.Count}; {node.Process.State()}");
+            var modules = results.ToLookup(result => result.GetProperty("module").GetString());
+            var stored = modules["evaluation_model"].Select(result => (BatchId(result), result.GetProperty("result").GetProperty("energyKwh").GetDouble()));
+            if (!stored.Order().SequenceEqual(sums) || modules["station_guidance"].Count() != sums.Count)
+                wrong.Add($"the history of {station} has {string.Join(", ", results)}, but its sums were {string.Join(", ", sums)}");
+        }
+    }
+
     private void Expect(IReadOnlyList<ReadRecord> records)
     {
         Records = records.Count;

@@ -16,19 +16,33 @@ public class DemoOnKafkaTests
     {
         await using var kafka = await KafkaServer.StartAsync(distribution);
         using var folder = new TestFolder();
-        var left = new HashSet<string>();
         // The leftovers of the first run must not affect the second run, which uses transactions.
         for (var run = 1; run <= 2; run++)
         {
+            using var admin = new KafkaAdmin(kafka.Bootstrap);
+            // In the second run, the brokers have topics of a production cluster.
+            string[] foreign = run == 1 ? [] : ["SCHEDULE-CAR-ORDER", "MODULE-OUTPUT-LOAD_PREDICTION"];
+            foreach (var topic in foreign) await admin.CreateAsync(topic, 1);
             string[] arguments = ["--bootstrap", kafka.Bootstrap, "--duration", "12s", "--stations", "50", "--rate", "200"];
-            var report = await DemoReports.RunAsync(folder, 0, run == 1 ? arguments : [.. arguments, "--exactly-once"]);
+            var demo = DemoReports.RunAsync(folder, 0, run == 1 ? arguments : [.. arguments, "--exactly-once"]);
+            HashSet<string> seen = [];
+            await Wait.UntilAsync(
+                () =>
+                {
+                    seen.UnionWith(Topics());
+                    return demo.IsCompleted;
+                },
+                TimeSpan.FromMinutes(10), () => "the demo has ended");
+            var report = await demo;
+            seen.Except(foreign).ShouldNotBeEmpty();
+            seen.Except(foreign).ShouldAllBe(topic => topic.StartsWith("demo-", StringComparison.Ordinal));
             DemoReports.CheckPassed(report);
             report.GetProperty("checks").ToString().Contains("no upload or dead letter was repeated", StringComparison.Ordinal).ShouldBe(run == 2);
-            using var admin = new KafkaAdmin(kafka.Bootstrap);
+            foreach (var topic in foreign) (await admin.RangeAsync(topic, 0)).End.ShouldBe(0);
             HashSet<string> Topics() => [.. admin.Topics().Keys.Where(topic => !topic.StartsWith("__", StringComparison.Ordinal))];
-            if (run == 1) left = [.. Topics().Where(topic => !topic.StartsWith("demo-", StringComparison.Ordinal))];
             // Brokers delete topics in the background.
-            await Wait.UntilAsync(() => Topics().IsSubsetOf(left), TimeSpan.FromSeconds(180), () => $"the demo's topics are gone: {string.Join(", ", Topics())}");
+            await Wait.UntilAsync(() => Topics().IsSubsetOf(foreign), TimeSpan.FromSeconds(180),
+                () => $"the demo's topics are gone: {string.Join(", ", Topics())}");
         }
     }
 }

@@ -23,8 +23,9 @@ public class FleetBenchTests(PostgreSqlServer database) : IClassFixture<PostgreS
 
         var figures = JsonNode.Parse(bench.Output)!.AsArray().ToDictionary(figure => (string)figure!["variant"]!, figure => (double)figure!["value"]!);
         figures["3 chargers, full week: backlog, module calls"].ShouldBeInRange(3, 20);
-        figures["3 chargers, full week: backlog, WAL"].ShouldBePositive();
+        figures["3 chargers, full week: backlog, WAL without page images"].ShouldBeInRange(0.1, figures["3 chargers, full week: backlog, WAL"]);
         figures["3 chargers, full week: stored state"].ShouldBeGreaterThan(10);
         database.Execute("SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'analytics_bench%'").ShouldBe(0L);
+        database.Execute("SELECT count(*) FROM pg_replication_slots").ShouldBe(0L);
     }
 }

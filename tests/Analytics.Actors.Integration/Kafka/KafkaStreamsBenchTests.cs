@@ -28,7 +28,7 @@ public class KafkaStreamsBenchTests
         using var folder = new TestFolder();
         string[] arguments =
         [
-            "bench", "kafka-streams", "--stations", "10", "--records", "2800", "--runs", "1", "--json", "--bootstrap", kafka.Bootstrap,
+            "bench", "kafka-streams", "--stations", "10", "--records", "2800", "--runs", "1", "--json", "--exactly-once", "--bootstrap", kafka.Bootstrap,
             .. KafkaStreamsFactAttribute.Libraries.SelectMany(jars => (string[])["--kafka-libs", jars]),
         ];
         // Optimizing JIT compilation would cost more CPU time than it saves in so short a run.
@@ -40,8 +40,8 @@ public class KafkaStreamsBenchTests
         var figures = JsonNode.Parse(bench.Output)!.AsArray().ToDictionary(figure => (string)figure!["variant"]!, figure => figure!);
         figures.Count.ShouldBe(10);
         foreach (var (name, figure) in figures) ((double)figure["ratio"]!).ShouldBePositive(name);
-        ((double)figures["uc2: results"]["value"]!).ShouldBeGreaterThanOrEqualTo(10 * 5);
-        ((double)figures["ocpp: results"]["limit"]!).ShouldBe(10 * 12);
+        ((double)figures["uc2, exactly-once: results"]["value"]!).ShouldBeGreaterThanOrEqualTo(10 * 5);
+        ((double)figures["ocpp, exactly-once: results"]["limit"]!).ShouldBe(10 * 12);
         Directory.GetDirectories(folder.Path, "analytics-bench-*").ShouldBeEmpty();
     }
 }

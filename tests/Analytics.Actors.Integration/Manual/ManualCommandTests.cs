@@ -11,7 +11,6 @@ public class ManualCommandTests
 {
     [Theory]
     [InlineData("README.md")]
-    [InlineData("docs/ocpp-tutorial.md")]
     public async Task The_commands_of_a_page_run_as_printed(string page)
     {
         var steps = ManualPage.Parse(ManualPage.Read(page));

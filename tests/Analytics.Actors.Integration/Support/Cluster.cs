@@ -314,6 +314,12 @@ internal sealed partial class Cluster : IAsyncDisposable
                 .Select(shard => shard.GetProperty("shard").GetInt32())];
         }
 
+        /// <summary>Returns a station's results from the history, or an empty list if the node reports an error or does not respond.</summary>
+        public async Task<List<JsonElement>> HistoryAsync(string station) =>
+            await GetAsync($"api/v1/stations/{station}/history?limit=10000") is { } page && page.TryGetProperty("results", out var results)
+                ? [.. results.EnumerateArray()]
+                : [];
+
         /// <summary>Returns a document from the node's API regardless of the status code, or null if the node does not respond.</summary>
         public async Task<JsonElement?> GetAsync(string path)
         {
@@ -354,18 +360,8 @@ internal sealed partial class Cluster : IAsyncDisposable
             return await Process.ExitAsync(StartLimit);
         }
 
-        /// <summary>
-        /// Stops the node with SIGTERM. Returns 1 if librdkafka aborted the process (librdkafka issue 4312), and 0 for a clean exit. Any other exit fails
-        /// the test.
-        /// </summary>
-        public async Task<int> StopAsync()
-        {
-            var exit = await EndAsync(Signal.Terminate);
-            if (exit == 0) return 0;
-            Process.State().ShouldContain("rd_kafka_sticky_assignor_state_destroy");
-            exit.ShouldBe(134);
-            return 1;
-        }
+        /// <summary>Stops the node with SIGTERM, and asserts a clean exit.</summary>
+        public async Task StopAsync() => (await EndAsync(Signal.Terminate)).ShouldBe(0, Process.State());
 
         public void Dispose()
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
@@ -7,7 +8,7 @@ namespace Analytics.Actors.Integration.Support;
 /// <summary>Administers the topics and ACLs of a real Kafka while nodes run.</summary>
 internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60), RequestLimit = TimeSpan.FromSeconds(5);
 
     private readonly IAdminClient client = new AdminClientBuilder(new Dictionary<string, string> { ["bootstrap.servers"] = bootstrapServers }).Build();
 
@@ -39,11 +40,11 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
 
     /// <summary>Returns the configured number of replicas of each partition of a topic.</summary>
     public IReadOnlyList<int> ReplicasOf(string topic) =>
-        [.. client.GetMetadata(Limit).Topics.Single(described => described.Topic == topic).Partitions.Select(partition => partition.Replicas.Length)];
+        [.. Metadata().Topics.Single(described => described.Topic == topic).Partitions.Select(partition => partition.Replicas.Length)];
 
     /// <summary>Waits until exactly these brokers are the in-sync replicas of every partition.</summary>
     public Task InSyncAsync(string topic, params IReadOnlyList<int> brokers) => Wait.UntilAsync(
-        () => client.GetMetadata(topic, Limit).Topics.Single().Partitions.All(partition => partition.InSyncReplicas.Order().SequenceEqual(brokers.Order())),
+        () => Metadata(topic).Topics.Single().Partitions.All(partition => partition.InSyncReplicas.Order().SequenceEqual(brokers.Order())),
         Limit, () => $"{topic} is in sync on {string.Join(", ", brokers)}");
 
     public async Task DeleteAsync(params IReadOnlyList<string> topics)
@@ -76,7 +77,7 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
 
     /// <summary>Returns the id of the broker that leads a partition.</summary>
     public int LeaderOf(string topic, int partition) =>
-        client.GetMetadata(topic, Limit).Topics.Single().Partitions.Single(described => described.PartitionId == partition).Leader;
+        Metadata(topic).Topics.Single().Partitions.Single(described => described.PartitionId == partition).Leader;
 
     /// <summary>Removes the records before an offset, as retention does.</summary>
     public Task TrimAsync(string topic, int partition, long before) => client.DeleteRecordsAsync([new TopicPartitionOffset(topic, partition, before)]);
@@ -108,10 +109,27 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
 
     public void Dispose() => client.Dispose();
 
+    // librdkafka assigns a request to one broker. If that broker has just been killed, only a new request reaches another broker.
+    private Metadata Metadata(string? topic = null)
+    {
+        var elapsed = Stopwatch.StartNew();
+        while (true)
+        {
+            try
+            {
+                return topic is null ? client.GetMetadata(RequestLimit) : client.GetMetadata(topic, RequestLimit);
+            }
+            catch (KafkaException exception) when (exception.Error.IsLocalError && elapsed.Elapsed < Limit)
+            {
+                continue;
+            }
+        }
+    }
+
     // Brokers before Kafka 2.4 do not accept -1 as a request for their default.
     private async Task<short> DefaultReplicationFactorAsync()
     {
-        var broker = new ConfigResource { Type = ResourceType.Broker, Name = $"{client.GetMetadata(Limit).Brokers[0].BrokerId}" };
+        var broker = new ConfigResource { Type = ResourceType.Broker, Name = $"{Metadata().Brokers[0].BrokerId}" };
         var configuration = (await client.DescribeConfigsAsync([broker])).Single();
         return short.Parse(configuration.Entries["default.replication.factor"].Value, CultureInfo.InvariantCulture);
     }
@@ -130,5 +148,5 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
 
     // Returns the number of partitions that have a leader, by topic.
     public Dictionary<string, int> Topics() =>
-        client.GetMetadata(Limit).Topics.ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count(partition => partition.Leader >= 0));
+        Metadata().Topics.ToDictionary(topic => topic.Topic, topic => topic.Partitions.Count(partition => partition.Leader >= 0));
 }

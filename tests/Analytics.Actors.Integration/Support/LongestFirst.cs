@@ -1,3 +1,4 @@
+using Analytics.Actors.Integration.Backlog;
 using Analytics.Actors.Integration.ExactlyOnce;
 using Analytics.Actors.Integration.Faults;
 using Analytics.Actors.Integration.Kafka;
@@ -13,7 +14,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
     [
         nameof(ExactlyOnceTests), nameof(BrokerCrashTests), RealKafkaTests.Name, nameof(NetworkPartitionTests), nameof(CrashPointTests), nameof(BenchTests), nameof(DemoTests),
         "ManualCommandTests", nameof(FaultTests), nameof(DowntimeTests), nameof(DemoOnKafkaTests), nameof(RebalanceTests), nameof(SendAndResultsTests),
-        nameof(TransformHeapTests), nameof(FatalCallTests), nameof(BrokerAndNodeTests), nameof(MelbourneTests),
+        nameof(TransformHeapTests), nameof(FatalCallTests), nameof(BrokerAndNodeTests), nameof(MelbourneTests), nameof(LeaderlessPartitionTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) => testCollections.OrderBy(Place);

@@ -1,4 +1,5 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Fetching.Merging;
 
 namespace Analytics.Actors.Simulation;
 
@@ -51,6 +52,9 @@ internal sealed class FetchChecker(Cluster cluster)
                     if (!(shard.PositionOf(partition) < cluster.Log.End(partition)) || !process.Sources.IsCurrent(partition)
                         || process.Hub.OpeningOf(partition) is not { } opening || !opening.IsReadBy(shard.Id)
                         || shard.FetchOffset(opening) is not { } offset || offset >= cluster.Log.End(partition)) continue;
+                    // A merge that waits for something else has no use for this partition's next run.
+                    if (process.Executors.WaitsOf(shard.Id).Any(wait => wait.Reason is not (WaitReason.None or WaitReason.Capacity)
+                        && wait.Topics.Contains(partition.Topic) && !wait.Awaited.Contains(partition.ToString()))) continue;
                     var key = (process, shard.Id, shard.Epoch, partition, offset);
                     var waitedMs = World.NowMs - (waitingSince[key] = earlier.GetValueOrDefault(key, World.NowMs));
                     if (waitedMs == WaitMsMax)

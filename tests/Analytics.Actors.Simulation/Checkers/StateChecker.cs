@@ -55,7 +55,7 @@ internal sealed class StateChecker(Cluster cluster)
 
         foreach (var happened in events)
         {
-            if (happened is CallEnded(_, var station, var module, CallOutcomeKind.Result or CallOutcomeKind.Nothing, _, _, var inputMs)
+            if (happened is CallEnded(_, var station, var module, CallOutcomeKind.Result or CallOutcomeKind.Nothing, _, _, _) { InputTimeMs: var inputMs }
                 && Workload.HasState(module))
             {
                 var next = Encoding.UTF8.GetString(Workload.NextState(Encoding.UTF8.GetBytes(expected.GetValueOrDefault((station, module), "")), inputMs));

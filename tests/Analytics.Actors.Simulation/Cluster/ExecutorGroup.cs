@@ -1,4 +1,5 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Shards;
 
@@ -44,6 +45,8 @@ internal sealed class ExecutorGroup
 
     public Shard? Find(ShardId shard) => places.GetValueOrDefault(shard)?.Core.Find(shard);
 
+    public IEnumerable<MergeWait> WaitsOf(ShardId shard) => All.SelectMany(executor => executor.Core.WaitsOf(shard));
+
     /// <summary>Passes a message to the executor of its shard, or to all executors if it concerns no shard.</summary>
     public void Route(NodeMessage message)
     {
@@ -58,7 +61,7 @@ internal sealed class ExecutorGroup
             case ShardsLost lost:
                 foreach (var shards in lost.Shards.GroupBy(Of)) shards.Key.Post(new ShardsLost([.. shards]));
                 break;
-            case SourceOpened or ConfigurationChanged or PositionsSeen or LogEndsSeen or StopRequested or BarrierReached or TimePassed:
+            case SourceOpened or ConfigurationChanged or PositionsSeen or EpochsSeen or LogEndsSeen or StopRequested or BarrierReached or TimePassed:
                 foreach (var executor in executors) executor.Post(message);
                 break;
             default:

@@ -28,6 +28,7 @@ internal sealed class SimulatedExecutor
             Shards = process.Settings,
             Seed = World.Random.Next(),
             CheckpointIntervalMs = scenario.CheckpointIntervalMs,
+            DeferralMaxMs = scenario.DeferralMaxMs,
             UrgentIntervalMs = scenario.UrgentIntervalMs,
             UrgentIntervalMinMs = scenario.UrgentIntervalMs / 2,
             ReleaseLimitMs = scenario.ReleaseLimitMs,

@@ -42,7 +42,7 @@ internal sealed class SimulatedModules(Cluster cluster)
         World.Log(() =>
             $"{process.Name} shard {call.Id.Shard}: {call.Module.Name} of {call.Input.Station} is called, trigger {call.Id.Trigger}, "
                 + $"attempt {call.Id.Attempt}: {saw}");
-        var result = ResultOf(call);
+        var result = cluster.Bug.Workload == WorkloadKind.Backlog ? BacklogChecker.ResultOf(call) : ResultOf(call);
         // Failed attempts return a state too, which the station must ignore.
         if (World.Chance(faults.CallHangs)) CompleteLate(process, call, World.Between(2_000, 25_000));
         else if (World.Chance(faults.CallLate)) CompleteLate(process, call, World.Between(1, 2_000));

@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
@@ -124,6 +125,10 @@ internal sealed class SimulatedProcess
 
             foreach (var shard in Executors.Running)
             {
+                if (cluster.Store.EpochOf(shard.Id) is var stored && shard.Epoch != stored)
+                    yield return $"{Name}: shard {shard.Id} runs in epoch {shard.Epoch}, but the store has epoch {stored}";
+                foreach (var wait in Executors.WaitsOf(shard.Id).Where(wait => wait.ClockMs is not null || wait.Stalled.Count > 0))
+                    yield return $"{Name}: shard {shard.Id} lags in {wait.Topics[0]}: {wait.Reason} {string.Join(", ", wait.Awaited.Concat(wait.Stalled))}";
                 if (shard.ArrivalCount > 0 || !shard.IsScanned) yield return $"{Name}: shard {shard.Id} waits for stations";
                 // If retention deleted an outcome's manifest, the outcome waits for the next manifest of its partition.
                 if (shard.Batches.Batches.Values.Any(batch => batch.IsOpen || !cluster.Checkers.HasSkipped))
@@ -204,6 +209,7 @@ internal sealed class SimulatedProcess
             case SendMessage send: Send(send.Message); break;
             case ReportReaders report: Hub.Handle(new ReadersReported(from.Index, report.Reports)); break;
             case AnnounceShard: break;
+            case RequestLogEnds: Sources.SeeEnds(isPeriodic: false); break;
             case IsolationEffect isolation: Executors.Coordinate(from, isolation); break;
             case BeginCall begin:
                 cluster.Modules.Call(this, begin.Call);

@@ -1,10 +1,10 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Simulation;
@@ -15,6 +15,8 @@ namespace Analytics.Actors.Simulation;
 /// </summary>
 internal sealed class SourceHost
 {
+    private const int PollsPerEpochCheck = 5;
+
     private readonly Cluster cluster;
     private readonly SimulatedProcess process;
     private readonly RunBuilder reader;
@@ -23,6 +25,7 @@ internal sealed class SourceHost
     private readonly HashSet<TopicPartition> opening = [];
     private readonly List<SourceOpening> unannounced = [];
     private readonly Dictionary<(TopicPartition Partition, FetchStream Stream), Reading> readings = [];
+    private int polls;
 
     public SourceHost(Cluster cluster, SimulatedProcess process)
     {
@@ -110,20 +113,27 @@ internal sealed class SourceHost
             }
 
             process.Handle(new PositionsSeen(cluster.Store.ShardPositions()));
+            var shards = process.Executors.Running.Select(shard => shard.Id).Distinct();
+            if (++polls % PollsPerEpochCheck == 0) process.Handle(new EpochsSeen(shards.ToDictionary(shard => shard, cluster.Store.EpochOf)));
         }
 
-        if (cluster.Network.CanFetch(process.Node) || cluster.Bug.SeesNoEnds) SeeEnds();
+        SeeEnds(isPeriodic: true);
         SchedulePoll();
     }));
 
-    private void SeeEnds()
+    /// <summary>Requests the end offsets of all source partitions.</summary>
+    public void SeeEnds(bool isPeriodic)
     {
+        if (!cluster.Network.CanFetch(process.Node) && !cluster.Bug.SeesNoEnds) return;
         // Like a real host, it reports the topics that the core asks for, even those that no shard reads.
-        var watched = SourceProgress.WatchedTopics(process.Settings.Pipeline).ToHashSet(StringComparer.Ordinal);
-        var ends = cluster.Log.Partitions.Where(partition => watched.Contains(partition.Topic))
+        var topics = process.Settings.Pipeline.SourceTopics.Select(topic => topic.Name).ToHashSet(StringComparer.Ordinal);
+        var offsets = cluster.Log.Partitions.Where(partition => topics.Contains(partition.Topic)).Union(cluster.Sources)
             .ToDictionary(partition => partition, partition => cluster.Bug.SeesNoEnds ? 0 : cluster.Log.End(partition));
-        var seen = new LogEndsSeen(ends, process.ClockMs);
-        World.After(World.Between(1, 100), () => process.Handle(seen));
+        var ends = new LogEnds(offsets, process.ClockMs)
+        {
+            Unread = [.. topics.Except(Partitions.Select(partition => partition.Topic))], IsAligning = process.AlignsShards,
+        };
+        World.After(World.Between(1, 100), () => process.Handle(new LogEndsSeen(ends, isPeriodic)));
     }
 
     private void Open(TopicPartition partition)

@@ -5,7 +5,8 @@ namespace Analytics.Actors.Simulation;
 
 /// <summary>
 /// Checks that results come on time once the cluster has recovered from its faults. Within <see cref="BoundMs"/>, every probe is applied, every due
-/// idle timer fires, and every shard advances in each partition that has records for it. A backlog in another topic or partition is no excuse.
+/// idle timer fires, and every shard advances in each group of related topics, and in each other partition, that has records for it.
+/// An unrelated backlog is no excuse.
 /// </summary>
 internal sealed class LivenessChecker
 {
@@ -18,7 +19,7 @@ internal sealed class LivenessChecker
     private readonly LivenessWorkload workload;
     private readonly long recoveredMs;
     private readonly Dictionary<(string Module, string Station), (long FirstMs, long LastMs)> calls = [];
-    private readonly Dictionary<(ShardId Shard, TopicPartition Partition), (long? Position, long SinceMs)> positions = [];
+    private readonly Dictionary<(ShardId Shard, string Input), (long? Position, long SinceMs)> positions = [];
 
     /// <param name="recoveredMs">The time by which the cluster must have recovered from the last fault.</param>
     public LivenessChecker(Cluster cluster, LivenessWorkload workload, long recoveredMs)
@@ -67,16 +68,18 @@ internal sealed class LivenessChecker
 
     private void VerifyPositions()
     {
+        var settings = cluster.Settings;
         foreach (var shard in cluster.Alive.SelectMany(process => process.Executors.Running))
         {
-            foreach (var partition in workload.Sources.Where(partition => (cluster.Settings.ReaderOf(partition) ?? shard.Id) == shard.Id))
+            var inputs = workload.Sources.Where(partition => (settings.ReaderOf(partition) ?? shard.Id) == shard.Id)
+                .GroupBy(partition => settings.Pipeline.Groups.OfSource(partition.Topic)?.Name ?? partition.ToString());
+            foreach (var input in inputs)
             {
-                var position = shard.PositionOf(partition);
-                var isWaiting = positions.TryGetValue((shard.Id, partition), out var earlier) && earlier.Position == position
-                    && position != cluster.Log.End(partition);
-                if (!isWaiting) positions[(shard.Id, partition)] = (position, NowMs);
-                else if (NowMs - earlier.SinceMs > BoundMs)
-                    Report($"shard {shard.Id} has waited {NowMs - earlier.SinceMs} ms for offset {position} of {partition}", $"{partition}");
+                var position = input.Sum(shard.PositionOf);
+                var isWaiting = positions.TryGetValue((shard.Id, input.Key), out var earlier) && earlier.Position == position
+                    && position != input.Sum(cluster.Log.End);
+                if (!isWaiting) positions[(shard.Id, input.Key)] = (position, NowMs);
+                else if (NowMs - earlier.SinceMs > BoundMs) Report($"shard {shard.Id} has waited {NowMs - earlier.SinceMs} ms in {input.Key}", input.Key);
             }
         }
     }

@@ -31,8 +31,8 @@ internal sealed class LivenessWorkload(World world, SimulatedLog log, int partit
               "shape": { "kind": "grid", "times": "times", "rowSeries": [{ "from": "kw", "kind": "gauge" }] } },
             "MODULE-OUTPUT-LEVEL": { "period": "10s", "window": 2, "fill": "missing",
               "shape": { "kind": "grid", "times": "times", "rowSeries": [{ "from": "kw", "kind": "gauge", "maxGap": "1s" }] } },
-            "BULK-A": { "envelope": "list", "start": "earliest", "fields": ["a"] },
-            "BULK-B": { "envelope": "list", "start": "earliest", "fields": ["b"] }
+            "BULK-A": { "envelope": "list", "order": "ORDER", "start": "earliest", "fields": ["a"] },
+            "BULK-B": { "envelope": "list", "order": "ORDER", "start": "earliest", "fields": ["b"] }
           },
           "modules": {
             "meter": { "topics": ["READINGS"], MODULE, "batch": "none" },
@@ -60,6 +60,7 @@ internal sealed class LivenessWorkload(World world, SimulatedLog log, int partit
     public static PipelineConfiguration PipelineOf(bool isKeyed) => Pipelines.GetOrAdd(isKeyed, _ =>
     {
         var text = Text.Replace("KEYED", isKeyed ? "true" : "false", StringComparison.Ordinal)
+            .Replace("ORDER", isKeyed ? "arrival" : "timestamp", StringComparison.Ordinal)
             .Replace("MODULE,", """ "retries": 10, "callTimeout": "5min", """, StringComparison.Ordinal);
         var read = PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation");
         return read.Configuration ?? throw new InvalidOperationException(string.Join("\n", read.Problems));

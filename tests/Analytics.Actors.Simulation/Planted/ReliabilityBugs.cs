@@ -38,6 +38,9 @@ internal static class ReliabilityBugs
             state => state.Heartbeat = new Cadence()),
         InChargers("queued-energy-not-stored", "lag-independence: a late judgment keeps the time in which a gun delivered energy",
             state => Remove(state, ChargerEventKind.Delivery)),
+        InRows("placement-not-stored", "one-gun-station: a site loses its guns when the lookup is removed", EntityKind.Window,
+            row => !row.Key.EndsWith("#ocpp", StringComparison.Ordinal) ? row
+                : row.Edit(WindowState.Parser, state => state.Charger.Placements.Clear())),
         () => new("silence-by-arrival-time", "one-gun-state: silence is measured in record timestamps")
         {
             OnSource = (process, record) => [record with { TimestampMs = process.ClockMs }],

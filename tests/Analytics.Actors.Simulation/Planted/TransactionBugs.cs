@@ -4,7 +4,7 @@ namespace Analytics.Actors.Simulation;
 internal enum TransactionBug
 {
     None, NoFence, NoTail, TailBeforeFence, ClaimBeforeFence, NoClaim, TailBesideTransaction, NoNewClaim, ErrorIsAbort, ErrorIsCommit,
-    UncommittedTail, AcknowledgeOnDelivery, StopAtEndOfPartition, CommitPastRefusal, IgnoreStore, EarlyTimestamp,
+    UncommittedTail, AcknowledgeOnDelivery, StopAtEndOfPartition, CommitPastRefusal, IgnoreStore, EarlyTimestamp, ClaimWithReplacedWriter,
 }
 
 /// <summary>Planted bugs that repeat or lose an output although the nodes use transactions.</summary>
@@ -13,6 +13,7 @@ internal static class TransactionBugs
     public static IReadOnlyList<Func<PlantedBug>> All { get; } =
     [
         Of("no-fence", "a new owner fences the previous writer", TransactionBug.NoFence),
+        Of("claim-with-replaced-writer", "a claim names the id that replaces a stuck one", TransactionBug.ClaimWithReplacedWriter),
         Of("no-tail", "entries in doubt are searched before they are sent", TransactionBug.NoTail),
         Of("tail-before-fence", "the search follows the fence", TransactionBug.TailBeforeFence),
         Of("claim-before-fence", "the checkpoint names the previous writer until it is fenced", TransactionBug.ClaimBeforeFence),

@@ -25,6 +25,8 @@ internal static class WarmBugs
             (_, opening) => opening with { Begin = Math.Max(opening.Begin, opening.WarmUntil) }),
         () => InOpening("live-before-history", "warm-no-calls: live records wait for the history", (_, opening) => opening with { WarmUntil = -1 })() with
         {
+            // The merge by timestamp would also apply the history first, and hide this bug.
+            OnSettings = settings => settings with { ReportsLogEnds = false },
             OnSource = (process, record) => [record with
             {
                 IsWarm = record.IsWarm || record.Offset < process.Cluster.Store.Sources([]).Single(row => row.Partition == record.Partition).WarmUntil,

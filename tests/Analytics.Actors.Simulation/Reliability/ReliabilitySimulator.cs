@@ -1,4 +1,6 @@
+using System.Collections.Concurrent;
 using System.Text;
+using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
@@ -11,7 +13,7 @@ namespace Analytics.Actors.Simulation;
 /// <summary>
 /// Runs one seed with the chargers of a <see cref="PlantedFleet"/>, either in real time or as a backlog of three days. No checkpoint may
 /// contain a false outage. The last one must contain the planted timelines and attempts, both for each charger and for its site, and they
-/// must equal those of <c>report</c>.
+/// must equal those of <c>report</c>. In some seeds, the lookup of the sites changes: see <see cref="MovingViews"/>.
 /// </summary>
 internal static class ReliabilitySimulator
 {
@@ -21,19 +23,34 @@ internal static class ReliabilitySimulator
     // The backlog is longer than a charger keeps its events, and its limit for silences comes from the heartbeats.
     private const int BacklogHeartbeatMs = 5_400_000, BacklogBeats = 48;
 
-    private static readonly PipelineConfiguration Live = PipelineOf(""" "offlineAfter": "12s", """), Backlog = PipelineOf("");
+    private static readonly Dictionary<string, string> Sites =
+        new() { ["C0"] = "S0", ["C1"] = "S0", ["C2"] = "S1", ["C3"] = "S1", ["C4"] = "S0" };
 
-    private static PipelineConfiguration PipelineOf(string limit) => PipelineReader.Read(Encoding.UTF8.GetBytes($$"""
-        { "timeZone": "Z",
-          "sources": { "frames": { "format": "log" } },
-          "lookups": { "sites": { "entries": { "C0": "S0", "C1": "S0", "C2": "S1", "C3": "S1", "C4": "S0" } } },
-          "topics": {
-            "STATES": { "source": "frames", "start": "earliest", {{limit}} "ocpp": "availability" },
-            "ATTEMPTS": { "source": "frames", "ocpp": "attempts" },
-            "SITE-STATES": { "source": "frames", {{limit}} "ocpp": "availability", "station": { "lookup": "sites", "by": "charger" } },
-            "SITE-ATTEMPTS": { "source": "frames", "ocpp": "attempts", "station": { "lookup": "sites", "by": "charger" } } },
-          "modules": { "alerts": { "topics": ["STATES"], "retries": 10, "callTimeout": "5min" } } }
-        """), "simulation").Configuration!;
+    private static readonly ConcurrentDictionary<string, PipelineConfiguration> Pipelines = new();
+
+    private static PipelineConfiguration PipelineOf(
+        bool isBacklog, (string Name, Dictionary<string, string> Entries)? lookup, bool keepsLookup = false)
+    {
+        // Known limitation: after the last lookup of a source is removed, a charger's items for its own station can overtake earlier ones.
+        // Another view therefore keeps a lookup in the seeds that remove one.
+        var kept = keepsLookup
+            ? """ "KEPT": { "source": "frames", "ocpp": "status", "station": { "lookup": "kept", "by": "charger" } }, """ : "";
+        var limit = isBacklog ? "" : """ "offlineAfter": "12s", """;
+        var lookups = lookup is var (name, entries) ? $$""" "{{name}}": { "entries": {{JsonSerializer.Serialize(entries)}} } """ : "";
+        if (keepsLookup) lookups += $$"""{{(lookup is null ? "" : ",")}} "kept": { "entries": {{JsonSerializer.Serialize(Sites)}} } """;
+        var station = lookup is null ? "" : $$""", "station": { "lookup": "{{lookup.Value.Name}}", "by": "charger" }""";
+        return Pipelines.GetOrAdd($$"""
+            { "timeZone": "Z",
+              "sources": { "frames": { "format": "log" } },
+              "lookups": { {{lookups}} },
+              "topics": {
+                "STATES": { "source": "frames", "start": "earliest", {{limit}} "ocpp": "availability" },
+                "ATTEMPTS": { "source": "frames", "ocpp": "attempts" }, {{kept}}
+                "{{MovingViews.States}}": { "source": "frames", {{limit}} "ocpp": "availability" {{station}} },
+                "{{MovingViews.Attempts}}": { "source": "frames", "ocpp": "attempts" {{station}} } },
+              "modules": { "alerts": { "topics": ["STATES"], "retries": 10, "callTimeout": "5min" } } }
+            """, text => PipelineReader.Read(Encoding.UTF8.GetBytes(text), "simulation").Configuration!);
+    }
 
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
@@ -45,10 +62,12 @@ internal static class ReliabilitySimulator
             TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallHangs = 0, ClockJumpEveryMs = 0, ClockSkewMs = 0,
         };
         var isBacklog = world.Chance(0.3);
-        var pipeline = isBacklog ? Backlog : Live;
+        var moving = faults.ApplyEveryMs > 0 && seed % 3 != 0 ? new MovingViews(onlyAdds: seed % 3 == 1) : null;
+        var pipeline = PipelineOfVersion(1);
         var cluster = new Cluster(world, scenario, Simulator.SettingsOf(scenario, pipeline), faults, bug)
         {
-            Sources = [.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(Frames, partition))], PipelineOf = _ => pipeline,
+            Sources = [.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(Frames, partition))],
+            PipelineOf = PipelineOfVersion,
         };
         var fleet = isBacklog
             ? new PlantedFleet(world.Random, World.StartMs - BacklogBeats * BacklogHeartbeatMs, BacklogHeartbeatMs, BacklogBeats, Chargers)
@@ -70,9 +89,15 @@ internal static class ReliabilitySimulator
             world.Run(world.NowMs + 60_000);
             if (!Simulator.RunUntilIdle(world, cluster)) return false;
             cluster.Checkers.VerifyDelivery();
-            foreach (var problem in ProblemsOf(cluster, fleet, pipeline).OfType<string>().Distinct()) cluster.Checkers.Report(new Finding(problem));
+            string[] views = moving is null ? [.. pipeline.Topics.Keys] : ["STATES", "ATTEMPTS"];
+            var problems = ProblemsOf(cluster, fleet, views, PipelineOf(isBacklog, ("sites", Sites)))
+                .Concat(moving?.ProblemsOf(cluster) ?? []);
+            foreach (var problem in problems.OfType<string>().Distinct()) cluster.Checkers.Report(new Finding(problem));
             return true;
         });
+
+        PipelineConfiguration PipelineOfVersion(long version) =>
+            PipelineOf(isBacklog, moving is null ? ("sites", Sites) : moving.LookupOf(version), moving is { RemovesLookup: true });
     }
 
     // The frames of one charger are log entries, whose key is the host of a shipper.
@@ -84,18 +109,19 @@ internal static class ReliabilitySimulator
             Encoding.UTF8.GetBytes(value), null);
     }
 
-    private static IEnumerable<string?> ProblemsOf(Cluster cluster, PlantedFleet fleet, PipelineConfiguration pipeline)
+    private static IEnumerable<string?> ProblemsOf(Cluster cluster, PlantedFleet fleet, string[] views, PipelineConfiguration pipeline)
     {
         var report = new ReportedFleet(pipeline, Frames, fleet.Records);
         var versions = cluster.Store.Timeline.OfType<Committed>().SelectMany(entry => entry.Checkpoint.Entities)
-            .Where(row => row is { Kind: EntityKind.Window, State: not null } && pipeline.Topics.ContainsKey(StationRows.NameOf(row.Key).ToString()))
+            .Where(row => row is { Kind: EntityKind.Window, State: not null } && views.Contains(StationRows.NameOf(row.Key).ToString()))
             .ToLookup(row => row.Key, row => WindowState.Parser.ParseFrom(row.State));
         foreach (var gun in versions.SelectMany(window => window).SelectMany(window => window.Availability?.Guns ?? []).Where(gun => NumberOf(gun.Gun) != "0"))
             yield return fleet.FindFalseOutage(gun.Charger, NumberOf(gun.Gun), gun.Intervals);
 
         var last = versions.Select(window => window.Last()).ToList();
         var timelines = last.SelectMany(window => window.Availability?.Guns ?? []).ToList();
-        if (timelines.Count != 2 * fleet.Timelines.Count) yield return $"there are timelines of {string.Join(", ", timelines.Select(gun => gun.Gun))}";
+        if (timelines.Count != views.Length / 2 * fleet.Timelines.Count)
+            yield return $"there are timelines of {string.Join(", ", timelines.Select(gun => gun.Gun))}";
         foreach (var gun in timelines.Where(gun => NumberOf(gun.Gun) != "0"))
         {
             yield return fleet.CheckTimeline(gun.Charger, NumberOf(gun.Gun), gun.Intervals);

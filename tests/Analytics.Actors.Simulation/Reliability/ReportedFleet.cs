@@ -2,49 +2,31 @@ using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Reliability;
-using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
-using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
-using Analytics.Actors.Core.Sources;
 
 namespace Analytics.Actors.Simulation;
 
 /// <summary>
 /// Derives the timelines and attempts of a fleet as <c>report</c> does: one shard reads the records in order, without lag or a store.
 /// </summary>
-internal sealed class ReportedFleet
+internal sealed class ReportedFleet : VirtualTimeNode
 {
     private readonly Dictionary<(string Charger, string Gun), List<GunInterval>> timelines = [];
     private readonly List<(string Charger, ChargeAttempt Attempt)> attempts = [];
-    private readonly NodeCore core;
 
     public ReportedFleet(PipelineConfiguration pipeline, string topic, IReadOnlyList<FleetRecord> records)
+        : base(pipeline, records[0].TimestampMs, shards: 1, skipsIdleWork: true, divertsViewItems: true)
     {
-        var settings = new ShardSettings { Pipeline = pipeline, Group = "report", ShardCount = 1, StoreId = "000000000000", DivertsViewItems = true }
-            .WithoutStore();
-        core = new NodeCore(new NodeSettings { Shards = settings, CheckpointIntervalMs = Shard.SweepIntervalMs, UrgentIntervalMs = 0 });
         var partition = new TopicPartition(topic, 0);
-        var opening = new SourceOpening(partition, 0, 0, 0, null, new SourceRules(partition, 0, [new RulesFrom(0, 0)]))
-        {
-            Reader = settings.ReaderOf(partition),
-        };
-        var reader = new RunBuilder(_ => settings);
-        var nowMs = records[0].TimestampMs;
-        Handle(new ShardsAssigned([new ShardId(0)]), nowMs);
-        Handle(new SourceOpened(opening), nowMs);
         foreach (var (offset, record) in records.Index())
         {
-            while (core.NextDueMs is { } dueMs && dueMs <= record.TimestampMs) Handle(new TimePassed(), nowMs = Math.Max(nowMs, dueMs));
-            nowMs = Math.Max(nowMs, record.TimestampMs);
-            List<RoutedRun> runs = [];
-            LogRecord[] read = [new(partition, offset, record.TimestampMs, Encoding.UTF8.GetBytes(record.Frame), Encoding.UTF8.GetBytes(record.Charger))];
-            reader.Read(opening, offset, read, offset + 1, offset + 1, runs);
-            Handle(new RunArrived(runs.Single()), nowMs);
+            AdvanceTo(record.TimestampMs);
+            Apply(new LogRecord(partition, offset, record.TimestampMs, Encoding.UTF8.GetBytes(record.Frame), Encoding.UTF8.GetBytes(record.Charger)));
         }
     }
 
@@ -68,24 +50,12 @@ internal sealed class ReportedFleet
             : $"{charger}/{gun} has the attempts {string.Join(", ", actual)}, the report has {string.Join(", ", expected)}";
     }
 
-    private void Handle(NodeMessage first, long nowMs)
+    protected override void OnEvent(ShardEvent happened)
     {
-        Queue<NodeMessage> messages = new([first]);
-        while (messages.TryDequeue(out var message))
-        {
-            List<NodeEffect> effects = [];
-            List<ShardEvent> events = [];
-            core.Handle(message, nowMs, effects);
-            core.Settle(nowMs, effects);
-            core.TakeEvents(events);
-            foreach (var diverted in events.OfType<ViewItemDiverted>().Where(diverted => diverted.Topic.Lookup is null)) Take(diverted);
-            foreach (var effect in effects)
-            {
-                if (NullStore.Respond(effect) is { } response) messages.Enqueue(response);
-                if (effect is SendMessage send) messages.Enqueue(new MessageArrived(send.Message));
-            }
-        }
+        if (happened is ViewItemDiverted { Topic.Lookup: null } diverted) Take(diverted);
     }
+
+    protected override CallOutcome? OnCall(ModuleCall call) => null;
 
     private void Take(ViewItemDiverted diverted)
     {

@@ -3,7 +3,9 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Samples;
 using static Analytics.Actors.Simulation.TelemetryPipeline;
 using static Analytics.Actors.Simulation.TelemetryWorkload;
@@ -46,6 +48,13 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
 
     private IEnumerable<CommittedCall> CallsOf(string module) => calls.Where(call => call.Module == module);
 
+    // From this time on, the checkpoints of all shards show that their devices and stations have no backlog.
+    private long CaughtUpMs => caughtUpMs ??= cluster.Store.Timeline.OfType<Committed>().GroupBy(entry => entry.Shard).Max(checkpoints =>
+        checkpoints.Reverse().TakeWhile(entry => ShardState.Parser.ParseFrom(entry.Checkpoint.ShardState).GroupClocks is { Count: > 1 } clocks
+            && clocks.All(clock => clock.BacklogFromMs == 0)).LastOrDefault()?.TimeMs ?? long.MaxValue);
+
+    private long? caughtUpMs;
+
     private List<CommittedCall> LastCallsOf(string module) => [.. CallsOf(module).GroupBy(call => call.Station).Select(station => station.Last())];
 
     private void VerifyClosedPeriods()
@@ -55,11 +64,20 @@ internal sealed class TelemetryChecker(Cluster cluster, TelemetryWorkload worklo
         foreach (var call in CallsOf("grid"))
         {
             // The watermark is the end of the newest sample, plus the time for which the station has been idle.
-            var watermarkMs = workload.StationSamples.Where(sent => sent.Sample.Owner == call.Station && sent.ProducedMs <= call.CommittedMs)
-                .Max(sent => sent.Sample.UntilMs + Math.Max(0, call.CommittedMs - sent.ProducedMs + cluster.ClockSpreadMs - IdleMs));
+            var watermarkMs = workload.StationSamples.Where(sent => sent.Sample.Owner == call.Station && sent.ProducedMs <= call.CommittedMs).Max(sent =>
+                sent.Sample.UntilMs + Math.Max(0, IdleInBacklogMs(sent, call) + call.CommittedMs - sent.ProducedMs + cluster.ClockSpreadMs - IdleMs));
             if (call.EndMs > watermarkMs)
                 report(new Finding($"an input of {call.Station} ends at {call.EndMs}, after the watermark {watermarkMs}", call.Station));
         }
+    }
+
+    // A shard that finds records when it starts measures idle time by their timestamps, until it has caught up.
+    private long IdleInBacklogMs(Delivery sent, CommittedCall call)
+    {
+        var endMs = Math.Min(call.CommittedMs, CaughtUpMs);
+        if (sent.ProducedMs > endMs) return 0;
+        var newestMs = workload.Produced.Where(record => record.AtMs <= endMs).Max(record => record.TimestampMs);
+        return newestMs + GroupClock.LiveMs - cluster.Log.At(new(Telemetry, sent.Partition), sent.Offset).TimestampMs;
     }
 
     private void VerifyCallsPerPeriod()

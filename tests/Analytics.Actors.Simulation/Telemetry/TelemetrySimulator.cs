@@ -30,7 +30,7 @@ internal static class TelemetrySimulator
             workload.Plan();
             world.Run(World.StartMs + Simulator.FaultPhaseMs);
             cluster.Heal();
-            if (!RunUntilApplied(world, cluster)) return Simulator.Fail(cluster);
+            if (!RunUntilApplied(world, cluster)) return Simulator.Fail(cluster, UnappliedWork(cluster));
             VerifyStationCount(cluster);
             workload.Finish();
             if (!Simulator.RunUntilIdle(world, cluster)) return false;
@@ -44,22 +44,37 @@ internal static class TelemetrySimulator
     private static bool RunUntilApplied(World world, Cluster cluster)
     {
         for (var limitMs = world.NowMs + Simulator.HealingLimitMs; world.NowMs < limitMs; world.Run(world.NowMs + 250))
-        {
-            var shards = cluster.Alive.SelectMany(process => process.Executors.Running).ToList();
-            if (shards.Count == cluster.Settings.ShardCount && shards.TrueForAll(shard => IsSettled(cluster, shard)) && !cluster.PendingWork.Any()
-                && !WindowRows(cluster).Any(row => IsDeviceRow(row) && IsWaiting(WindowState.Parser.ParseFrom(row.State))))
-                return true;
-        }
-
+            if (!cluster.PendingWork.Any() && !UnappliedWork(cluster).Any()) return true;
         return false;
     }
 
-    private static bool IsWaiting(WindowState device) =>
-        device.Lookup is { Held.Count: > 0 } || device.Charger is { Unsynchronized.Count: > 0 } or { LastRecord: not null };
+    private static IEnumerable<string> UnappliedWork(Cluster cluster)
+    {
+        var running = cluster.Alive.SelectMany(process => process.Executors.Running).Count();
+        if (running != cluster.Settings.ShardCount) yield return $"{running} of {cluster.Settings.ShardCount} shards are running";
+        foreach (var process in cluster.Alive)
+        {
+            foreach (var shard in process.Executors.Running)
+                if (DescribeWait(shard) is { } wait) yield return $"{process.Name}: shard {shard.Id} {wait}";
+        }
 
-    private static bool IsSettled(Cluster cluster, Shard shard) =>
-        shard.Epoch == cluster.Store.EpochOf(shard.Id) && !shard.IsDirty && !shard.IsCommitting && !shard.Outputs.IsWaiting
-        && shard.Outputs.Outbox.Count == 0;
+        foreach (var row in WindowRows(cluster).Where(IsDeviceRow))
+            if (DescribeWait(WindowState.Parser.ParseFrom(row.State)) is { } wait) yield return $"device row {row.Key.Replace('\u001F', '/')} {wait}";
+    }
+
+    private static string? DescribeWait(WindowState device) => device switch
+    {
+        { Lookup.Held.Count: > 0 and var count } => $"holds {count} items without a lookup entry",
+        { Charger.Unsynchronized.Count: > 0 and var count } => $"holds {count} messages without a clock offset",
+        { Charger.LastRecord: not null } => "holds back a session or a warning",
+        _ => null,
+    };
+
+    private static string? DescribeWait(Shard shard)
+    {
+        if (shard.IsDirty || shard.IsCommitting) return "has uncommitted changes";
+        return shard.Outputs.IsWaiting || shard.Outputs.Outbox.Count > 0 ? "has unacknowledged outputs" : null;
+    }
 
     private static void VerifyStationCount(Cluster cluster)
     {

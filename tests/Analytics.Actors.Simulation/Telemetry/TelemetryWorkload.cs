@@ -44,6 +44,9 @@ internal sealed class TelemetryWorkload(World world, SimulatedLog log, int parti
 
     public List<Delivery> DeviceSamples { get; } = [];
 
+    /// <summary>When each record was written, with its Kafka timestamp.</summary>
+    public List<(long AtMs, long TimestampMs)> Produced { get; } = [];
+
     /// <summary>The register readings of each OCPP transaction, in time order.</summary>
     public List<List<Measurement>> Transactions { get; } = [];
 
@@ -224,6 +227,7 @@ internal sealed class TelemetryWorkload(World world, SimulatedLog log, int parti
     {
         var partition = new TopicPartition(topic, Murmur2.Partition(key, topic == Registry ? 2 : partitions));
         byte[] bytes = value is null ? [] : JsonSerializer.SerializeToUtf8Bytes(value);
+        Produced.Add((world.NowMs, timestampMs));
         world.Log(() => $"{partition} {log.End(partition)} at {timestampMs}: {key} {Encoding.UTF8.GetString(bytes)}");
         return (partition.Partition, log.Append(partition, timestampMs, Encoding.UTF8.GetBytes(key), bytes, null, isTransactional, isEmpty: value is null));
     }

@@ -19,6 +19,7 @@ internal sealed class TransactionHost
     private readonly string id;
     private readonly TransactionalSender sender;
     private readonly OrderedChannel toShards;
+    private string writer = "";
     private long epoch;
     private long? wakeMs;
 
@@ -68,12 +69,16 @@ internal sealed class TransactionHost
         if (step is not null) World.Log(() => $"{process.Name} begins {step.GetType().Name}");
         switch (step)
         {
-            case InitializeProducer:
+            case InitializeProducer initialize:
                 var granted = 0L;
-                Request(() => (granted = Brokers.Initialize(id)) > 0, isDone =>
+                writer = initialize.Writer;
+                Request(() => (granted = Brokers.Initialize(initialize.Writer)) > 0, isDone =>
                 {
                     epoch = isDone ? granted : 0;
-                    Complete(isDone);
+                    // The broker has decided the previous transaction, but has not granted the id.
+                    var isStuck = granted > 0 && (!isDone || (Has(TransactionBug.ClaimWithReplacedWriter) && writer == id));
+                    if (isStuck) Complete(new StepOutcome("simulated") { IsWriterStuck = true });
+                    else Complete(isDone);
                 });
                 break;
             case FenceWriter fence:
@@ -119,6 +124,7 @@ internal sealed class TransactionHost
             return;
         }
 
+        if (message is ClaimRequested own && Has(TransactionBug.ClaimWithReplacedWriter)) message = own with { Writer = id };
         if (message is OutputRefused refused && cluster.Bug.SendsAfterRefused)
             sender.Handle(new ReleaseOutputs(refused.Shard, refused.Epoch, refused.Destination));
         toShards.After(World.Between(0, 15), () => process.Handle(message));
@@ -196,9 +202,9 @@ internal sealed class TransactionHost
         var batch = transaction.Entries.Skip(deliveries.Count).Take((int)World.Between(1, 8)).ToList();
         var isRefused = batch.Count(cluster.Network.IsRefused) > 0;
         var isSkipped = isRefused && Has(TransactionBug.CommitPastRefusal);
-        var own = epoch;
+        var (name, own) = (writer, epoch);
         var clockMs = process.ClockMs;
-        Request(() => isSkipped || (!isRefused && batch.TrueForAll(entry => Brokers.Produce(id, own, entry, TimestampOf(entry)))), isDone =>
+        Request(() => isSkipped || (!isRefused && batch.TrueForAll(entry => Brokers.Produce(name, own, entry, TimestampOf(entry)))), isDone =>
         {
             var status = isDone ? SendStatus.Acknowledged : isRefused ? SendStatus.Refused : SendStatus.Interrupted;
             deliveries.AddRange(batch.Select(_ => (status, (string?)"simulated")));
@@ -221,11 +227,11 @@ internal sealed class TransactionHost
 
     private void Commit(RunTransaction transaction, List<(SendStatus Status, string? Error)> deliveries)
     {
-        var own = epoch;
+        var (name, own) = (writer, epoch);
         Request(() =>
         {
-            if (World.Chance(cluster.Faults.SendTwice)) World.After(World.Between(1, 300), () => Brokers.Commit(id, own));
-            return Brokers.Commit(id, own);
+            if (World.Chance(cluster.Faults.SendTwice)) World.After(World.Between(1, 300), () => Brokers.Commit(name, own));
+            return Brokers.Commit(name, own);
         }, isDone =>
         {
             if (isDone || Has(TransactionBug.ErrorIsCommit)) Complete(true);

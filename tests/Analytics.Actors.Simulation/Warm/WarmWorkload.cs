@@ -42,7 +42,7 @@ internal sealed class WarmWorkload(World world, SimulatedLog log, int partitions
             "tickets": { "topics": ["TICKETS"], MODULE, "batch": "none" },
             "grid": { "topics": ["SAMPLES"], MODULE, "batch": { "kind": "record", "retention": "1s" } },
             "spans": { "topics": ["VALUES"], "retries": 10, "callTimeout": "5min", "trigger": { "window": "4s" } },
-            "WATCH": { "topics": ["VALUES"], "trigger": { "interval": "30s" } }
+            "WATCH": { "topics": ["VALUES"], "retries": 10, "callTimeout": "5min", "trigger": { "interval": "30s" } }
           }
         }
         """;

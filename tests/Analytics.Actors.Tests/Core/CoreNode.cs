@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Outputs;
@@ -15,12 +16,12 @@ using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Simulation;
-using Analytics.Actors.Tests.Pipeline;
-
-// The namespace is not called "Core", because inside Analytics.Actors.Tests that name would hide Analytics.Actors.Core.
+using Analytics.Actors.Tests.Core.Pipeline;
 using Google.Protobuf;
 
-namespace Analytics.Actors.Tests.CoreRules;
+// The namespace is not called "Core", because inside Analytics.Actors.Tests that name would hide Analytics.Actors.Core.
+
+namespace Analytics.Actors.Tests.Core;
 
 /// <summary>Options that a test sets for its <see cref="CoreNode"/>.</summary>
 internal sealed record CoreNodeOptions
@@ -37,6 +38,9 @@ internal sealed record CoreNodeOptions
 
     /// <summary>The checkpoint interval. With 0, the next step commits every change.</summary>
     public long CheckpointIntervalMs { get; init; }
+
+    /// <inheritdoc cref="NodeSettings.DeferralMaxMs"/>
+    public long DeferralMaxMs { get; init; }
 
     /// <summary>The seed for choosing the next step at random. If it is null, steps run in FIFO order.</summary>
     public int? Seed { get; init; }
@@ -82,6 +86,9 @@ internal sealed class CoreNode
 
     /// <summary>True to drop all messages between shards.</summary>
     public bool LosesMessages { get; set; }
+
+    /// <summary>The partitions that deliver neither records nor end offsets.</summary>
+    public HashSet<TopicPartition> Leaderless { get; } = [];
 
     /// <summary>Reports the checkpointed positions of shards to the node.</summary>
     public void ReportPositions(params IReadOnlyList<ShardPosition> positions)
@@ -251,6 +258,18 @@ internal sealed class CoreNode
         NowMs = until;
     }
 
+    /// <summary>Advances the time, and reports the end offsets every second, as a host does.</summary>
+    public void AdvanceWithEnds(long ms)
+    {
+        for (var leftMs = ms; leftMs > 0; leftMs -= 1_000)
+        {
+            Advance(Math.Min(leftMs, 1_000));
+            process!.ReportEnds(isPeriodic: true);
+            foreach (var partition in logs.Keys.ToList()) process.Appended(partition);
+            Run();
+        }
+    }
+
     /// <summary>Discards the process with its in-memory state and its unfinished work.</summary>
     public void Crash() => process = null;
 
@@ -397,6 +416,7 @@ internal sealed class CoreNode
             {
                 Shards = Settings,
                 CheckpointIntervalMs = node.options.CheckpointIntervalMs,
+                DeferralMaxMs = node.options.DeferralMaxMs,
                 UrgentIntervalMs = Math.Min(10, node.options.CheckpointIntervalMs),
             });
             reader = new RunBuilder(_ => Settings);
@@ -431,6 +451,14 @@ internal sealed class CoreNode
             work.RemoveAt(index);
             next.Do();
             return true;
+        }
+
+        public void ReportEnds(bool isPeriodic)
+        {
+            var offsets = node.logs.Where(log => sourceTopics.Contains(log.Key.Topic))
+                .ToDictionary(log => log.Key, log => (long)log.Value.Count);
+            foreach (var partition in node.Leaderless) offsets[partition] = LogEnds.Unknown;
+            Handle(new LogEndsSeen(new LogEnds(offsets, node.NowMs), isPeriodic));
         }
 
         public void TimePassed()
@@ -491,7 +519,7 @@ internal sealed class CoreNode
         private void PumpSource(TopicPartition partition, FetchStream stream)
         {
             var reading = sources[(partition, stream)];
-            if (reading.IsPumping || reading.IsPaused || reading.Next >= node.LogOf(partition).Count) return;
+            if (reading.IsPumping || reading.IsPaused || node.Leaderless.Contains(partition) || reading.Next >= node.LogOf(partition).Count) return;
             reading.IsPumping = true;
             Do($"read {partition}", () =>
             {
@@ -560,6 +588,9 @@ internal sealed class CoreNode
                         node.Checkpoints.AddRange(commit.Checkpoints);
                         Do("store", () => Handle(new CommitFinished(outcomes)));
                     });
+                    break;
+                case RequestLogEnds:
+                    Do("ends", () => ReportEnds(isPeriodic: false));
                     break;
                 case AnnounceShard:
                     break;

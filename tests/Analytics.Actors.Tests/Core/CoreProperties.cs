@@ -4,13 +4,14 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Tests.Pipeline;
+using Analytics.Actors.Tests.Core.Batches;
+using Analytics.Actors.Tests.Core.Pipeline;
 using FsCheck;
 using FsCheck.Fluent;
-using static Analytics.Actors.Tests.CoreRules.CoreNode;
-using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
+using static Analytics.Actors.Tests.Core.CoreNode;
+using static Analytics.Actors.Tests.Core.SmallPipelines;
 
-namespace Analytics.Actors.Tests.CoreRules;
+namespace Analytics.Actors.Tests.Core;
 
 /// <summary>Properties of the core that hold for any records, any event order, any shard count and a crash at any step.</summary>
 public class CoreProperties
@@ -73,7 +74,7 @@ public class CoreProperties
             uploads.ShouldAllBe(upload => upload["missing"]!.AsArray().Count == 0 && upload["failed"]!.AsArray().Count == 0);
         }
 
-        node.Uploads("first").ToDictionary(upload => (string)upload["batch_id"]!, upload => string.Join(' ', BatchTests.Stations(upload)))
+        node.Uploads("first").ToDictionary(upload => (string)upload["batch_id"]!, upload => string.Join(' ', BatchTests.StationIds(upload)))
             .ShouldBe(expected.ToDictionary(batch => batch.Id, batch => batch.Stations), ignoreOrder: true);
         foreach (var module in new[] { "share", "slow" })
         {

@@ -1,10 +1,11 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Node.Offline;
 using Analytics.Actors.Node.Tracing;
-using Analytics.Actors.Tests.Pipeline;
+using Analytics.Actors.Tests.Core.Pipeline;
 
-namespace Analytics.Actors.Tests.CoreRules;
+namespace Analytics.Actors.Tests.Core;
 
 /// <summary>Checks that input that differs from its declaration is either read correctly or rejected with a reason.</summary>
 public class OddInputTests
@@ -74,7 +75,7 @@ public class OddInputTests
     {
         List<object> reasons = [];
         var pipeline = PipelineFiles.Valid(SmallPipelines.Build(""" "T": {} """, ""));
-        var observer = new TraceObserver(pipeline, new Dictionary<string, Core.Modules.IModule>(), new HashSet<string>(),
+        var observer = new TraceObserver(pipeline, new Dictionary<string, IModule>(), new HashSet<string>(),
             line => reasons.AddRange(line.Where(field => field.Name == "reason").Select(field => field.Value)));
         var trace = new OfflineRunner(pipeline, observer, CoreNode.StartMs);
         trace.Record(new("T", 0), 0, CoreNode.StartMs, """{"stationId":"ab"}"""u8.ToArray());

@@ -9,10 +9,10 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Simulation;
-using Analytics.Actors.Tests.Pipeline;
-using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
+using Analytics.Actors.Tests.Core.Pipeline;
+using static Analytics.Actors.Tests.Core.SmallPipelines;
 
-namespace Analytics.Actors.Tests.CoreRules;
+namespace Analytics.Actors.Tests.Core;
 
 /// <summary>
 /// Follows one record through Core from its source to the upload, as docs/architecture.md describes. Each step is a message or an effect, and the file

@@ -4,10 +4,10 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 using Google.Protobuf;
-using static Analytics.Actors.Tests.CoreRules.CoreNode;
-using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
+using static Analytics.Actors.Tests.Core.CoreNode;
+using static Analytics.Actors.Tests.Core.SmallPipelines;
 
-namespace Analytics.Actors.Tests.CoreRules;
+namespace Analytics.Actors.Tests.Core;
 
 /// <summary>Tests the code that avoids allocations on the path of a result. Sharing a buffer must not change what was handed out earlier.</summary>
 public class ReusedBufferTests

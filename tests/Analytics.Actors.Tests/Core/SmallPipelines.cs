@@ -1,4 +1,4 @@
-namespace Analytics.Actors.Tests.CoreRules;
+namespace Analytics.Actors.Tests.Core;
 
 /// <summary>Minimal pipelines for tests, and records for those pipelines.</summary>
 internal static class SmallPipelines

@@ -5,7 +5,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 
-namespace Analytics.Actors.Tests.CoreRules;
+namespace Analytics.Actors.Tests.Core;
 
 /// <summary>Opens and fetches source partitions as a host does, for tests that send messages to a node one at a time.</summary>
 internal sealed class SourceFeed(ShardSettings settings)

@@ -10,7 +10,7 @@ using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Windows;
 
-namespace Analytics.Actors.Tests.CoreRules;
+namespace Analytics.Actors.Tests.Core;
 
 /// <summary>Creates a <see cref="StationContext"/> for tests that use stations without a shard.</summary>
 internal static class StationContexts
@@ -26,7 +26,7 @@ internal static class StationContexts
             settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new ShardProgress(), cursors.IsAhead);
         var windowContexts = new WindowContexts(pipeline.TimeZone, long.MaxValue, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
         var backlog = new ShardBacklog(settings, outputs, calls, handlers);
-        var progress = new SourceProgress(settings, outputs.Shard, cursors, backlog, [], 0);
+        var progress = new SourceProgress(settings, outputs.Shard, outputs.Clocks, cursors, backlog, [], 0);
         return new StationContext(
             settings, outputs, new OutcomeRouter(settings, outputs, batches), calls, windowContexts, new GlobalWindows(windowContexts), progress);
     }

@@ -1,8 +1,8 @@
 using Analytics.Actors.Core.Outputs;
-using static Analytics.Actors.Tests.CoreRules.CoreNode;
-using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
+using static Analytics.Actors.Tests.Core.CoreNode;
+using static Analytics.Actors.Tests.Core.SmallPipelines;
 
-namespace Analytics.Actors.Tests.CoreRules;
+namespace Analytics.Actors.Tests.Core;
 
 /// <summary>Checks that Core propagates a record's trace context, as opaque text, to everything that the record causes.</summary>
 public class TraceParentTests

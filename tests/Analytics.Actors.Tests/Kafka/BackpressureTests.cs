@@ -4,6 +4,7 @@ using Analytics.Actors.Kafka;
 namespace Analytics.Actors.Tests.Kafka;
 
 /// <summary>Tests that pausing a consumer is prompt, fetches nothing twice, keeps memory bounded and does not hold up other partitions.</summary>
+[Trait("Tier", "Component")]
 public class BackpressureTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Theory]

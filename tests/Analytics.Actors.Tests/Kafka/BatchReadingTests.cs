@@ -6,6 +6,7 @@ using Analytics.Actors.Kafka;
 namespace Analytics.Actors.Tests.Kafka;
 
 /// <summary>Checks that fetching many records at a time from the native client loses or mixes up no part of a record.</summary>
+[Trait("Tier", "Component")]
 public sealed class BatchReadingTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]

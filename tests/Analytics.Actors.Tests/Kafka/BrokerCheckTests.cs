@@ -9,6 +9,7 @@ using Analytics.Actors.Kafka;
 namespace Analytics.Actors.Tests.Kafka;
 
 /// <summary>Tests the detection of what listens at a broker address, and the one-line message that explains why the address is unusable.</summary>
+[Trait("Tier", "Component")]
 public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]

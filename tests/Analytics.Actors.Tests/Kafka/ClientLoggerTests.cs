@@ -1,12 +1,11 @@
 using Analytics.Actors.Kafka;
-using Analytics.Actors.Tests.Hosting;
 
 namespace Analytics.Actors.Tests.Kafka;
 
 /// <summary>Tests what is logged while a broker stays unavailable.</summary>
 public sealed class ClientLoggerTests
 {
-    private readonly ManualTime time = new();
+    private readonly FakeTimeProvider time = new();
     private readonly List<ClientLogEntry> written = [];
     private readonly ClientLogger logger;
 

@@ -1,10 +1,12 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Tests.Workshop.Bench;
 
 namespace Analytics.Actors.Tests.Kafka;
 
-[Collection(Bench.IsolatedTests.Name)]
+[Trait("Tier", "Component")]
+[Collection(IsolatedTests.Name)]
 public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]

@@ -3,10 +3,12 @@ using System.Net.Sockets;
 using Analytics.Actors.Core;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Tests.Workshop.Bench;
 
 namespace Analytics.Actors.Tests.Kafka;
 
-[Collection(Bench.IsolatedTests.Name)]
+[Trait("Tier", "Component")]
+[Collection(IsolatedTests.Name)]
 public class EmbeddedBrokerTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Theory]

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Tests.Tidy;
 
 namespace Analytics.Actors.Tests.Kafka;
 

@@ -1,12 +1,14 @@
 using System.Text;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Tests.Workshop.Bench;
 using Confluent.Kafka;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
 namespace Analytics.Actors.Tests.Kafka;
 
-[Collection(Bench.IsolatedTests.Name)]
+[Trait("Tier", "Component")]
+[Collection(IsolatedTests.Name)]
 public class PartitionProducerTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {
     [Fact]

@@ -7,6 +7,7 @@ using Analytics.Actors.Kafka.Embedded;
 namespace Analytics.Actors.Tests.Kafka;
 
 /// <summary>Tests the offset lookups that the takeovers of many shards make concurrently.</summary>
+[Trait("Tier", "Component")]
 public class PositionLookupTests
 {
     internal const int Logs = 24;

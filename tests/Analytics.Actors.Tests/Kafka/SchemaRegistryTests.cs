@@ -4,10 +4,10 @@ using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Schemas;
-using Analytics.Actors.Tests.CommandLines;
-using Analytics.Actors.Tests.CoreRules;
-using Analytics.Actors.Tests.Http;
-using Analytics.Actors.Tests.Pipeline;
+using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Node.Http;
+using Analytics.Actors.Tests.Tool.Cli;
 using Avro;
 using Avro.IO;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
@@ -15,6 +15,7 @@ using TopicPartition = Analytics.Actors.Core.TopicPartition;
 namespace Analytics.Actors.Tests.Kafka;
 
 /// <summary>Tests values that use a schema registry: the conversion of Avro to JSON, and an unavailable registry.</summary>
+[Trait("Tier", "Component")]
 public sealed class SchemaRegistryTests : IAsyncLifetime
 {
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("schema-registry-");
@@ -213,7 +214,7 @@ public sealed class SchemaRegistryTests : IAsyncLifetime
             async () => (await node.ReadAsync("/api/v1/dead-letters")).ToJsonString().Contains("unknown-schema", StringComparison.Ordinal));
 
         registry.Schemas[7] = schema;
-        (await CommandLines.CommandRun.RunAsync("dead-letters", "replay", "--reason", "unknown-schema", "--address", node.Address)).ToString()
+        (await CommandRun.RunAsync("dead-letters", "replay", "--reason", "unknown-schema", "--address", node.Address)).ToString()
             .ShouldContain("1 replayed");
         await node.WaitUntilAsync("the replay is applied", async () => await StationsAsync() == "S1 S2 S3(rejected)");
     }

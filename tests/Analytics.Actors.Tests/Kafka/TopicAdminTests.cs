@@ -6,6 +6,7 @@ using Analytics.Actors.Kafka.Lookups;
 
 namespace Analytics.Actors.Tests.Kafka;
 
+[Trait("Tier", "Component")]
 public class TopicAdminTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>, IDisposable
 {
     private readonly TopicAdmin admin = new(fixture.Options, timeout: Waiting.Timeout);

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Tests.Tidy;
 using Json.Schema;
 
 namespace Analytics.Actors.Tests.Manual;

@@ -6,6 +6,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.LogEvents;
 using Analytics.Actors.Node.Metrics;
+using Analytics.Actors.Tests.Tidy;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Cli.Administration;
 using Analytics.Actors.Workshop;
@@ -16,7 +17,7 @@ namespace Analytics.Actors.Tests.Manual;
 /// <summary>Generates the reference pages from the code and compares them with docs/reference. With ANALYTICS_UPDATE_DOCS=1, it rewrites them.</summary>
 public partial class ReferencePageTests
 {
-    private const string Marker = "<!-- The rest of this page is generated. See docs/testing.md for how to update it. -->";
+    private const string Marker = "<!-- The rest of this page is generated. See CONTRIBUTING.md for how to update it. -->";
 
     /// <summary>An option with the same description in this many commands is described once, under "Shared options".</summary>
     private const int SharedOptionUsesMin = 4;

@@ -10,6 +10,7 @@ internal static class SchemaSamples
             "sites": { "source": "SITES", "transform": "value.chargers[].{id: id, station: site}", "unwrap": "connect" },
             "table": { "file": "sites.csv", "entries": { "CP1": "S1", "CP2": 7 }, "hold": "1h" }
           },
+          "fleet": { "chargersRows": [[1, "charger"], [2, "CP1"]] },
           "sources": { "FRAMES": { "format": "log", "chargerPattern": "id=(\\w+)" } },
           "topics": {
             "A": { "envelope": [{ "member": "list" }, { "single": "output" }], "shape": { "kind": "fields" }, "window": 3, "fields": [{ "from": "x", "min": 0 }] },

@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Configuration;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Tests.Tidy;
 
 namespace Analytics.Actors.Tests.Manual;
 
@@ -65,6 +66,7 @@ public abstract partial class SchemaTests
     }
 
     [Fact]
+    [Trait("Tier", "Full")]
     public void Omitting_a_key_is_the_same_as_writing_its_default()
     {
         // A default can depend on other keys, so one context in which it holds is sufficient.
@@ -149,6 +151,7 @@ public abstract partial class SchemaTests
     }
 }
 
+[Trait("Tier", "Component")]
 public sealed class PipelineSchemaTests() : SchemaTests("pipeline", SchemaSamples.Pipeline, "pipeline.json", "pipeline.ocpp.json")
 {
     private protected override string[] RejectedKeys =>

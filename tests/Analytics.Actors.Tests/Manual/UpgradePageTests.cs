@@ -1,3 +1,5 @@
+using Analytics.Actors.Tests.Tidy;
+
 namespace Analytics.Actors.Tests.Manual;
 
 /// <summary>Tests that the upgrade guide names the released fields and keys whose meaning has changed.</summary>

@@ -1,3 +1,5 @@
+using Analytics.Actors.Core;
+using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Simulation;
 
 namespace Analytics.Actors.Tests.Simulation;
@@ -44,6 +46,41 @@ public class SimulatorTests
 
     [Fact]
     [Trait("Tier", "Full")]
+    public void A_takeover_does_not_set_the_time_back_behind_a_misrouted_record() =>
+        Simulator.Run(750_345, PlantedBug.None, null).Findings.ShouldBeEmpty();
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public void Resharding_reads_all_warm_history_before_live_records() =>
+        Simulator.Run(360, PlantedBug.None with { Workload = WorkloadKind.Warm }, null).Findings.ShouldBeEmpty();
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public void A_station_with_a_postponed_interval_is_written_once_per_checkpoint() =>
+        Simulator.Run(783_056, PlantedBug.None, null).Findings.ShouldBeEmpty();
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public void A_record_whose_station_loads_during_an_awaited_call_is_applied() =>
+        Simulator.Run(752_442, PlantedBug.None, null).Findings.ShouldBeEmpty();
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public void A_takeover_keeps_the_order_of_queued_calls() =>
+        Simulator.Run(751_346, PlantedBug.None with { Workload = WorkloadKind.Backlog }, null).Findings.ShouldBeEmpty();
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public void A_fenced_owner_does_not_pass_the_events_that_its_successor_has_acknowledged() =>
+        Simulator.Run(800_915, PlantedBug.None with { Workload = WorkloadKind.Backlog }, null).Findings.ShouldBeEmpty();
+
+    [Fact]
+    [Trait("Tier", "Full")]
+    public void A_takeover_keeps_an_entry_that_expired_while_its_call_waited_for_a_dependency() =>
+        Simulator.Run(790_964, PlantedBug.None with { Workload = WorkloadKind.Backlog }, null).Findings.ShouldBeEmpty();
+
+    [Fact]
+    [Trait("Tier", "Full")]
     public void A_seed_of_the_telemetry_workload_is_reproducible()
     {
         var telemetry = PlantedBug.None with { Workload = WorkloadKind.Telemetry };
@@ -60,6 +97,27 @@ public class SimulatorTests
         var found = Enumerable.Range(1, 20).Select(seed => Simulator.Run(seed, PlantedBugs.Find("windows-not-stored")!(), null))
             .First(result => result.Verdict != Verdict.Right);
         found.Findings.ShouldContain(finding => finding.Concerns.Count > 0);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_idle_owner_recovers_from_a_late_takeover_by_another_node_only_by_comparing_epochs(bool comparesEpochs)
+    {
+        var (world, shard) = (new World(1, false), new ShardId(0));
+        var scenario = Scenario.Draw(world.Random, 2) with { Shards = 1 };
+        var settings = Simulator.SettingsOf(scenario, Workload.Draw(world.Random));
+        var bug = PlantedBug.None with { OnMessage = (_, message) => message is EpochsSeen && !comparesEpochs ? [] : [message] };
+        var cluster = new Cluster(world, scenario, settings, Faults.None, bug) { Sources = Workload.Sources(settings), Wanted = [0, 1] };
+        cluster.Start();
+        world.Run(World.StartMs + 20_000);
+        var owner = cluster.OwnerOf(shard).ShouldNotBeNull();
+
+        cluster.Store.TakeOver(shard, cluster.Alive.Single(process => process != owner));
+        world.Run(world.NowMs + 30_000);
+
+        (owner.Executors.Find(shard).ShouldNotBeNull().Epoch == cluster.Store.EpochOf(shard)).ShouldBe(comparesEpochs);
+        cluster.PendingWork.Any(work => work.Contains("runs in epoch", StringComparison.Ordinal)).ShouldBe(!comparesEpochs);
     }
 
     [Fact]

@@ -1,7 +1,7 @@
 using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Tests.Records;
+using Analytics.Actors.Tests.Core.Records;
 
 namespace Analytics.Actors.Tests.Storage;
 

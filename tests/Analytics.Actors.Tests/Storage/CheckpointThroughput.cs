@@ -4,7 +4,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
-using Analytics.Actors.Tests.Bench;
+using Analytics.Actors.Tests.Workshop.Bench;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Tests.Storage;

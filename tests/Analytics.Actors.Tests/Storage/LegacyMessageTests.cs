@@ -5,9 +5,9 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Upgrade;
 using Analytics.Actors.Simulation;
-using Analytics.Actors.Tests.CoreRules;
+using Analytics.Actors.Tests.Core;
 using Google.Protobuf;
-using static Analytics.Actors.Tests.CoreRules.SmallPipelines;
+using static Analytics.Actors.Tests.Core.SmallPipelines;
 
 namespace Analytics.Actors.Tests.Storage;
 

@@ -7,6 +7,7 @@ using Analytics.Actors.Storage;
 namespace Analytics.Actors.Tests.Storage;
 
 /// <summary>Tests skipped records, stored schema verdicts and notified outages in both databases.</summary>
+[Trait("Tier", "Component")]
 [Collection(PostgreSqlTests.Name)]
 public sealed class OperatorRuleTests(PostgreSqlServer server)
 {

@@ -149,6 +149,7 @@ public sealed class PostgreSqlServer : IDisposable
 }
 
 /// <summary>Short test classes share one server. A class that is long or restarts the server uses a class fixture instead.</summary>
+[Trait("Tier", "Component")]
 [CollectionDefinition(Name)]
 public sealed class PostgreSqlTests : ICollectionFixture<PostgreSqlServer>
 {

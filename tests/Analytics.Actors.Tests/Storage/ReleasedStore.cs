@@ -9,6 +9,7 @@ using Analytics.Actors.Node.History.Journal;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
+using Analytics.Actors.Tests.Tidy;
 using Microsoft.Data.Sqlite;
 using Npgsql;
 
@@ -47,7 +48,7 @@ internal sealed class ReleasedStore : IDisposable
     /// <summary>Sets the time of the last heartbeat of the release's nodes.</summary>
     public void NodesSeen(DateTimeOffset last) => Run($"UPDATE cluster_node SET seen_ms = {last.ToUnixTimeMilliseconds()}");
 
-    /// <summary>Returns a store, which is also a <see cref="Core.Cluster.IClusterStore"/> and an <see cref="IStoreAdministration"/>.</summary>
+    /// <summary>Returns a store, which is also a <see cref="Actors.Core.Cluster.IClusterStore"/> and an <see cref="IStoreAdministration"/>.</summary>
     public ICheckpointStore Connect() =>
         file is null ? new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address), PostgreSqlServer.Patient) : new SqliteCheckpointStore(file.Path);
 

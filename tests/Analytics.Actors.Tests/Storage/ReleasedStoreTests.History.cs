@@ -1,3 +1,4 @@
+using System.IO.Compression;
 using System.Text.Json.Nodes;
 using Akka.Actor;
 using Analytics.Actors.Core;
@@ -5,7 +6,7 @@ using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.History;
 using Analytics.Actors.Node.History.Feed;
 using Analytics.Actors.Node.History.Journal;
-using Analytics.Actors.Tests.History.Journal;
+using Analytics.Actors.Tests.Node.History.Journal;
 using static Analytics.Actors.Tests.Storage.ReleasedStore;
 
 namespace Analytics.Actors.Tests.Storage;
@@ -88,7 +89,15 @@ public sealed partial class ReleasedStoreTests
     }
 
     private static Task<List<ResultData>> StoredResultsAsync(JournalDatabase database) =>
-        database.QueryAsync("SELECT message FROM history_journal", [], row => ResultData.Parser.ParseFrom((byte[])row[0]), default);
+        database.QueryAsync("SELECT manifest, message FROM history_journal", [], row => DecodeResult((string)row[0], (byte[])row[1]), default);
+
+    // The format is decoded here, so that the test does not depend on the serializer that it checks.
+    private static ResultData DecodeResult(string manifest, byte[] message)
+    {
+        if (manifest != "result.v2") return ResultData.Parser.ParseFrom(message);
+        using var stream = new BrotliStream(new MemoryStream(CompressedData.Parser.ParseFrom(message).Brotli.ToByteArray()), CompressionMode.Decompress);
+        return ResultData.Parser.ParseFrom(stream);
+    }
 
     private static async Task<IEnumerable<int>> HistoryReadingsAsync(HistoryJournal journal)
     {

@@ -3,8 +3,9 @@ using System.Text.Json.Nodes;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
-using Analytics.Actors.Tests.CoreRules;
-using Analytics.Actors.Tests.Ocpp;
+using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Core.Charging.Ocpp;
+using Analytics.Actors.Tests.Tidy;
 using static Analytics.Actors.Tests.Storage.ReleasedStore;
 
 namespace Analytics.Actors.Tests.Storage;
@@ -20,7 +21,8 @@ public sealed partial class ReleasedStoreTests
 
     private static readonly string[] Hours = ["2026-12-26 15:00:00", "2026-12-26 16:00:00", "2026-12-26 17:00:00"];
 
-    public static TheoryData<string> WithTelemetry => [FourthStopped, FourthKilled, FourthStoppedOnServer, FourthKilledOnServer];
+    public static TheoryData<string> WithTelemetry =>
+        [FourthStopped, FourthKilled, FourthStoppedOnServer, FourthKilledOnServer, SixthStopped, SixthKilled, SixthStoppedOnServer, SixthKilledOnServer];
 
     [Theory, Trait("Tier", "Full")]
     [MemberData(nameof(WithTelemetry))]

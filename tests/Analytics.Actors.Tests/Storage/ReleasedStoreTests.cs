@@ -13,8 +13,8 @@ using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Node.Upgrade;
 using Analytics.Actors.Storage;
-using Analytics.Actors.Tests.CoreRules;
-using Analytics.Actors.Tests.Pipeline;
+using Analytics.Actors.Tests.Core;
+using Analytics.Actors.Tests.Core.Pipeline;
 using static Analytics.Actors.Tests.Storage.ReleasedStore;
 
 namespace Analytics.Actors.Tests.Storage;
@@ -23,6 +23,7 @@ namespace Analytics.Actors.Tests.Storage;
 /// Checks that the current version opens databases written by released versions without loss. Each database is named after the commit of its release.
 /// Released/README.md describes how they were created.
 /// </summary>
+[Trait("Tier", "Component")]
 public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
     /// <summary>A database that was stopped gracefully and then renewed, as after a restored backup.</summary>
@@ -45,6 +46,10 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     private const string FourthStopped = "978e3610-stopped.db.gz", FourthKilled = "978e3610-killed.db.gz",
         FourthStoppedOnServer = "978e3610-stopped.sql.gz", FourthKilledOnServer = "978e3610-killed.sql.gz";
 
+    /// <summary>Databases of the sixth release, whose history has compressed results.</summary>
+    private const string SixthStopped = "e719140a-stopped.db.gz", SixthKilled = "e719140a-killed.db.gz",
+        SixthStoppedOnServer = "e719140a-stopped.sql.gz", SixthKilledOnServer = "e719140a-killed.sql.gz";
+
     [Theory]
     [InlineData(Stopped)]
     [InlineData(StoppedLater)]
@@ -60,6 +65,10 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(FourthKilled)]
     [InlineData(FourthStoppedOnServer)]
     [InlineData(FourthKilledOnServer)]
+    [InlineData(SixthStopped)]
+    [InlineData(SixthKilled)]
+    [InlineData(SixthStoppedOnServer)]
+    [InlineData(SixthKilledOnServer)]
     [Trait("Tier", "Full")]
     public async Task All_rows_of_a_released_store_are_readable_after_the_upgrade(string name)
     {
@@ -106,6 +115,10 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(FourthKilled)]
     [InlineData(FourthStoppedOnServer)]
     [InlineData(FourthKilledOnServer)]
+    [InlineData(SixthStopped)]
+    [InlineData(SixthKilled)]
+    [InlineData(SixthStoppedOnServer)]
+    [InlineData(SixthKilledOnServer)]
     [Trait("Tier", "Full")]
     public async Task The_shards_of_a_released_store_resume_where_they_stopped(string name)
     {

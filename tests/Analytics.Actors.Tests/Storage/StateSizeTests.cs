@@ -3,7 +3,7 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Storage.Sqlite;
-using Analytics.Actors.Tests.CoreRules;
+using Analytics.Actors.Tests.Core;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Tests.Storage;

@@ -192,6 +192,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
     };
 }
 
+[Trait("Tier", "Component")]
 public sealed class SqliteAdministrationTests : StoreAdministrationTests
 {
     private readonly DatabaseFile file = new();
@@ -216,6 +217,7 @@ public sealed class SqliteAdministrationTests : StoreAdministrationTests
     }
 }
 
+[Trait("Tier", "Component")]
 [Collection(PostgreSqlTests.Name)]
 public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : StoreAdministrationTests
 {
@@ -254,7 +256,7 @@ public sealed class PostgreSqlAdministrationTests(PostgreSqlServer server) : Sto
         string[] undone =
         [
             "shard DROP COLUMN rules", "source DROP COLUMN topic_id", "outbox DROP COLUMN earlier, DROP COLUMN earlier_count",
-            "outbox RENAME COLUMN last_sequence TO sequence", "shard DROP COLUMN log_epoch",
+            "outbox RENAME COLUMN last_sequence TO sequence", "shard DROP COLUMN log_epoch, DROP COLUMN patch_epoch",
         ];
         foreach (var change in undone) server.Execute($"ALTER TABLE {Schema}.{change}");
         (await OpenAsync()).Identity.ShouldBe(before);

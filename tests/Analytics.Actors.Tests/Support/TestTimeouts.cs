@@ -5,7 +5,6 @@ using Akka.Hosting;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Storage.Sqlite;
-using Analytics.Actors.Tests.Hosting;
 
 namespace Analytics.Actors.Tests;
 
@@ -38,7 +37,7 @@ internal static class TestTimeouts
     {
         Akka = builder => builder.WithTestTimeouts(),
         MembershipTime = new PausedClock(),
-        WatchdogTime = new ManualTime(),
+        WatchdogTime = new FakeTimeProvider(),
         RebalanceDelay = Timeout.InfiniteTimeSpan,
         MinQueryTimeout = Waiting.Timeout,
     };

@@ -3,13 +3,14 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Analytics.Actors.Core.Modules;
-using Analytics.Actors.Tests.Http;
+using Analytics.Actors.Tests.Node.Http;
 using Analytics.Actors.Tool.Cli;
 using Analytics.Actors.Tool.Terminal;
 
 namespace Analytics.Actors.Tests.Tidy;
 
 /// <summary>Checks that the program, the API, the packages and the deployment files give the version of Directory.Build.props.</summary>
+[Trait("Tier", "Component")]
 public sealed class ProductVersionTests : IDisposable
 {
     private static readonly string Expected =

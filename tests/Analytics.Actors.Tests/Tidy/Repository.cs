@@ -1,4 +1,4 @@
-namespace Analytics.Actors.Tests;
+namespace Analytics.Actors.Tests.Tidy;
 
 /// <summary>Locates the repository's files from the directory in which the tests run.</summary>
 internal static class Repository

@@ -29,6 +29,9 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     /// <summary>The value of <see cref="ChargerState.CallsWithoutResult"/> once a result has been seen.</summary>
     public const int ResultSeen = -1;
 
+    /// <summary>The gun of a status, event or warning that concerns the whole charger.</summary>
+    public const string NoGun = "";
+
     /// <summary>The most guns of a charger. Some of the work for a message grows with their number.</summary>
     public const int GunsMax = 256;
 
@@ -69,6 +72,9 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     public bool IsTimeUnknown => Message.CurrentTimeMs is null && new ChargerClock(this).MayBeReplay;
 
     public bool HasResults => State.CallsWithoutResult == ResultSeen;
+
+    /// <summary>False for a record that the charger's last boot has overtaken.</summary>
+    public bool IsAfterBoot => RecordMs >= State.BootMs;
 
     /// <summary>How long a stop waits for the result that links it to its start.</summary>
     public long GuessWaitMs => HasResults && !Transactions.HasRefusedStart ? ResultWaitMs : ReorderWaitMs;
@@ -123,7 +129,7 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     public void Emit(string gun, in GridSample sample)
     {
         Items.Power(gun, sample, Origin, Output);
-        Observations?.Sample(gun, sample);
+        Reliability?.Deliveries.OnSample(gun, sample);
     }
 
     public void Warn(ChargerWarning warning) =>
@@ -137,7 +143,7 @@ internal sealed class Charger(WindowContext context) : IGunOwner
 
     void IGunOwner.Report(string gun, EndedSession session) => new ChargerSessions(this).Report(gun, session);
 
-    public bool IsIdle(string gun) => NewestOf(gun)?.Session is not { IsAvailable: false };
+    public bool IsIdle(string gun) => Timelines.ActivityOf(gun).IsIdle;
 
     /// <summary>Reports that a gun without a transaction draws 0 kW.</summary>
     public void ReportIfIdle(string gun, long timeMs)
@@ -149,9 +155,10 @@ internal sealed class Charger(WindowContext context) : IGunOwner
     /// <summary>Raises a warning for each transaction whose readings have ceased.</summary>
     public void CheckOverdue(long timeMs)
     {
+        if (timeMs <= Timelines.OverdueAfterMs) return;
         for (var index = 0; index < State.Guns.Count; index++)
         {
-            if (NewestOf(State.Guns[index]) is not { } newest || !Reconciler.IsOverdue(newest, timeMs)) continue;
+            if (timeMs <= Timelines.ActivityOf(State.Guns[index]).OverdueAfterMs) continue;
             Add(State.Guns[index], new GunPoint { Kind = PointKind.Overdue, TimeMs = timeMs });
             Timelines.Commit();
         }

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Charging.Metering;
 using Analytics.Actors.Core.Charging.Ocpp;
+using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
@@ -21,19 +22,28 @@ internal readonly struct ChargerClock(Charger charger)
     /// <summary>
     /// True while a charger has sent only messages without a time, in so short a span that they may be the start of a replayed log.
     /// </summary>
-    public bool MayBeReplay => State.NewestHourMs == 0 && (State.FirstUntimedMs == 0 || RecordMs - State.FirstUntimedMs < PauseMs);
+    public bool MayBeReplay => State.NewestHourMs == 0 && IsFirstBurst;
 
     /// <summary>
     /// True while old messages arrive. A record timestamp then says nothing about the charger's present, because history may be replayed.
     /// An old status alone is no such sign once the backend's time has confirmed the record timestamps.
     /// </summary>
-    public bool IsSendingBacklog =>
-        State is not { IsLive: true, MeteredMs: 0 } && RecordMs - State.NewestHourMs is > 2 * HourMs and var ageMs
-            && RecordMs - State.BacklogMinuteMs < (ageMs > DayMs ? HourMs : PauseMs);
+    public bool IsSendingBacklog
+    {
+        get
+        {
+            if (State is { IsLive: true, MeteredMs: 0 }) return false;
+            var ageMs = RecordMs - State.NewestHourMs;
+            var pauseMaxMs = ageMs > DayMs ? HourMs : PauseMs;
+            return ageMs > 2 * HourMs && RecordMs - State.BacklogMinuteMs < pauseMaxMs;
+        }
+    }
 
     private TrackedState State => charger.State;
     private OcppMessage Message => charger.Message;
     private long RecordMs => charger.RecordMs;
+    private bool IsClockUnseen => State is { UntimedStatusMs: > 0, MeteredMs: 0, WasPrompt: false };
+    private bool IsFirstBurst => State.FirstUntimedMs == 0 || RecordMs - State.FirstUntimedMs < PauseMs;
 
     /// <summary>Corrects the times of the current message, and returns the offset that was added.</summary>
     public long Correct()
@@ -44,10 +54,11 @@ internal readonly struct ChargerClock(Charger charger)
         var presentMs = charger.PresentMs;
         // Chargers report their status before they have set their clock. That time must not make the record timestamp the charger's
         // present.
-        if (mayBeReplay && Message is { Action: OcppAction.StatusNotification, TimeMs: { } ownMs } && IsUnset(ownMs))
+        var isStatusOfUnsetClock = Message is { Action: OcppAction.StatusNotification, TimeMs: { } ownMs } && IsUnset(ownMs);
+        if (mayBeReplay && isStatusOfUnsetClock)
         {
             Message.TimeMs = null;
-            charger.Warn(ChargerWarningKind.WrongClock, "", "The charger's clock is not set. The time of a status was ignored.");
+            charger.Warn(ChargerWarningKind.WrongClock, Charger.NoGun, "The charger's clock is not set. The time of a status was ignored.");
         }
 
         var newestMs = Message.NewestMs;
@@ -57,23 +68,26 @@ internal readonly struct ChargerClock(Charger charger)
         {
             var isLive = Math.Abs(RecordMs - serverMs) <= MinuteMs;
             if (isLive != State.IsLive) State.IsLive = isLive;
+            if (isLive && IsClockUnseen) NoteOnline();
             // An old time of the central system shows that a log is replayed.
             if (IsOld(serverMs) && !IsUnset(serverMs)) newestMs = serverMs;
         }
 
         if (newestMs > long.MinValue) Note(newestMs + offsetMs);
         else if (mayBeReplay && State.FirstUntimedMs == 0) State.FirstUntimedMs = RecordMs;
-        if (mayBeReplay && newestMs > long.MinValue && IsOld(newestMs + offsetMs)) new ChargerStatuses(charger).ForgetTimes();
+        var hasOldTime = newestMs > long.MinValue && IsOld(newestMs + offsetMs);
+        if (mayBeReplay && hasOldTime) new StatusOrder(charger).ForgetTimes();
         Message.ShiftTimes(offsetMs, presentMs);
         if (offsetMs != 0 && State.ClockOffsetMs != 0)
         {
             var direction = State.ClockOffsetMs < 0 ? "ahead" : "behind";
-            charger.Warn(ChargerWarningKind.WrongClock, "",
+            charger.Warn(ChargerWarningKind.WrongClock, Charger.NoGun,
                 $"The charger's clock is {Format(State.ClockOffsetMs)} {direction}. The times were corrected.");
         }
 
         // A status may be stamped by another clock than the readings, so it does not refute them.
-        if (wasMeteringRight && !Message.IsMetering && State.ClockOffsetMs < 0) State.ClockOffsetMs = 0;
+        var isStatusAhead = !Message.IsMetering && State.ClockOffsetMs < 0;
+        if (wasMeteringRight && isStatusAhead) State.ClockOffsetMs = 0;
         return offsetMs;
     }
 
@@ -88,8 +102,11 @@ internal readonly struct ChargerClock(Charger charger)
             State.ClockOffsetMs = lagMs < -ToleranceMs || IsUnset(timeMs) ? Rounded(lagMs) : 0;
         else if (timeMs + State.ClockOffsetMs < presentMs - QueueMaxMs)
             State.ClockOffsetMs = HasRestarted(timeMs) ? Rounded(presentMs - timeMs) : 0;
-        else if (delayMs > ToleranceMs && (State.ClockOffsetMs != 0 || !State.WasPrompt) && !MayBeQueued(timeMs)) TryKnownOffsets(lagMs);
-        if (lagMs - State.ClockOffsetMs > ToleranceMs && WasSetBack(timeMs)) State.ClockOffsetMs = Rounded(lagMs);
+        else if (delayMs > ToleranceMs && MayHaveOtherOffset(timeMs)) TryKnownOffsets(lagMs);
+        if (lagMs - State.ClockOffsetMs > ToleranceMs)
+        {
+            if (WasSetBack(timeMs) || IsSlowFromStart(timeMs)) State.ClockOffsetMs = Rounded(lagMs);
+        }
 
         TrackLag(lagMs - State.ClockOffsetMs);
         if (Message.IsMetering)
@@ -120,28 +137,45 @@ internal readonly struct ChargerClock(Charger charger)
         }
         else if (State is { HasIsLocal: false, MeteredMs: 0 } && Message.IsMetering && zonedMs != writtenMs)
         {
-            charger.Warn(ChargerWarningKind.WrongClock, "",
-                "A time has no offset, and the Kafka timestamp does not show its zone. It was read as UTC.");
+            charger.Warn(ChargerWarningKind.WrongClock, Charger.NoGun,
+                "A time has no offset, and the time of receipt does not show its zone. It was read as UTC.");
         }
 
         return State.IsLocal ? zonedMs - writtenMs : 0;
     }
 
     // A clock that was right at the previous message cannot have a queue that is this old.
-    private bool HasRestarted(long timeMs) =>
-        IsUnset(timeMs) || (State.NewestHourMs - timeMs > QueueMaxMs && RecordMs - State.NewestHourMs < DayMs
-            && RecordMs - State.BacklogMinuteMs > DayMs);
+    private bool HasRestarted(long timeMs)
+    {
+        if (IsUnset(timeMs)) return true;
+        var wasRight = RecordMs - State.NewestHourMs < DayMs && RecordMs - State.BacklogMinuteMs > DayMs;
+        return wasRight && State.NewestHourMs - timeMs > QueueMaxMs;
+    }
+
+    private bool MayHaveOtherOffset(long timeMs)
+    {
+        var isKnownToBeRight = State.ClockOffsetMs == 0 && State.WasPrompt;
+        return !isKnownToBeRight && !MayBeQueued(timeMs);
+    }
 
     // A queue continues the times of the earlier readings, either in a burst or after a silence.
-    private bool MayBeQueued(long timeMs) => timeMs - State.MeteredMs is >= 0 and var stepMs
-        && (RecordMs - State.MeteredRecordMs < MinuteMs || (Message.IsMetering && stepMs <= 2 * ZoneStepMs));
+    private bool MayBeQueued(long timeMs)
+    {
+        var stepMs = timeMs - State.MeteredMs;
+        if (stepMs < 0) return false;
+        var isBurst = RecordMs - State.MeteredRecordMs < MinuteMs;
+        var isNextReading = Message.IsMetering && stepMs <= 2 * ZoneStepMs;
+        return isBurst || isNextReading;
+    }
 
     // A queued or repeated message cannot have both an earlier time and a higher register than a prompt message of its transaction.
     private bool WasSetBack(long timeMs)
     {
         var previousMs = State.MeteredMs + State.ClockOffsetMs;
         var stepMs = RecordMs - State.MeteredRecordMs;
-        if (!Message.IsMetering || timeMs > State.MeteredMs || State.MeteredRecordMs - previousMs > ToleranceMs || stepMs < 0) return false;
+        var isEarlierReading = Message.IsMetering && timeMs <= State.MeteredMs;
+        var followsPromptReading = State.MeteredRecordMs - previousMs <= ToleranceMs && stepMs >= 0;
+        if (!isEarlierReading || !followsPromptReading) return false;
         if (charger.Transactions.Find(Message.TransactionId, previousMs) is not { HasStopMs: false } running) return false;
         if (charger.NewestOf(running.Gun)?.Session is not { Warnings: 0, ImportMeter: { HasOffsetKwh: true, PeakRateKw: > 0 } meter })
             return false;
@@ -149,6 +183,36 @@ internal readonly struct ChargerClock(Charger charger)
             ? Message.MeterKwh : Message.Readings[^1].EnergyKwh) - meter.RegisterKwh;
         return timeMs + State.ClockOffsetMs <= meter.TotalMs && growthKwh > Plausibility.RoundingKwh
             && growthKwh * HourMs <= Plausibility.PowerMargin * meter.PeakRateKw * (RecordMs - meter.TotalMs);
+    }
+
+    // A charger that was online between the time of its first start and that start's arrival has not queued it.
+    // The exception is a start from a silence, because a charger can send its queue long after it has reconnected.
+    private bool IsSlowFromStart(long timeMs)
+    {
+        if (Message.Action != OcppAction.StartTransaction || !IsClockUnseen) return false;
+        var isFromSilence = timeMs > State.SilentFromMs && timeMs < State.SilentUntilMs;
+        if (isFromSilence) return false;
+        var onlineMs = RecordMs - State.OnlineMs >= PauseMs ? State.OnlineMs : State.EarlierOnlineMs;
+        return State.IsLive && onlineMs - timeMs > ToleranceMs;
+    }
+
+    private void NoteOnline()
+    {
+        if (RecordMs - State.OnlineMs < PauseMs) return;
+        if (State.EarlierOnlineMs > 0) DetectSilence();
+        State.EarlierOnlineMs = State.OnlineMs;
+        State.OnlineMs = RecordMs;
+    }
+
+    // The silences of the view availability cannot be used, because the corrected times must not depend on which views are declared.
+    private void DetectSilence()
+    {
+        var previousGapMs = State.OnlineMs - State.EarlierOnlineMs;
+        var gapMs = RecordMs - State.OnlineMs;
+        // The first gap can be compared only with the next one.
+        var wasFirstSilence = State.SilentUntilMs == 0 && previousGapMs > OfflineLimit.Of(gapMs);
+        if (wasFirstSilence) (State.SilentFromMs, State.SilentUntilMs) = (State.EarlierOnlineMs, State.OnlineMs);
+        else if (gapMs > OfflineLimit.Of(previousGapMs)) (State.SilentFromMs, State.SilentUntilMs) = (State.OnlineMs, RecordMs);
     }
 
     // The clock has been set, or it labels local time as UTC.
@@ -168,17 +232,19 @@ internal readonly struct ChargerClock(Charger charger)
         {
             (State.LagMs, State.LagSinceMs) = delayMs <= ToleranceMs ? (0, 0) : (delayMs, RecordMs);
             // A charger reports a lasting status with the time at which it began.
-            State.IsLive &= delayMs <= ToleranceMs || (State.MeteredMs == 0 && !Message.IsMetering);
+            var hasOnlyStatuses = State.MeteredMs == 0 && !Message.IsMetering;
+            State.IsLive &= delayMs <= ToleranceMs || hasOnlyStatuses;
             return;
         }
 
         if (RecordMs - State.LagSinceMs < PauseMs) return;
         // The offset changes between sessions, so that the distances between readings stay.
-        var isCorrected = (State.IsLive || State.ClockOffsetMs != 0) && State.Guns.All(charger.IsIdle);
+        var isClockSlow = State.IsLive || State.ClockOffsetMs != 0;
+        var isCorrected = isClockSlow && State.Guns.All(charger.IsIdle);
         if (isCorrected)
             State.ClockOffsetMs = Math.Abs(State.ClockOffsetMs + delayMs) <= ToleranceMs ? 0 : Rounded(State.ClockOffsetMs + delayMs);
-        charger.Warn(new ChargerWarning(ChargerWarningKind.ClockLag, "", RecordMs,
-            $"The charger's times are constantly {Format(delayMs)} behind the Kafka timestamps. "
+        charger.Warn(new ChargerWarning(ChargerWarningKind.ClockLag, Charger.NoGun, RecordMs,
+            $"The charger's times are constantly {Format(delayMs)} behind the times of receipt. "
             + (isCorrected ? "The times of earlier messages were not corrected." : "The times were not corrected.")));
     }
 

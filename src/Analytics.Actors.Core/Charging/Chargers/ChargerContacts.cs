@@ -14,6 +14,9 @@ namespace Analytics.Actors.Core.Charging.Chargers;
 /// </remarks>
 internal readonly struct ChargerContacts(Charger charger, ChargerReliability views)
 {
+    // A poll can consist of several calls, whose responses arrive within this time.
+    private const long PollDurationMaxMs = MinuteMs;
+
     /// <summary>When a silence begins to count, must be judged again, or needs a warning.</summary>
     public long DueMs
     {
@@ -32,12 +35,17 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     private bool IsSilent => State.Silences is [.., { UntilMs: 0 }];
 
     // The warning is repeated daily until the silence counts as an outage.
-    private long DoubtDueMs => State.LastMs + Limit.DoubtMs + 1 is { } firstMs
-        && Math.Max(firstMs, views.NextWarningMs(ChargerWarningKind.HeartbeatInterval)) is var dueMs && dueMs <= State.LastMs + Limit.Ms
-            ? dueMs
-            : DueTimes.Never;
+    private long DoubtDueMs
+    {
+        get
+        {
+            if (Limit.DoubtMs is not { } doubtMs) return DueTimes.Never;
+            var dueMs = Math.Max(State.LastMs + doubtMs + 1, views.NextWarningMs(ChargerWarningKind.HeartbeatInterval));
+            return dueMs <= State.LastMs + Limit.Ms ? dueMs : DueTimes.Never;
+        }
+    }
 
-    /// <summary>Takes the current message. Returns true if it shows that the charger is online, or answers its boot.</summary>
+    /// <summary>Applies the current message. Returns true if it shows that the charger is online, or answers its boot.</summary>
     public bool Receive()
     {
         var message = charger.Message;
@@ -45,7 +53,7 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         // A backend also logs its calls to a charger that is offline.
         if (message.Sender == OcppSender.Backend) views.Edit().BackendCall = message.IdHash;
         var isAnnounced = message.HeartbeatMs > 0 && recordMs >= State.LastMs;
-        if (isAnnounced) new OfflineLimit(views.Edit(), null).Announce(message.HeartbeatMs, recordMs);
+        if (isAnnounced) new OfflineLimit(views.Edit(), null).Announce(message.HeartbeatMs, recordMs, isChange: !message.IsBootResult);
 
         var isResponse = message is { Action: OcppAction.Result, CurrentTimeMs: null } && message.IdHash == State.BackendCall
             && State.BackendCall != 0;
@@ -57,19 +65,22 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         }
 
         State.AsOfMs = recordMs;
+        var replacesHeartbeat = isResponse && Limit.IsHeartbeatOverdue(recordMs);
+        var isBoot = message.Action == OcppAction.BootNotification;
         if (State.FirstMs == 0) Begin(recordMs);
-        else EndSilence(recordMs);
+        else EndSilence(recordMs, isBoot);
+        if (isBoot) new OfflineLimit(views.Edit(), charger.Items.OfflineAfterMs).OnBoot(recordMs);
         views.Edit().LastMs = recordMs;
-        if (message.Action == OcppAction.Heartbeat)
-        {
-            if (Limit.Observe(recordMs) is { } sinceMs) ApplyInterval(sinceMs);
-            WarnAboutInterval();
-        }
+        var isHeartbeat = message.Action == OcppAction.Heartbeat;
+        if (isHeartbeat) ObserveInterval(recordMs, isPoll: false);
+        else if (replacesHeartbeat) OnPoll(recordMs);
+        if (isHeartbeat || isResponse) WarnAboutInterval();
 
         views.NoteWarm(charger.Origin.IsWarm);
         views.Advance(recordMs, charger.PresentMs);
         views.Trim();
-        if (message.Action == OcppAction.BootNotification) views.Observations.Boot(charger.State.BootMs);
+        if (isBoot) views.Boots.OnBoot(charger.State.BootMs);
+        else if (!isResponse && charger.Items.HasAvailability) views.Boots.OnOtherCall();
         return true;
     }
 
@@ -96,12 +107,36 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
         State.Partition = charger.Origin.Source.Partition;
     }
 
-    private void EndSilence(long recordMs)
+    private void ObserveInterval(long recordMs, bool isPoll)
     {
-        if (!charger.Items.HasAvailability || (!IsSilent && recordMs - State.LastMs <= Limit.SuspectMs)) return;
+        if (Limit.Observe(recordMs) is not var (sinceMs, change)) return;
+        State.IsPolled = isPoll;
+        // The silence before the first poll has the same cause.
+        ApplyLimit(isPoll ? sinceMs - PollDurationMaxMs : sinceMs, change);
+    }
+
+    // Some chargers stop their heartbeats while the backend polls them. Regular responses then take the place of the heartbeats.
+    private void OnPoll(long recordMs)
+    {
+        if (State.Silences is [.., { IsOffline: true } earlier, { IsOffline: true } last]
+            && last.FromMs - earlier.UntilMs <= PollDurationMaxMs)
+        {
+            views.Warn(ChargerWarningKind.HeartbeatInterval, Charger.NoGun, recordMs,
+                "The charger answers the backend's calls, but omits its heartbeats. Unless those calls are regular, "
+                + "it counts as offline between them. In that case, set the limit yourself.");
+        }
+
+        ObserveInterval(recordMs, isPoll: true);
+    }
+
+    private void EndSilence(long recordMs, bool isBoot)
+    {
+        var limitMs = isBoot ? Limit.AtBootMs : Limit.Ms;
+        var wasSilent = IsSilent || recordMs - State.LastMs > Limit.SuspectMs;
+        if (!charger.Items.HasAvailability || !wasSilent) return;
         WarnIfInDoubt(recordMs);
         var open = IsSilent ? State.Silences[^1] : null;
-        var ended = new ChargerSilence { FromMs = State.LastMs, UntilMs = recordMs, LimitMs = Limit.Ms, IsOffline = open?.IsOffline == true };
+        var ended = new ChargerSilence { FromMs = State.LastMs, UntilMs = recordMs, LimitMs = limitMs, IsOffline = open?.IsOffline == true };
         var count = open is null ? 0 : 1;
         Replace(State.Silences.Count - count, count, [Judge(ended)], new TimelinePart(ended.FromMs, ended.FromMs));
     }
@@ -125,15 +160,16 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     }
 
     // The interval that the heartbeats have just shown also decides the silences since it began to apply.
-    private void ApplyInterval(long sinceMs)
+    private void ApplyLimit(long sinceMs, IntervalChange change)
     {
         if (!charger.Items.HasAvailability) return;
         for (var index = State.Silences.Count - 1; index >= 0 && State.Silences[index].UntilMs > sinceMs; index--)
         {
             var silence = State.Silences[index];
-            if (silence.FromMs < State.FloorMs || silence.LimitMs == Limit.Ms) continue;
-            var again = new ChargerSilence { FromMs = silence.FromMs, UntilMs = silence.UntilMs, LimitMs = Limit.Ms };
-            Replace(index, 1, again.UntilMs - again.FromMs > Limit.Ms ? [Judge(again)] : [],
+            var limitMs = Limit.SettledMs(change, silence.FromMs);
+            if (silence.FromMs < State.FloorMs || silence.LimitMs == limitMs) continue;
+            var again = new ChargerSilence { FromMs = silence.FromMs, UntilMs = silence.UntilMs, LimitMs = limitMs };
+            Replace(index, 1, again.UntilMs - again.FromMs > limitMs ? [Judge(again)] : [],
                 new TimelinePart(State.FloorMs, silence.FromMs));
         }
     }
@@ -142,7 +178,8 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     private void WarnAboutInterval()
     {
         var intervalMs = State.Heartbeat.IntervalMs;
-        if (!charger.Items.HasAvailability || intervalMs == 0 || State.ClaimedAtMs > 0) return;
+        var isSettled = intervalMs > 0 && State.ClaimedAtMs == 0;
+        if (!charger.Items.HasAvailability || !isSettled) return;
         if (charger.RecordMs < views.NextWarningMs(ChargerWarningKind.HeartbeatInterval)) return;
         var problem = Limit.Source switch
         {
@@ -151,23 +188,27 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
             _ => Limit.Ms > OfflineLimit.LongMs ? "Shorter outages are missing." : null,
         };
         if (problem is null) return;
-        views.Warn(ChargerWarningKind.HeartbeatInterval, "", charger.RecordMs,
-            $"The charger sends a heartbeat every {Format(intervalMs)}, and counts as offline after a silence of {Format(Limit.Ms)}. {problem}");
+        var habit = State.IsPolled ? "omits its heartbeats, answers the backend's calls" : "sends a heartbeat";
+        views.Warn(ChargerWarningKind.HeartbeatInterval, Charger.NoGun, charger.RecordMs,
+            $"The charger {habit} every {Format(intervalMs)}, and counts as offline after a silence of {Format(Limit.Ms)}. {problem}");
     }
 
     private void WarnIfInDoubt(long timeMs)
     {
         while (DoubtDueMs is var dueMs && dueMs <= timeMs && dueMs != DueTimes.Never)
         {
-            views.Warn(ChargerWarningKind.HeartbeatInterval, "", dueMs,
+            var effect = Limit.IsDecidedByBoot
+                ? $"If a boot ends a silence of more than {Format(Limit.AtBootMs)}, that silence counts as offline. Any other silence"
+                : "Until then, a silence";
+            views.Warn(ChargerWarningKind.HeartbeatInterval, Charger.NoGun, dueMs,
                 $"The charger was silent for more than {Format(dueMs - 1 - State.LastMs)}, and no heartbeat has shown its interval so far. "
-                + $"Until then, it counts as offline only after {Format(Limit.Ms)}. If the input has no heartbeats, set the limit yourself.");
+                + $"{effect} of up to {Format(Limit.Ms)} may be misjudged. If the input has no heartbeats, set the limit yourself.");
         }
     }
 
     private static string Format(long ms)
     {
-        var unitMs = ms < 10 * MinuteMs ? 1_000 : ms < 10 * HourMs ? MinuteMs : HourMs;
+        var unitMs = ms switch { < 10 * MinuteMs => 1_000, < 10 * HourMs => MinuteMs, _ => HourMs };
         return DurationText.Of((ms + unitMs / 2) / unitMs * unitMs);
     }
 
@@ -183,7 +224,7 @@ internal readonly struct ChargerContacts(Charger charger, ChargerReliability vie
     private void Replace(int index, int count, List<ChargerSilence> added, TimelinePart part)
     {
         var silences = State.Silences;
-        views.ChangeTimelines("", part, () =>
+        views.ChangeTimelines(Charger.NoGun, part, () =>
         {
             for (var removed = 0; removed < count; removed++) silences.RemoveAt(index);
             foreach (var (offset, silence) in added.Index()) silences.Insert(index + offset, silence);

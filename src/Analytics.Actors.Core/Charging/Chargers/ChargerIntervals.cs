@@ -46,19 +46,19 @@ internal readonly struct ChargerIntervals(Charger charger)
         State.AlignedIntervalMs >= ChargerTransactions.BeginOf(stopped) - 2 * AlignedMaxMs && !charger.Has(ChargerTraits.PeriodicIntervals)
         && stopped is { HasFinalInterval: false, StopKwh: 0 } && CountedOf(stopped).UntilMs < stopped.StopMs;
 
-    /// <summary>Takes a reading of a message that is not a stop.</summary>
+    /// <summary>Applies a reading of a message that is not a stop.</summary>
     /// <param name="transaction">The transaction at the time of the reading, or null.</param>
     public void Add(string gun, TransactionState? transaction, in MeterReading reading)
     {
         if (reading.EnergyKwh > 0) return;
-        if (reading.IntervalKwh > 0 && !reading.IsFinal && Message.EventType == TransactionEventType.Updated) PreferPeriodic(transaction);
+        if (reading is { IntervalKwh: > 0, IsFinal: false } && Message.EventType == TransactionEventType.Updated) PreferPeriodic(transaction);
         if (transaction is { IsFinalIntervalAlone: true } && reading.IntervalKwh > 0) ReviseFinalInterval(transaction, reading);
         if (!double.IsNaN(reading.IntervalKwh) && !(reading.TimeMs <= transaction?.IntervalsUntilMs))
             Set(gun, transaction, reading.TimeMs, reading.IntervalKwh, false);
         if (!double.IsNaN(reading.AlignedKwh) && !charger.Has(ChargerTraits.PeriodicIntervals)) AddAligned(gun, transaction, reading);
     }
 
-    /// <summary>Takes the intervals of a stop. Only the energy that earlier messages have not reported counts.</summary>
+    /// <summary>Applies the intervals of a stop. Only the energy that earlier messages have not reported counts.</summary>
     public void AddOfStop(TransactionState stopped)
     {
         if (!Message.Readings.Exists(static reading => reading.HasInterval)) return;
@@ -74,7 +74,8 @@ internal readonly struct ChargerIntervals(Charger charger)
 
         // One series is enough. A single reading of the other series ends the clock-aligned series.
         var shiftMs = HasStartTimestamps ? 1 : 0;
-        if (aligned.Count > 0 && periodic.Count <= 1 && !(hasPeriodic && periodic.Count == 1))
+        var hasPeriodicSeries = periodic.Count > (hasPeriodic ? 0 : 1);
+        if (aligned.Count > 0 && !hasPeriodicSeries)
         {
             Merge(stopped, aligned.ConvertAll(reading => (Math.Min(reading.TimeMs + shiftMs, stopMs), reading.AlignedKwh)),
                 beginsAtStart: true);
@@ -98,16 +99,15 @@ internal readonly struct ChargerIntervals(Charger charger)
         VoteOn(gun, reading);
         // An interval counts in the period of its last millisecond. That period also contains the interval's first millisecond.
         var endMs = HasStartTimestamps ? timeMs + 1 : timeMs;
-        if (HasStartTimestamps && !(transaction is { HasStopMs: false } || transaction?.StopMs > timeMs))
-            transaction = FirstStartFrom(gun, timeMs);
-        else transaction ??= charger.Transactions.LatestOn(gun, timeMs) is { HasStopMs: true } last && timeMs - last.StopMs < AlignedMaxMs
-            ? last : null;
+        transaction = TransactionOfAligned(gun, transaction, timeMs);
 
         if (transaction is not null)
         {
-            var containsStop = transaction.HasStopMs
-                && (endMs >= transaction.StopMs || (HasStartTimestamps && timeMs >= State.AlignedIntervalMs));
-            if (endMs <= transaction.IntervalsUntilMs || (containsStop && transaction.HasFinalInterval)) return;
+            var isNewestInterval = HasStartTimestamps && timeMs >= State.AlignedIntervalMs;
+            var reachesStop = isNewestInterval || endMs >= transaction.StopMs;
+            var containsStop = transaction.HasStopMs && reachesStop;
+            var isCountedByStop = containsStop && transaction.HasFinalInterval;
+            if (isCountedByStop || endMs <= transaction.IntervalsUntilMs) return;
             // The session may be waiting for this interval.
             if (containsStop) charger.Timelines.Find(gun, transaction.StopMs - 1)?.BeginChange();
             // The first delivery of a repeated reading may have been placed by the other kind of timestamp.
@@ -116,6 +116,15 @@ internal readonly struct ChargerIntervals(Charger charger)
         }
 
         Set(gun, transaction, endMs, Math.Round(reading.AlignedKwh - RepeatedBy(gun, reading), 9), true);
+    }
+
+    // An interval that begins on an idle gun belongs to the next transaction. One that ends there belongs to the previous transaction.
+    private TransactionState? TransactionOfAligned(string gun, TransactionState? current, long timeMs)
+    {
+        var isRunning = current is { HasStopMs: false } || current?.StopMs > timeMs;
+        if (HasStartTimestamps && !isRunning) return FirstStartFrom(gun, timeMs);
+        if (current is not null) return current;
+        return charger.Transactions.LatestOn(gun, timeMs) is { HasStopMs: true } last && timeMs - last.StopMs < AlignedMaxMs ? last : null;
     }
 
     // A clock-aligned interval includes the last interval of a transaction that stopped within it.
@@ -151,9 +160,10 @@ internal readonly struct ChargerIntervals(Charger charger)
         var isNewest = reading.TimeMs == Message.Readings[^1].TimeMs;
         State.AlignedIntervalMs = reading.TimeMs;
         State.AlignedLengthMs = lengthMs <= AlignedMaxMs ? lengthMs : Math.Clamp(ageMs, 0, AlignedMaxMs);
+        var isOneIntervalOld = lengthMs <= AlignedMaxMs && Math.Abs(ageMs - lengthMs) < DelayMaxMs;
+        var arrivesAtItsEnd = isNewest && isOneIntervalOld;
         if (ageMs < Math.Min(DelayMaxMs, lengthMs / 2)) Vote(-1);
-        else if ((isNewest && lengthMs <= AlignedMaxMs && Math.Abs(ageMs - lengthMs) < DelayMaxMs) || PrecedesCharging(gun, reading))
-            Vote(1);
+        else if (arrivesAtItsEnd || PrecedesCharging(gun, reading)) Vote(1);
     }
 
     // Single readings can mislead, such as one in an offline queue.
@@ -161,10 +171,13 @@ internal readonly struct ChargerIntervals(Charger charger)
 
     // An interval that ended before a transaction began on an idle gun would have no energy. This also shows start timestamps in a replayed
     // log.
-    private bool PrecedesCharging(string gun, in MeterReading reading) =>
-        reading.AlignedKwh > StandbyKwh && FirstStartFrom(gun, reading.TimeMs) is not null
-        && (charger.Transactions.LatestOn(gun, reading.TimeMs - 1) is not { } previous
-            || (previous.HasStopMs && previous.StopMs <= reading.TimeMs - AlignedMaxMs));
+    private bool PrecedesCharging(string gun, in MeterReading reading)
+    {
+        var hasEnergy = reading.AlignedKwh > StandbyKwh;
+        if (!hasEnergy || FirstStartFrom(gun, reading.TimeMs) is null) return false;
+        var previous = charger.Transactions.LatestOn(gun, reading.TimeMs - 1);
+        return previous is null || previous.StopsBefore(reading.TimeMs - AlignedMaxMs + 1);
+    }
 
     private TransactionState? FirstStartFrom(string gun, long timeMs) =>
         State.Transactions.Where(known => known.Gun == gun && known.HasStartMs && known.StartMs - timeMs is >= 0 and < AlignedMaxMs)

@@ -16,14 +16,15 @@ internal readonly struct ChargerMetering(Charger charger)
     private OcppMessage Message => charger.Message;
     private ChargerTransactions Transactions => charger.Transactions;
     private bool IsStop => Message.Action == OcppAction.StopTransaction || Message.EventType == TransactionEventType.Ended;
+    private bool IsStart => Message.EventType == TransactionEventType.Started;
     private string? NamedGun => Message.Gun > 0 ? charger.UseGun(Message.Gun.Value) : null;
 
-    public void Start()
+    public void OnStart()
     {
         if ((NamedGun ?? charger.UseOnlyGun()) is not { } gun)
         {
             charger.Warn(
-                ChargerWarningKind.UnusedReading, "", "A start names connector 0 of a charger with several connectors, and was ignored.");
+                ChargerWarningKind.UnusedReading, Charger.NoGun, "A start names connector 0 of a charger with several connectors, and was ignored.");
             return;
         }
 
@@ -36,8 +37,8 @@ internal readonly struct ChargerMetering(Charger charger)
         NoteStart(started, new MeterReading(charger.TimeMs, Message.MeterKwh));
     }
 
-    /// <summary>Takes the result of <c>StartTransaction</c>.</summary>
-    public void Result()
+    /// <summary>Applies the result of <c>StartTransaction</c>.</summary>
+    public void OnResult()
     {
         var id = Message.TransactionId.ToString();
         if (Transactions.MatchResult(Message.MessageId, id) is { } started) Transactions.Identify(started, id);
@@ -59,7 +60,7 @@ internal readonly struct ChargerMetering(Charger charger)
         return true;
     }
 
-    /// <summary>Takes <c>MeterValues</c> or <c>TransactionEvent</c>.</summary>
+    /// <summary>Applies <c>MeterValues</c> or <c>TransactionEvent</c>.</summary>
     public bool TryMeter(bool mayGuess)
     {
         var timeMs = charger.TimeMs;
@@ -75,42 +76,64 @@ internal readonly struct ChargerMetering(Charger charger)
             if (gun is null)
             {
                 if (!charger.State.Guns.All(charger.IsIdle))
-                    charger.Warn(ChargerWarningKind.UnusedReading, "",
+                    charger.Warn(ChargerWarningKind.UnusedReading, Charger.NoGun,
                         "Only connector 0 has readings, and they cannot be divided between the charger's connectors.");
                 return true;
             }
         }
-        else if ((gun ??= transaction?.Gun) is not null && Message.EventType == TransactionEventType.Updated && HasValue())
+        else
         {
-            charger.Learn(ChargerTraits.MetersOnGuns);
+            gun ??= transaction?.Gun;
+            var isReading = Message.EventType == TransactionEventType.Updated && HasValue();
+            if (gun is not null && isReading) charger.Learn(ChargerTraits.MetersOnGuns);
         }
 
-        var isStart = Message.EventType == TransactionEventType.Started;
-        if (gun is null && mayGuess && !isStart && HasValue()) gun = new StopMatcher(charger).GuessGun(Message.Readings[^1].EnergyKwh);
+        if (mayGuess) gun ??= GuessGun();
         if (gun is null) return false;
-        var isRetry = Message.Readings is [.., { EnergyKwh: > 0 and var kwh }]
-            && (isStart ? IsRetryOf(transaction, kwh) : IsStop && kwh == transaction?.StopKwh);
-        if (isRetry && isStart) return true;
-        var isReused = transaction is not null && !isRetry
-            && (isStart ? transaction.HasStartMs && timeMs > transaction.StartMs : Transactions.IsReused(transaction, timeMs));
-        if ((transaction is null || isReused) && !Message.TransactionId.IsEmpty)
-            transaction = Transactions.Add(Message.TransactionId.ToString(), gun, timeMs);
-        if (Message.UnusedValue is { } why && !isStart && !IsStop && !Message.Readings.Exists(static reading => reading.HasRegister))
-            charger.Warn(ChargerWarningKind.UnusedReading, gun, $"The only register of a message {why}, and was ignored.");
-        if (isEvent) TransactionEvent(charger.State.Edit(transaction!));
+        var isRetry = IsRetriedEvent(transaction);
+        if (isRetry && IsStart) return true;
+        var isKnown = isRetry || IsCurrent(transaction);
+        if (!isKnown && !Message.TransactionId.IsEmpty) transaction = Transactions.Add(Message.TransactionId.ToString(), gun, timeMs);
+        if (!IsStart && !IsStop) WarnOfUnusedRegister(gun);
+        if (isEvent) OnTransactionEvent(charger.State.Edit(transaction!));
         else foreach (var reading in Message.Readings) Add(gun, transaction, PointKind.Reading, reading);
         return true;
     }
 
+    private string? GuessGun() => !IsStart && HasValue() ? new StopMatcher(charger).GuessGun(Message.Readings[^1].EnergyKwh) : null;
+
+    // False if the id is new, or has been reused for a later transaction.
+    private bool IsCurrent(TransactionState? named)
+    {
+        if (named is null) return false;
+        return IsStart ? !named.StartsBefore(charger.TimeMs) : !Transactions.IsReused(named, charger.TimeMs);
+    }
+
+    private bool IsRetriedEvent(TransactionState? named)
+    {
+        if (Message.Readings is not [.., { EnergyKwh: > 0 and var kwh }]) return false;
+        return IsStart ? IsRetryOf(named, kwh) : IsStop && kwh == named?.StopKwh;
+    }
+
     // Some chargers give each retry of a start a new timestamp. A held stop may show that the first start was aborted instead.
-    private bool IsRetryOf(TransactionState? running, double kwh) =>
-        running is { HasStartMs: true, StartKwh: > 0 } && running.StartKwh == kwh
-        && charger.TimeMs is var timeMs && timeMs - running.StartMs is > 0 and < 60_000 && !(running.HasStopMs && running.StopMs <= timeMs)
-        && !charger.State.Held.Any(held => held.IsStop && held.TimeMs >= running.StartMs && held.TimeMs <= timeMs);
+    private bool IsRetryOf(TransactionState? running, double kwh)
+    {
+        if (running is not { HasStartMs: true, StartKwh: > 0 } || running.StartKwh != kwh) return false;
+        var timeMs = charger.TimeMs;
+        var followsSoon = timeMs - running.StartMs is > 0 and < 60_000;
+        if (!followsSoon || running.StopsBefore(timeMs + 1)) return false;
+        return !charger.State.Held.Where(held => held.IsStop).Any(stop => stop.TimeMs >= running.StartMs && stop.TimeMs <= timeMs);
+    }
+
+    private void WarnOfUnusedRegister(string gun)
+    {
+        if (Message.UnusedValue is { } why && !Message.Readings.Exists(static reading => reading.HasRegister))
+            charger.Warn(ChargerWarningKind.UnusedReading, gun, $"The only register of a message {why}, and was ignored.");
+    }
 
     private bool HasValue() => Message.Readings.Exists(static reading => reading.HasValue);
 
-    private void TransactionEvent(TransactionState transaction)
+    private void OnTransactionEvent(TransactionState transaction)
     {
         var timeMs = charger.TimeMs;
         var type = Message.EventType;
@@ -152,7 +175,7 @@ internal readonly struct ChargerMetering(Charger charger)
         transaction.ReconciledMs = Math.Max(transaction.StartMs, transaction.StopMs);
         if (first.HasRegister) transaction.StartKwh = first.EnergyKwh;
         NoteIdTag(transaction);
-        charger.Observations?.Start(transaction);
+        charger.Observations?.RecordStart(transaction);
         Add(transaction.Gun, transaction, PointKind.Start, first);
     }
 

@@ -25,7 +25,21 @@ internal sealed class ChargerReliability(Charger charger)
 
     public ChargerContacts Contacts => new(charger, this);
 
-    public ChargerObservations Observations => field ??= new ChargerObservations(charger, this);
+    public ChargerObservations Observations => new(charger, this);
+
+    public ChargerBoots Boots => new(charger, this);
+
+    public ChargerDeliveries Deliveries => new(charger, this);
+
+    public EventRecorder Recorder => new(charger, this);
+
+    public ChargerEvents Events => new(State);
+
+    /// <summary>The guns that the views know. Until a message names a connector, the charger stands for its guns.</summary>
+    public List<string> Guns => charger.State.Guns is { Count: > 0 } all ? [.. all] : [ChargerIds.WholeCharger];
+
+    /// <summary>True for a record that is read again, or that a newer record has overtaken.</summary>
+    public bool IsOldRecord => charger.RecordMs < State.LastMs;
 
     /// <summary>When the next timer is due, as a record timestamp.</summary>
     public long DueMs => State.FirstMs == 0 ? DueTimes.Never : Math.Min(
@@ -37,6 +51,19 @@ internal sealed class ChargerReliability(Charger charger)
         timerOrigin ?? charger.Origin with { Source = new SourcePartition(State.Source, charger.Origin.Source.Incarnation, State.Partition) };
 
     public static long OrNever(long dueMs) => dueMs == 0 ? DueTimes.Never : dueMs;
+
+    /// <summary>Returns the origin of items that no record has caused.</summary>
+    public ItemOrigin OriginAt(long clockMs) =>
+        new(new SourcePartition(State.FirstMs == 0 ? charger.Context.Topic.SourceName : State.Source, 0, State.Partition), -1, 0, clockMs);
+
+    public AvailabilityItem ItemOf(string gun, List<GunInterval> intervals)
+    {
+        State.Sequence = Math.Max(State.Sequence + 1, State.LastMs);
+        return new AvailabilityItem(charger.Output.Device, gun, State.AsOfMs, State.Sequence, intervals, IsStable: false, IsRemoved: false);
+    }
+
+    public AttemptItem ItemOf(string gun, ChargeAttempt? attempt, bool isWithdrawn) =>
+        new(charger.Output.Device, gun, attempt, isWithdrawn, IsRemoved: false);
 
     /// <summary>Returns the state for a change that affects neither the timelines nor the attempts.</summary>
     public ReliabilityState Edit() => charger.State.Edit(State);
@@ -72,7 +99,7 @@ internal sealed class ChargerReliability(Charger charger)
     {
         if (DueMs > clockMs) return;
         // The timers concern the present, even if the charger's last record was history.
-        timerOrigin = new ItemOrigin(new SourcePartition(State.Source, 0, State.Partition), -1, 0, clockMs);
+        timerOrigin = OriginAt(clockMs);
         try
         {
             State.AsOfMs = Math.Max(clockMs, State.LastMs);
@@ -99,7 +126,7 @@ internal sealed class ChargerReliability(Charger charger)
     /// <param name="presentMs">The same moment in the charger's time, which differs while a log is replayed.</param>
     public void Advance(long recordMs, long presentMs)
     {
-        if (OrNever(State.UnreportedDueMs) <= recordMs) Observations.ForgetUnreported();
+        if (OrNever(State.UnreportedDueMs) <= recordMs) Boots.ForgetUnreported();
         if (OrNever(State.StableDueMs) <= recordMs)
         {
             Edit().StableDueMs = 0;
@@ -116,23 +143,22 @@ internal sealed class ChargerReliability(Charger charger)
     {
         var silences = State.Silences;
         var floorMs = (charger.IsTimeUnknown ? 0 : charger.PresentMs) - charger.Context.Topic.LatenessMs;
-        if (floorMs - State.FloorMs < HourMs
-            && !(silences.Count > CorrectableSilencesMax && silences[^CorrectableSilencesMax].FromMs > State.FloorMs))
-            return;
+        var hasTooManySilences = silences.Count > CorrectableSilencesMax && silences[^CorrectableSilencesMax].FromMs > State.FloorMs;
+        if (floorMs - State.FloorMs < HourMs && !hasTooManySilences) return;
         // An offline queue covers the whole silence before it.
         floorMs = Math.Min(floorMs, silences.FirstOrDefault(silence => silence.UntilMs > floorMs)?.FromMs ?? floorMs);
-        if (silences.Count > CorrectableSilencesMax && silences[^CorrectableSilencesMax].FromMs > Math.Max(floorMs, State.FloorMs))
+        if (hasTooManySilences && silences[^CorrectableSilencesMax].FromMs > floorMs)
             floorMs = silences[^(CorrectableSilencesMax / 2)].FromMs;
         else if (floorMs - State.FloorMs < HourMs)
             return;
 
-        var unfinished = charger.Items.HasAttempts ? GunsOf("", withPlaceholder: true) : [];
+        var unfinished = charger.Items.HasAttempts ? GunsOf(Charger.NoGun, withPlaceholder: true) : [];
         new ChargerEvents(Edit()).Drop(
             floorMs, unfinished.ToDictionary(gun => gun, gun => new GunVisits(State, gun, floorMs).FirstStartMs));
         List<ChargerSilence> kept = [.. silences.Where(silence => silence.UntilMs > State.FloorMs || silence.DueMs > 0)];
         if (kept.Count > SilencesMax)
         {
-            Warn(ChargerWarningKind.TooManyEvents, "", kept[0].FromMs,
+            Warn(ChargerWarningKind.TooManyEvents, Charger.NoGun, kept[0].FromMs,
                 $"More than {SilencesMax} silences of the charger wait for other partitions of the topic. The oldest ones stay unknown.");
         }
 
@@ -170,11 +196,13 @@ internal sealed class ChargerReliability(Charger charger)
         if (State.FirstMs == 0) return;
         AnnounceGuns();
         var isNewDay = State.AsOfMs >= State.DayEndMs || State.AsOfMs < State.DayEndMs - DayMs - 2 * HourMs;
-        if (!isNewDay && !isStable && !hasNewWarning && State.Basis?.OfflineAfterMs == Limit.Ms && State.Basis.Source == Limit.Source)
-            return;
+        var hasNewLimit = State.Basis?.OfflineAfterMs != Limit.Ms || State.Basis.Source != Limit.Source;
+        var hasNewBasis = hasNewLimit || hasNewWarning;
+        var isDue = isNewDay || isStable;
+        if (!isDue && !hasNewBasis) return;
         var clock = charger.Context.Times.Clock;
         Edit().DayEndMs = clock.EndOfPeriod(clock.StartOfPeriod(State.AsOfMs, DayMs), DayMs);
-        foreach (var gun in charger.Items.HasAvailability ? GunsOf("", withPlaceholder: false) : [])
+        foreach (var gun in charger.Items.HasAvailability ? GunsOf(Charger.NoGun, withPlaceholder: false) : [])
             Send(ItemOf(gun,
                 GunIntervals.Of(State, gun, new TimelinePart(State.FloorMs, long.MaxValue))) with { IsStable = isStable, Basis = Basis() });
         Basis();
@@ -201,26 +229,32 @@ internal sealed class ChargerReliability(Charger charger)
         var guns = charger.State.Guns;
         var hasPlaceholder = withPlaceholder || guns.Count == 0;
         if (gun.Length == 0) return hasPlaceholder ? [.. guns, ChargerIds.WholeCharger] : [.. guns];
-        return guns.Contains(gun) || (hasPlaceholder && gun == ChargerIds.WholeCharger) ? [gun] : [];
+        var isPlaceholder = hasPlaceholder && gun == ChargerIds.WholeCharger;
+        return isPlaceholder || guns.Contains(gun) ? [gun] : [];
     }
 
     private void AnnounceGuns()
     {
         var all = charger.State.Guns;
         var isFirst = State.Sequence == 0;
-        if (!isFirst && all.Count == State.GunCount && State.HasAttempts == charger.Items.HasAttempts) return;
-        List<string> guns = all.Count == 0 ? [ChargerIds.WholeCharger] : [.. all];
+        var isUnchanged = all.Count == State.GunCount && State.HasAttempts == charger.Items.HasAttempts;
+        if (!isFirst && isUnchanged) return;
+        var guns = Guns;
         var added = isFirst ? guns : [.. all.Skip(State.GunCount)];
         Edit().Sequence = Math.Max(State.Sequence, 1);
         foreach (var gun in charger.Items.HasAvailability ? added : [])
             Send(ItemOf(gun, GunIntervals.Of(State, gun, new TimelinePart(State.FloorMs, long.MinValue))) with { Basis = State.Basis });
-        if (!isFirst && State.GunCount == 0 && all.Count > 0) Send(ItemOf(ChargerIds.WholeCharger, []) with { IsRemoved = true });
+        var hadPlaceholder = !isFirst && State.GunCount == 0;
+        if (hadPlaceholder && all.Count > 0) Send(ItemOf(ChargerIds.WholeCharger, []) with { IsRemoved = true });
 
-        // An announcement gives the view data, so that a module that requires it does not wait for the first attempt.
-        foreach (var gun in !charger.Items.HasAttempts ? [] : State.HasAttempts ? added : guns)
-            charger.Items.Attempt(gun, null, isWithdrawn: false, Origin, charger.Output);
-        foreach (var gun in !charger.Items.HasAttempts ? [] : State.HasAttempts ? added : guns.Union([ChargerIds.WholeCharger]))
-            SendAttempts([], new GunVisits(State, gun, long.MinValue));
+        if (charger.Items.HasAttempts)
+        {
+            // An announcement gives the view data, so that a module that requires it does not wait for the first attempt.
+            foreach (var gun in State.HasAttempts ? added : guns) Send(ItemOf(gun, null, isWithdrawn: false));
+            foreach (var gun in State.HasAttempts ? added : guns.Union([ChargerIds.WholeCharger]))
+                SendAttempts([], new GunVisits(State, gun, long.MinValue));
+        }
+
         State.GunCount = all.Count;
         State.HasAttempts = charger.Items.HasAttempts;
     }
@@ -247,17 +281,11 @@ internal sealed class ChargerReliability(Charger charger)
     {
         if (after.IdsDueMs > 0) State.IdsDueMs = Math.Min(after.IdsDueMs, OrNever(State.IdsDueMs));
         if (sent.SequenceEqual(after.Decided)) return;
-        foreach (var attempt in sent.Except(after.Decided))
-            charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: true, Origin, charger.Output);
-        foreach (var attempt in after.Decided.Except(sent))
-            charger.Items.Attempt(attempt.Gun, attempt, isWithdrawn: false, Origin, charger.Output);
+        foreach (var attempt in sent.Except(after.Decided)) Send(ItemOf(attempt.Gun, attempt, isWithdrawn: true));
+        foreach (var attempt in after.Decided.Except(sent)) Send(ItemOf(attempt.Gun, attempt, isWithdrawn: false));
     }
 
-    private AvailabilityItem ItemOf(string gun, List<GunInterval> intervals)
-    {
-        State.Sequence = Math.Max(State.Sequence + 1, State.LastMs);
-        return new AvailabilityItem(charger.Output.Device, gun, State.AsOfMs, State.Sequence, intervals, IsStable: false, IsRemoved: false);
-    }
+    private void Send(AvailabilityItem item) => new ChargerViews(charger, Origin).Send(item);
 
-    private void Send(AvailabilityItem item) => charger.Items.Availability(item, Origin, charger.Output);
+    private void Send(AttemptItem item) => new ChargerViews(charger, Origin).Send(item);
 }

@@ -44,7 +44,7 @@ internal readonly struct ChargerSessions(Charger charger)
                 charger.Warn(new ChargerWarning(kind, gun, session.EndMs, text, kwh));
             }
 
-            charger.Observations?.Session(gun, session, kwh, whole);
+            charger.Observations?.RecordSession(gun, session, kwh, whole);
             charger.Items.Session(whole, session, kwh, charger.Context.Times.Clock, charger.Origin, charger.Output);
         }
 
@@ -73,8 +73,12 @@ internal readonly struct ChargerSessions(Charger charger)
 
     // The start, and each id that messages have used during the session without a link to a start.
     private List<TransactionState> EntriesOf(string gun, EndedSession session) =>
-    [
-        .. charger.State.Transactions.Where(known => known.Gun == gun && (known.HasStartMs ? known.StartMs == session.State.BeginMs
-            : known.HasStopMs ? known.StopMs == session.EndMs : known.SeenMs >= session.State.BeginMs - 1 && known.SeenMs < session.EndMs)),
-    ];
+        [.. charger.State.Transactions.Where(known => known.Gun == gun && BelongsTo(known, session))];
+
+    private static bool BelongsTo(TransactionState entry, EndedSession session)
+    {
+        if (entry.HasStartMs) return entry.StartMs == session.State.BeginMs;
+        if (entry.HasStopMs) return entry.StopMs == session.EndMs;
+        return entry.SeenMs >= session.State.BeginMs - 1 && entry.SeenMs < session.EndMs;
+    }
 }

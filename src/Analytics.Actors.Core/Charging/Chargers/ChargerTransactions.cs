@@ -24,10 +24,10 @@ internal readonly struct ChargerTransactions(TrackedState state)
         for (var index = state.Transactions.Count - 1; index >= 0 && id.Length > 0; index--)
         {
             var candidate = state.Transactions[index];
-            if (!(id.SequenceEqual(candidate.Id) || id.SequenceEqual(candidate.FormerId)) || (gun is not null && gun != candidate.Gun))
-                continue;
-            if (!(candidate.HasStartMs && timeMs < candidate.StartMs) && !(candidate.HasStopMs && timeMs > candidate.StopMs))
-                return candidate;
+            var hasId = id.SequenceEqual(candidate.Id) || id.SequenceEqual(candidate.FormerId);
+            var isOnGun = gun is null || gun == candidate.Gun;
+            if (!hasId || !isOnGun) continue;
+            if (!candidate.StartsAfter(timeMs) && !candidate.StopsBefore(timeMs)) return candidate;
             found ??= candidate;
         }
 
@@ -41,7 +41,8 @@ internal readonly struct ChargerTransactions(TrackedState state)
         for (var index = 0; index < state.Transactions.Count; index++)
         {
             var known = state.Transactions[index];
-            if (known.Gun == gun && BeginOf(known) <= timeMs && (latest is null || BeginOf(known) >= BeginOf(latest))) latest = known;
+            if (known.Gun != gun || BeginOf(known) > timeMs) continue;
+            if (latest is null || BeginOf(known) >= BeginOf(latest)) latest = known;
         }
 
         return latest;
@@ -49,15 +50,17 @@ internal readonly struct ChargerTransactions(TrackedState state)
 
     /// <summary>Returns the transaction that has not stopped on a gun at the given time, or null.</summary>
     public TransactionState? RunningOn(string gun, long timeMs) =>
-        LatestOn(gun, timeMs) is { } latest && !(latest.HasStopMs && timeMs > latest.StopMs) ? latest : null;
+        LatestOn(gun, timeMs) is { } latest && !latest.StopsBefore(timeMs) ? latest : null;
 
     /// <summary>
     /// True if an id names a later transaction at this time, because its own transaction was over before the gun's next start.
     /// </summary>
-    public bool IsReused(TransactionState named, long timeMs) =>
-        (named.HasStopMs ? timeMs > named.StopMs : !named.HasStartMs) && StartBefore(named.Gun, timeMs) is { } later
-            && later.StartMs > BeginOf(named)
-        && !(later.HasStopMs && later.StopMs < timeMs);
+    public bool IsReused(TransactionState named, long timeMs)
+    {
+        var mayBeOver = named.HasStopMs ? timeMs > named.StopMs : !named.HasStartMs;
+        if (!mayBeOver || StartBefore(named.Gun, timeMs) is not { } later) return false;
+        return later.StartMs > BeginOf(named) && !later.StopsBefore(timeMs);
+    }
 
     /// <summary>Notes a CALLERROR, which may answer a start that has no id.</summary>
     public void Refuse(string messageId)
@@ -77,11 +80,10 @@ internal readonly struct ChargerTransactions(TrackedState state)
     /// <summary>Records a <c>StartTransaction</c> call. A repeat, also with a new message id, finds the same transaction.</summary>
     public TransactionState Start(string gun, long timeMs, string messageId)
     {
-        var started = state.Transactions.LastOrDefault(known => known.Gun == gun && known.HasStartMs && known.StartMs == timeMs)
-            ?? Add("", gun, timeMs);
+        var started = state.Transactions.LastOrDefault(known => known.Gun == gun && known.StartsAt(timeMs)) ?? Add("", gun, timeMs);
         state.Edit(started).StartMs = timeMs;
-        if (messageId.Length > 0 && !started.MessageIds.Contains(messageId) && started.MessageIds.Count < MessageIdsMax)
-            started.MessageIds.Add(messageId);
+        var isNewMessage = messageId.Length > 0 && !started.MessageIds.Contains(messageId);
+        if (isNewMessage && started.MessageIds.Count < MessageIdsMax) started.MessageIds.Add(messageId);
         return started;
     }
 
@@ -117,9 +119,8 @@ internal readonly struct ChargerTransactions(TrackedState state)
         // A charger that has repeated its start may use the id of either result.
         if (started.Id != id && started.MessageIds.Count > 1) started.FormerId = started.Id;
         started.HasEarlyId = isEarly;
-        if (state.Transactions.LastOrDefault(
-            known => known.Id == id && !known.HasStartMs && known.Gun == started.Gun && known.SeenMs >= started.StartMs)
-            is { } partial)
+        var withoutStart = state.Transactions.Where(known => known.Id == id && !known.HasStartMs);
+        if (withoutStart.LastOrDefault(known => known.Gun == started.Gun && known.SeenMs >= started.StartMs) is { } partial)
         {
             state.Transactions.Remove(partial);
             started.MergeFrom(partial);
@@ -135,7 +136,8 @@ internal readonly struct ChargerTransactions(TrackedState state)
         for (var index = 0; index < state.Transactions.Count; index++)
         {
             var known = state.Transactions[index];
-            if (known.HasStartMs && known.StartMs < timeMs && known.Gun == gun && !(known.StartMs < latest?.StartMs)) latest = known;
+            if (!known.StartsBefore(timeMs) || known.Gun != gun) continue;
+            if (latest is null || known.StartMs >= latest.StartMs) latest = known;
         }
 
         return latest;
@@ -144,8 +146,11 @@ internal readonly struct ChargerTransactions(TrackedState state)
     /// <summary>
     /// Returns the entry that has the start of a transaction. Without results, a start has no id until its transaction has stopped.
     /// </summary>
-    public TransactionState? StartOf(TransactionState transaction, long beforeMs) =>
-        transaction.HasStartMs ? transaction : StartBefore(transaction.Gun, beforeMs) is { Id: "", HasStopMs: false } start ? start : null;
+    public TransactionState? StartOf(TransactionState transaction, long beforeMs)
+    {
+        if (transaction.HasStartMs) return transaction;
+        return StartBefore(transaction.Gun, beforeMs) is { Id: "", HasStopMs: false } start ? start : null;
+    }
 
     /// <summary>Drops the transactions that no message within the allowed lateness can refer to.</summary>
     public void Trim(long latenessMs)

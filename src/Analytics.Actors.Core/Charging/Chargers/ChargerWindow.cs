@@ -1,6 +1,7 @@
 using System.Globalization;
 using Analytics.Actors.Core.Charging.Ocpp;
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Times;
@@ -85,6 +86,30 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         Finish();
     }
 
+    public override void Place(IDeviceHost host, long nowMs)
+    {
+        if (charger.Reliability is null) return;
+        charger.Output = host;
+        new ChargerMoves(charger, host, nowMs).Place();
+        if (!State.IsChanged) return;
+        State.EndChange(State.LastRecord is { } record ? ItemOrigin.Of(record) : charger.Origin);
+        IsDirty = true;
+    }
+
+    public override bool TryRedirect(
+        TopicConfiguration view, ReadOnlyMemory<byte> item, in ItemOrigin origin, bool isReplayed, IDeviceOutput output)
+    {
+        charger.Output = output;
+        return new ChargerViews(charger, origin).TryRedirect(view, item, isReplayed);
+    }
+
+    public override void Forget(IDeviceHost host, long nowMs)
+    {
+        if (charger.Reliability is null) return;
+        charger.Output = host;
+        new ChargerMoves(charger, host, nowMs).Forget();
+    }
+
     public override void Restore(WindowState saved)
     {
         if (saved.Charger is not { } stored) return;
@@ -102,7 +127,9 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
 
     public override void LimitTimers(long nowMs) => State.LimitTimers(nowMs);
 
-    public override byte[] Save() => State.Save();
+    public override void Skip(BacklogGap gap) => IsDirty |= State.Skip(gap);
+
+    public override byte[] Save() => State.Save(Context.Writer);
 
     private long DueOf(HeldItem held) => Math.Min(held.HeldMs + HoldMs, held.GuessMs == 0 ? long.MaxValue : held.GuessMs);
 
@@ -138,7 +165,9 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
     {
         var waiting = State.Unsynchronized;
         var changeMs = State.ClockOffsetMs == 0 ? 0 : State.ClockOffsetMs - previousOffsetMs;
-        if (waiting.Count == 0 && (changeMs == 0 || !Message.IsMetering || new ChargerClock(charger).IsSendingBacklog)) return false;
+        var revealsWrongClock = changeMs != 0 && Message.IsMetering;
+        var beginsWait = revealsWrongClock && !new ChargerClock(charger).IsSendingBacklog;
+        if (waiting.Count == 0 && !beginsWait) return false;
 
         var added = charger.Origin.Hold(Topic.Views[0].Name, frame.Span, charger.NowMs);
         added.ClockOffsetMs = Message.OffsetMs;
@@ -169,19 +198,25 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         ResolveBefore(Message.TimeMs - HoldMs ?? 0, frame.Span, offsetMs);
         var itemCount = Items.Count;
         var problem = Message.Problem;
-        charger.Observations?.Authorization();
+        charger.Observations?.RecordAuthorization();
         charger.FurtherGun = null;
         var isProcessed = TryProcess(MayGuessAtOnce && Message.Action == OcppAction.StopTransaction);
         if (charger.FurtherGun is { } further) RejectFurtherGun(further, frame, origin);
         ReportIdleGuns();
-        var isUsed = !isProcessed || problem is not null || Items.Count > itemCount || !Message.TransactionId.IsEmpty
-            || (Message.IsMetering && Message.Gun != 0) || (Items.HasAttempts && (Message.PresentsId || Message.RejectsId))
-            || charger.FurtherGun is not null;
+        var isRejected = problem is not null || charger.FurtherGun is not null;
+        var isHeldOrEmitted = !isProcessed || Items.Count > itemCount;
+        var isUsed = isRejected || isHeldOrEmitted || ConcernsSession();
         if (problem is not null) RejectValue(problem, frame, origin);
         if (!isProcessed) Hold(frame, offsetMs);
         else if (State.Held.Count > 0 && State.IsChanged) RetryHeld();
         charger.Origin = origin;
         return isUsed;
+    }
+
+    private bool ConcernsSession()
+    {
+        if (Message is { TransactionId.IsEmpty: false } or { IsMetering: true, Gun: not 0 }) return true;
+        return Items.HasAttempts && Message is { PresentsId: true } or { RejectsId: true };
     }
 
     // Returns false if the message must wait, because its gun is unknown.
@@ -203,19 +238,19 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
             case OcppAction.StopTransaction:
                 return metering.TryStop(mayGuess);
             case OcppAction.StartTransaction:
-                metering.Start();
+                metering.OnStart();
                 break;
             case OcppAction.Result when !Message.TransactionId.IsEmpty:
-                metering.Result();
+                metering.OnResult();
                 break;
             case OcppAction.Error:
                 charger.Transactions.Refuse(Message.MessageId);
                 break;
             case OcppAction.StatusNotification:
-                new ChargerStatuses(charger).StatusNotification();
+                new ChargerStatuses(charger).OnStatusNotification();
                 break;
             case OcppAction.NotifyEvent:
-                new ChargerStatuses(charger).NotifyEvent();
+                new ChargerStatuses(charger).OnNotifyEvent();
                 break;
             default:
                 break;
@@ -230,7 +265,8 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         var recordMs = charger.Origin.TimestampMs;
         var hasOwnTime = Message.TimeMs is not null || Message.CurrentTimeMs is not null;
         var mayBeFromServer = charger.HasResults && Message.Action is OcppAction.Result or OcppAction.Error or OcppAction.Other;
-        if ((!hasOwnTime && mayBeFromServer) || charger.IsTimeUnknown) return;
+        var showsActivity = hasOwnTime || !mayBeFromServer;
+        if (!showsActivity || charger.IsTimeUnknown) return;
         var timeMs = Math.Min(Message.TimeMs ?? Math.Min(Message.CurrentTimeMs ?? recordMs, charger.PresentMs), recordMs);
         // Any other message may belong to an offline queue that also has the missing readings.
         if (Message.Action == OcppAction.Heartbeat || Message is { CurrentTimeMs: not null, HeartbeatMs: 0 }) charger.CheckOverdue(timeMs);
@@ -305,10 +341,13 @@ internal sealed class ChargerWindow(WindowContext context) : DeviceWindow(contex
         Reload(held);
         if (IsOfConnectorZero) charger.Learn(ChargerTraits.MetersOnConnectorZero);
         var isProcessed = TryProcess(mayGuess: true);
-        if (isProcessed || isFinal) State.Held.Remove(held);
-        if (!isProcessed && !isFinal && (held.IsStop || Message.Readings.Count > 0))
+        if (isProcessed || isFinal)
         {
-            charger.Warn(held.IsStop ? ChargerWarningKind.UnmatchedStop : ChargerWarningKind.UnusedReading, "",
+            State.Held.Remove(held);
+        }
+        else if (held.IsStop || Message.Readings.Count > 0)
+        {
+            charger.Warn(held.IsStop ? ChargerWarningKind.UnmatchedStop : ChargerWarningKind.UnusedReading, Charger.NoGun,
                 $"A message of transaction \"{held.Transaction}\" fits no connector. "
                 + "The message is held, and its energy is not counted so far.");
         }

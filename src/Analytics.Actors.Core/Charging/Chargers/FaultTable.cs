@@ -14,7 +14,8 @@ internal static class FaultTable
     {
         var related = entries.Where(known => Covers(known, update) || Covers(update, known)).ToList();
         var own = related.Find(known => Covers(known, update) && Covers(update, known));
-        if (related.Exists(known => known.TimeMs > update.TimeMs && (ReferenceEquals(known, own) || Replaces(known, update)))) return false;
+        var isReplaced = related.Exists(known => known.TimeMs > update.TimeMs && Replaces(known, update));
+        if (isReplaced || own?.TimeMs > update.TimeMs) return false;
 
         var isChanged = false;
         foreach (var known in related.Where(known => !ReferenceEquals(known, own) && known.TimeMs <= update.TimeMs))
@@ -40,10 +41,13 @@ internal static class FaultTable
         return true;
     }
 
-    private static bool Covers(FaultState general, FaultState specific) =>
-        general.Gun == specific.Gun && AreSame(general.Component, specific.Component)
-        && (!general.HasInstance || (specific.HasInstance && AreSame(general.Instance, specific.Instance)))
-        && (general.MonitorId.Length == 0 || general.MonitorId == specific.MonitorId);
+    private static bool Covers(FaultState general, FaultState specific)
+    {
+        if (general.Gun != specific.Gun || !AreSame(general.Component, specific.Component)) return false;
+        var isSameInstance = specific.HasInstance && AreSame(general.Instance, specific.Instance);
+        if (general.HasInstance && !isSameInstance) return false;
+        return general.MonitorId.Length == 0 || general.MonitorId == specific.MonitorId;
+    }
 
     private static bool Replaces(FaultState newer, FaultState older) =>
         older.Code.Length > 0 && (newer.Code.Length == 0 || !newer.HasInstance);

@@ -17,11 +17,13 @@ namespace Analytics.Actors.Core.Charging.Chargers;
 /// <summary>
 /// Writes the items of the OCPP views, with the fields of the default topics. The instance is shared by all chargers of a shard.
 /// </summary>
-internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
+internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views) : ISampleFormat
 {
     private static readonly JsonWriterOptions Writing =
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
     private static readonly byte[] PhaseField = Encoding.UTF8.GetBytes(SampleLayout.PhaseField);
+    private static readonly string[] PowerFields = ["energyKwh", "powerKw", "intervalKwh", "exportKwh"];
+    private static readonly byte[][] PowerNames = Array.ConvertAll(PowerFields, Encoding.UTF8.GetBytes);
 
     private readonly ArrayBufferWriter<byte> buffer = new();
     private readonly TopicConfiguration[][] byView =
@@ -29,7 +31,7 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
 
     public OcppReader Reader { get; } = new();
 
-    /// <summary>The number of items written so far.</summary>
+    /// <summary>The number of items produced so far.</summary>
     public long Count { get; private set; }
 
     public bool IncludesIdTag { get; } = views.Any(view => view.IncludesIdTag);
@@ -54,22 +56,29 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
     /// </summary>
     public long AliveIntervalMs { get; } = views.Select(view => view.PeriodMs).OfType<long>().Append(15 * 60_000).Min();
 
+    string[] ISampleFormat.Fields => PowerFields;
+
     private Utf8JsonWriter Writer => field ??= new Utf8JsonWriter(buffer, Writing);
 
     public void Power(string gun, in GridSample sample, in ItemOrigin origin, IDeviceOutput output)
     {
+        DeviceSampleValues values = default;
+        (values[0], values[1], values[2], values[3]) = (sample.Kwh, sample.Kw, sample.IntervalKwh, sample.ExportKwh);
         foreach (var view in byView[(int)OcppView.Power])
         {
-            var json = Begin(output);
-            json.WriteString("gunNo"u8, GunName(view, gun, output));
-            json.WriteNumber("sendTime"u8, sample.TimeMs);
-            WriteNumber("energyKwh"u8, sample.Kwh);
-            WriteNumber("powerKw"u8, sample.Kw);
-            WriteNumber("intervalKwh"u8, sample.IntervalKwh);
-            WriteNumber("exportKwh"u8, sample.ExportKwh);
-            if (sample.Phase != SamplePhase.None) json.WriteNumber(PhaseField, (int)sample.Phase);
-            End(view, origin, output);
+            Count++;
+            output.Emit(view, new DeviceSample(this, output.Device, GunName(view, gun, output), sample.TimeMs, sample.Phase, values), origin);
         }
+    }
+
+    ReadOnlySpan<byte> ISampleFormat.Write(scoped in DeviceSample sample)
+    {
+        var json = Begin(sample.Device);
+        json.WriteString("gunNo"u8, sample.Key);
+        json.WriteNumber("sendTime"u8, sample.TimeMs);
+        for (var index = 0; index < PowerNames.Length; index++) WriteNumber(PowerNames[index], sample.Values[index]);
+        if (sample.Phase != SamplePhase.None) json.WriteNumber(PhaseField, (int)sample.Phase);
+        return Close();
     }
 
     public void Session(
@@ -79,7 +88,7 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
         var id = transaction.Id.Length > 0 ? transaction.Id : FormattableString.Invariant($"{transaction.Gun}-{state.BeginMs}");
         foreach (var view in byView[(int)OcppView.Sessions])
         {
-            var json = Begin(output);
+            var json = Begin(output.Device);
             json.WriteString("hostCode"u8, output.Device);
             json.WriteString("transactionSerialNo"u8, id);
             json.WriteString("gunNo"u8, GunName(view, transaction.Gun, output));
@@ -115,7 +124,7 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
     {
         foreach (var view in byView[(int)OcppView.Status])
         {
-            Begin(output).WriteString("sendTime"u8, DateTime.UnixEpoch.AddMilliseconds(timeMs));
+            Begin(output.Device).WriteString("sendTime"u8, DateTime.UnixEpoch.AddMilliseconds(timeMs));
             WriteList("gunNo"u8, [GunName(view, gun, output)]);
             WriteList("hostCode"u8, [output.Device]);
             WriteList("status"u8, [status]);
@@ -128,62 +137,70 @@ internal sealed class OcppItems(IReadOnlyList<TopicConfiguration> views)
         var active = faults.Where(fault => fault.Code.Length > 0).ToLookup(fault => fault.Gun.Length > 0, fault => fault.Code);
         foreach (var view in byView[(int)OcppView.Errors])
         {
-            Begin(output).WriteString("hostCode"u8, output.Device);
+            Begin(output.Device).WriteString("hostCode"u8, output.Device);
             WriteList("hostError"u8, active[false].Distinct().Order(StringComparer.Ordinal));
             WriteList("terminalError"u8, active[true].Distinct().Order(StringComparer.Ordinal));
             End(view, origin, output);
         }
     }
 
-    public void Availability(AvailabilityItem item, in ItemOrigin origin, IDeviceOutput output)
+    public TopicConfiguration[] ViewsOf(OcppView kind) => byView[(int)kind];
+
+    /// <summary>Writes an item. The result is valid until the next item is written.</summary>
+    public ReadOnlySpan<byte> Availability(AvailabilityItem item, string gunName, IDeviceOutput output)
     {
-        foreach (var view in byView[(int)OcppView.Availability])
-        {
-            var json = Begin(output);
-            json.WriteString("gunNo"u8, GunName(view, item.Gun, output));
-            json.WriteTime("asOf"u8, item.AsOfMs);
-            json.WriteNumber("sequence"u8, item.Sequence);
-            json.WriteIntervals(item.Intervals.Select(
-                one => new TimelineInterval(one.StartMs, ReliabilityJson.NameOf(one.State), one.ErrorCodes, one.IsOnline)));
-            if (item.UntilMs is { } untilMs) json.WriteTime("until"u8, untilMs);
-            if (item.Basis is { } basis) json.WriteBasis(basis);
-            if (item.IsStable) json.WriteBoolean("stable"u8, true);
-            if (item.IsRemoved) json.WriteBoolean("removed"u8, true);
-            End(view, origin, output);
-        }
+        var json = Begin(output.Device);
+        json.WriteString("gunNo"u8, gunName);
+        json.WriteTime("asOf"u8, item.AsOfMs);
+        json.WriteNumber("sequence"u8, item.Sequence);
+        json.WriteIntervals(item.Intervals.Select(
+            one => new TimelineInterval(one.StartMs, ReliabilityJson.NameOf(one.State), one.ErrorCodes, one.IsOnline)));
+        if (item.UntilMs is { } untilMs) json.WriteTime("until"u8, untilMs);
+        if (item.Basis is { } basis) json.WriteBasis(basis);
+        if (item.IsStable) json.WriteBoolean("stable"u8, true);
+        if (item.IsRemoved) json.WriteBoolean("removed"u8, true);
+        return End();
     }
 
-    public void Attempt(string gun, ChargeAttempt? attempt, bool isWithdrawn, in ItemOrigin origin, IDeviceOutput output)
+    /// <inheritdoc cref="Availability"/>
+    public ReadOnlySpan<byte> Attempt(AttemptItem item, string gunName, IDeviceOutput output)
     {
-        foreach (var view in byView[(int)OcppView.Attempts])
-        {
-            var json = Begin(output);
-            json.WriteString("gunNo"u8, GunName(view, gun, output));
-            if (attempt is not null) json.WriteAttempt(attempt);
-            if (isWithdrawn) json.WriteBoolean("withdrawn"u8, true);
-            End(view, origin, output);
-        }
+        var json = Begin(output.Device);
+        json.WriteString("gunNo"u8, gunName);
+        if (item.Attempt is { } attempt) json.WriteAttempt(attempt);
+        if (item.Counts is { } counts) json.WriteCounts(counts);
+        if (item.IsCounted) json.WriteBoolean("counted"u8, true);
+        if (item.IsWithdrawn) json.WriteBoolean("withdrawn"u8, true);
+        if (item.IsRemoved) json.WriteBoolean("removed"u8, true);
+        return End();
     }
 
     private static string GunName(TopicConfiguration view, string gun, IDeviceOutput output) =>
-        view.Lookup is null ? gun : $"{output.Device}/{gun}";
+        view.Lookup is null ? gun : GunNames.AtSite(output.Device, gun);
 
     // The charger is part of every item, so that a dead letter of the item can be replayed.
-    private Utf8JsonWriter Begin(IDeviceOutput output)
+    private Utf8JsonWriter Begin(string charger)
     {
         buffer.ResetWrittenCount();
         Writer.Reset();
         Writer.WriteStartObject();
-        Writer.WriteString(OcppPresets.ChargerField, output.Device);
+        Writer.WriteString(OcppPresets.ChargerField, charger);
         return Writer;
     }
 
-    private void End(TopicConfiguration view, in ItemOrigin origin, IDeviceOutput output)
+    private void End(TopicConfiguration view, in ItemOrigin origin, IDeviceOutput output) => output.Emit(view, End(), origin);
+
+    private ReadOnlySpan<byte> End()
+    {
+        Count++;
+        return Close();
+    }
+
+    private ReadOnlySpan<byte> Close()
     {
         Writer.WriteEndObject();
         Writer.Flush();
-        Count++;
-        output.Emit(view, buffer.WrittenSpan, origin);
+        return buffer.WrittenSpan;
     }
 
     // Formatting a decimal is several times as fast as finding the shortest form of a double.

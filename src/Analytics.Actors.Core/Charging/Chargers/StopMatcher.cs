@@ -26,19 +26,11 @@ internal readonly struct StopMatcher(Charger charger)
         var timeMs = charger.TimeMs;
         var kwh = charger.Message.MeterKwh;
         var all = charger.State.Transactions;
-        if (all.FirstOrDefault(
-            known => known.StopMs == timeMs && known.StopKwh == kwh && (id.Length > 0 ? known.Id == id : kwh > 0)) is { } repeated)
-            return repeated;
+        var sameStops = all.Where(known => known.StopMs == timeMs && known.StopKwh == kwh);
+        if (sameStops.FirstOrDefault(known => id.Length > 0 ? known.Id == id : kwh > 0) is { } repeated) return repeated;
 
-        var named = Transactions.Find(id, timeMs, gun);
-        // Without results, the readings have shown the id of a transaction that stops after the next start.
-        var isOverlapping = named is { HasStartMs: false, HasStopMs: false } && Transactions.IsReused(named, timeMs);
-        if (isOverlapping && Transactions.StartOf(named!, named!.SeenMs + 1) is { } own) Transactions.Identify(named = own, id);
-        var isRetry = named is { StopKwh: > 0 } && named.StopKwh == kwh && named.StartKwh > 0;
-        var isOver = named is { HasStopMs: true } && timeMs > named.StopMs && !isRetry;
-        var isShared = gun is null && named is not null
-            && all.Any(known => known.Id == id && known.Gun != named.Gun && !known.HasStopMs && !known.IsReported);
-        if (named is not null && !isOver && !isShared && !(named is { HasStartMs: false } && Transactions.IsReused(named, timeMs)))
+        var named = FindById(id, gun);
+        if (named is not null && IsCertain(named, id, gun))
         {
             if (id == named.FormerId && !named.IsReported)
             {
@@ -55,7 +47,8 @@ internal readonly struct StopMatcher(Charger charger)
 
         var (started, _) = RunningOn(gun);
         if (started is { Id: "" } && id.Length > 0) Transactions.Identify(started, id);
-        if (started is not null && (id.Length == 0 || started.Id == id)) return started;
+        var fitsId = id.Length == 0 || started?.Id == id;
+        if (started is not null && fitsId) return started;
         return Transactions.Find(id, timeMs, gun) is { HasStopMs: false, HasStartMs: false } alias && !Transactions.IsReused(alias, timeMs)
             ? alias : Transactions.Add(id, gun, timeMs);
     }
@@ -75,6 +68,27 @@ internal readonly struct StopMatcher(Charger charger)
         return candidates.FirstOrDefault()?.Gun;
     }
 
+    private TransactionState? FindById(string id, string? gun)
+    {
+        var named = Transactions.Find(id, charger.TimeMs, gun);
+        if (named is not { HasStartMs: false, HasStopMs: false } || !Transactions.IsReused(named, charger.TimeMs)) return named;
+        // Without results, the readings have shown the id of a transaction that stops after the next start.
+        if (Transactions.StartOf(named, named.SeenMs + 1) is not { } started) return named;
+        Transactions.Identify(started, id);
+        return started;
+    }
+
+    private bool IsCertain(TransactionState named, string id, string? gun)
+    {
+        var hasStoppedBefore = named.HasStopMs && charger.TimeMs > named.StopMs;
+        var isRetry = named is { StartKwh: > 0, StopKwh: > 0 } && named.StopKwh == charger.Message.MeterKwh;
+        if (hasStoppedBefore && !isRetry) return false;
+        var running = charger.State.Transactions.Where(known => known is { HasStopMs: false, IsReported: false });
+        var runsOnOtherGun = running.Any(known => known.Id == id && known.Gun != named.Gun);
+        if (gun is null && runsOnOtherGun) return false;
+        return named.HasStartMs || !Transactions.IsReused(named, charger.TimeMs);
+    }
+
     private Candidate? Judge(string gun, double kwh)
     {
         if (RunningOn(gun) is not (var started, { } session)) return null;
@@ -88,14 +102,18 @@ internal readonly struct StopMatcher(Charger charger)
         var fits = Plausibility.IsPossible(growthKwh, timeMs - meter.TotalMs, charger.Reconciler.Limits);
         var hasId = session.IdHash != 0 || started?.Id.Length > 0;
         var hasOtherId = idHash != 0 && hasId && session.IdHash != idHash;
-        var continues = points.Any(
-            point => point.TimeMs > timeMs + MinuteMs && point.IdHash != 0 && (point.StartMs != 0 || point.IdHash == session.IdHash));
+        var laterPoints = points.Where(point => point.TimeMs > timeMs + MinuteMs && point.IdHash != 0);
+        var continues = laterPoints.Any(point => point.StartMs != 0 || point.IdHash == session.IdHash);
+        var hasOtherRegister = charger.State.Guns.Count > 1 && kwh > 0 && !fits;
+        var isContradicted = continues || hasOtherRegister;
         // The message may be of a transaction whose start was lost, so a transaction with another id needs evidence.
-        if (hasOtherId && (continues || (charger.State.Guns.Count > 1 && kwh > 0 && !fits))) return null;
+        if (hasOtherId && isContradicted) return null;
 
+        var hasEndedLongAgo = session.IsAvailable && timeMs - session.EndMs > Charger.ResultWaitMs;
+        var mayBeOfRefusedStart = idHash == 0 && hasId && Transactions.HasRefusedStart;
         var doubts = Doubts.None;
-        if (continues || (session.IsAvailable && timeMs - session.EndMs > Charger.ResultWaitMs)) doubts |= Doubts.EndsElsewhere;
-        if (hasOtherId || (idHash == 0 && hasId && Transactions.HasRefusedStart)) doubts |= Doubts.OtherId;
+        if (continues || hasEndedLongAgo) doubts |= Doubts.EndsElsewhere;
+        if (hasOtherId || mayBeOfRefusedStart) doubts |= Doubts.OtherId;
         if (session.BeginMs == timeMs) doubts |= Doubts.JustStarted;
         if (tagHash == 0 || started?.IdTagHash != tagHash) doubts |= Doubts.OtherTag;
         if (!fits) doubts |= Doubts.OtherRegister;
@@ -112,8 +130,7 @@ internal readonly struct StopMatcher(Charger charger)
         foreach (var segment in (ReadOnlySpan<GunSegment?>)[charger.Timelines.Find(gun, timeMs - 1), charger.Timelines.Find(gun, timeMs)])
         {
             if (segment?.StateAt(timeMs).Session is not { } session) continue;
-            var started = charger.State.Transactions.FirstOrDefault(
-                known => known.Gun == gun && known.HasStartMs && known.StartMs == session.BeginMs);
+            var started = charger.State.Transactions.FirstOrDefault(known => known.Gun == gun && known.StartsAt(session.BeginMs));
             if (started is not { HasStopMs: true }) return (started, session);
         }
 

@@ -1,8 +1,9 @@
 using Analytics.Actors.Core.Charging.Metering;
+using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
-using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Charging.Chargers;
 
@@ -23,6 +24,7 @@ internal sealed class TrackedState(ChargerState stored, IGunOwner owner)
     public TrackedList<FaultState> Faults => new(stored.Faults, this);
     public TrackedList<FaultState> Connectors => new(stored.Connectors, this);
     public TrackedList<uint> RecentStatuses => new(stored.RecentStatuses, this);
+    public TrackedList<ViewPlacement> Placements => new(stored.Placements, this);
     public GunTimelines Timelines => field ??= new GunTimelines(stored.Segments, owner);
     public HeldItem? LastRecord => stored.LastRecord;
 
@@ -54,6 +56,10 @@ internal sealed class TrackedState(ChargerState stored, IGunOwner owner)
     public bool IsLive { get => Clock.IsLive; set => Edit(Clock).IsLive = value; }
     public long MeteredMs { get => Clock.MeteredMs; set => Edit(Clock).MeteredMs = value; }
     public long MeteredRecordMs { get => Clock.MeteredRecordMs; set => Edit(Clock).MeteredRecordMs = value; }
+    public long OnlineMs { get => Clock.OnlineMs; set => Edit(Clock).OnlineMs = value; }
+    public long EarlierOnlineMs { get => Clock.EarlierOnlineMs; set => Edit(Clock).EarlierOnlineMs = value; }
+    public long SilentFromMs { get => Clock.SilentFromMs; set => Edit(Clock).SilentFromMs = value; }
+    public long SilentUntilMs { get => Clock.SilentUntilMs; set => Edit(Clock).SilentUntilMs = value; }
     public long LagMs { get => Clock.LagMs; set => Edit(Clock).LagMs = value; }
     public long LagSinceMs { get => Clock.LagSinceMs; set => Edit(Clock).LagSinceMs = value; }
 
@@ -62,11 +68,20 @@ internal sealed class TrackedState(ChargerState stored, IGunOwner owner)
 
     private ClockState Clock => stored.Clock ??= new ClockState();
 
+    private IEnumerable<WaitState> Waits => stored.Segments.SelectMany(segment => new[] { segment.SessionWait, segment.WarningWait }).OfType<WaitState>();
+
     /// <summary>Returns a part of the state for writing.</summary>
     public T Edit<T>(T part) where T : class
     {
         IsChanged = true;
         return part;
+    }
+
+    public ViewPlacement? PlacementOf(TopicConfiguration view)
+    {
+        for (var index = 0; index < stored.Placements.Count; index++)
+            if (stored.Placements[index].View == view.Name) return stored.Placements[index];
+        return null;
     }
 
     /// <inheritdoc cref="GunSegment.Expire"/>
@@ -83,8 +98,21 @@ internal sealed class TrackedState(ChargerState stored, IGunOwner owner)
             held.GuessMs = Math.Min(held.GuessMs, nowMs + Charger.ResultWaitMs);
         }
 
-        foreach (var wait in stored.Segments.SelectMany(segment => new[] { segment.SessionWait, segment.WarningWait }))
-            wait?.SinceMs = Math.Min(wait.SinceMs, nowMs);
+        foreach (var wait in Waits) wait.SinceMs = Math.Min(wait.SinceMs, nowMs);
+    }
+
+    /// <summary>Postpones the waits that began during a backlog. Returns false if nothing waits.</summary>
+    public bool Skip(BacklogGap gap)
+    {
+        foreach (var held in stored.Held.Concat(stored.Unsynchronized))
+        {
+            var byMs = gap.Skip(held.HeldMs) - held.HeldMs;
+            held.HeldMs += byMs;
+            if (held.GuessMs > 0) held.GuessMs += byMs;
+        }
+
+        foreach (var wait in Waits) wait.SinceMs = gap.Skip(wait.SinceMs);
+        return stored.Held.Count + stored.Unsynchronized.Count > 0 || Waits.Any();
     }
 
     /// <summary>Ends the changes of a message or timer. What a waiting segment emits later is attributed to this record.</summary>
@@ -94,5 +122,10 @@ internal sealed class TrackedState(ChargerState stored, IGunOwner owner)
         IsChanged = false;
     }
 
-    public byte[] Save() => new WindowState { Charger = stored }.ToByteArray();
+    // The generated code computes the size of a message once for each level around it, so this method writes the outer level itself.
+    public byte[] Save(StateWriter writer)
+    {
+        writer.Message(WindowState.ChargerFieldNumber, stored);
+        return writer.Take();
+    }
 }

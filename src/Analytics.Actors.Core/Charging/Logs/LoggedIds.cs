@@ -15,13 +15,19 @@ internal static partial class LoggedIds
         ValueOf(ChargerField(), entry.Prefix) ?? ValueOf(ChargerField(), entry.Suffix)
         ?? ValueOf(StationField(), entry.Prefix) ?? ValueOf(StationField(), entry.Suffix);
 
-    /// <summary>Returns the id in a prefix that ends such as <c>CP1: send</c> or <c>received from CP1:</c>, or null.</summary>
+    /// <summary>Returns the id in a prefix that ends such as <c>CP1: send</c>, <c>received from CP1:</c> or <c>CP1 -> SERVER</c>, or null.</summary>
     public static string? BesideDirection(in LogEntry entry)
     {
         var prefix = entry.Prefix.AsSpan();
         var direction = FirstMatch(FinalDirection(), prefix);
         var id = direction.IsEmpty ? [] : FirstMatch(FinalId(), prefix[..^direction.Length].TrimEnd());
         if (!IsLogWord(id)) return id.ToString();
+        if (prefix.Contains("->", StringComparison.Ordinal) && Arrow().Match(entry.Prefix) is { Success: true } arrow
+            && arrow.Groups["id"].Value is var peer && !IsLogWord(peer) && !ChargerNoun().IsMatch(peer))
+        {
+            return peer;
+        }
+
         id = FirstMatch(IdAfterDirection(), prefix.TrimEnd(" \t:'\"-<>=")).Trim("'\"");
         // Any noun may follow a direction, as in "send string".
         return IsLogWord(id) || !(prefix.TrimEnd().EndsWith(':') || id.ContainsAnyInRange('0', '9')) ? null : id.ToString();
@@ -76,6 +82,14 @@ internal static partial class LoggedIds
         | [^\s:|\])]+\z
         """, RegexOptions.RightToLeft | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex FinalId();
+
+    [GeneratedRegex(@"(?<!\S)(?:(?<id>[\w.-]{1,64}) -> (?i:server|csms|backend)|(?i:server|csms|backend) -> (?<id>[\w.-]{1,64}))[ \t:]{0,8}\z",
+        RegexOptions.RightToLeft | RegexOptions.CultureInvariant)]
+    private static partial Regex Arrow();
+
+    [GeneratedRegex("^(?:cp|cs|evse|client|station|wallbox|charg(?:er|(?:e|ing)_?(?:point|station|box)))$",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex ChargerNoun();
 
     [GeneratedRegex($@"(?<=\b(?:{Direction}|from|to)[ \t]{{1,8}})(?:{Mac}|[^\s:|=\[\]()]+)\z", RegexOptions.RightToLeft)]
     private static partial Regex IdAfterDirection();

@@ -40,8 +40,15 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
     // The state after all points. It is a cache, and null unless a new last point can simply be applied to it.
     private GunState? newest;
 
+    // Unlike the state above, this cache also covers a session that has ended. Settling points does not change it.
+    private GunActivity? activity;
+
     // What the grid holds from the points as they were before the current change.
     private SortedList<(long, SamplePhase), GridSample>? before;
+    private long meteredBeforeMs;
+
+    // The samples of appended points wait for the commit too, so that their order among the segments does not depend on the cache.
+    private List<GridSample>? appended;
 
     public GunSegmentState State => state;
 
@@ -49,6 +56,9 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
     public GunSegment? Next { get; set; }
 
     public long DueMs => Math.Min(DueOf(state.SessionWait), DueOf(state.WarningWait));
+
+    /// <summary>The activity after all points.</summary>
+    public GunActivity Activity => activity ??= GunActivity.Of(StateAt(long.MaxValue));
 
     private Reconciler Run => owner.Reconciler;
 
@@ -60,6 +70,14 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
         while (count > 0 && state.Points[count - 1].TimeMs > timeMs) count--;
         Run.Run(state.Settled.Clone(), state, Next?.State, 0, count);
         return Run.Gun;
+    }
+
+    /// <summary>Returns the time of the last reading or stop. A later register is an estimate for a session without a stop.</summary>
+    public long MeteredUntilMs()
+    {
+        for (var index = state.Points.Count - 1; index >= 0; index--)
+            if (state.Points[index].Kind is PointKind.Reading or PointKind.Stop) return state.Points[index].TimeMs;
+        return state.Settled.TimeMs;
     }
 
     /// <summary>Adds a point. <see cref="Commit"/> must follow before the charger's state is saved.</summary>
@@ -84,13 +102,17 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
 
     public void BeginChange()
     {
+        if (before is null) meteredBeforeMs = MeteredUntilMs();
         before ??= Reconcile().MergeSamples();
         newest = null;
+        activity = null;
     }
 
     /// <summary>Sends the changes to the grid, reports what need not wait, and settles old points.</summary>
     public void Commit()
     {
+        for (var index = 0; index < appended?.Count; index++) owner.Emit(state.Gun, appended[index]);
+        appended?.Clear();
         if (before is not null)
         {
             var result = Reconcile();
@@ -139,10 +161,10 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
         owner.Emit(state.Gun, !isInside ? new GridSample(point.TimeMs, SamplePhase.None)
             : new GridSample(point.TimeMs, SamplePhase.Active, fits ? kwh : double.NaN, point.HasKw ? point.Kw : double.NaN));
 
-        var isCovered = isInside ? fits || !(point.Kwh > 0)
-            : point.TimeMs == state.StartMs
-                || (double.IsNaN(kwh) ? point.TimeMs == range?.EndMs : Math.Abs(kwh - range!.TotalKwh) <= ToleranceKwh);
-        var showsCharging = point.Kind == PointKind.Stop || point.IdHash != 0 || point.Kw >= MeteringLimits.ChargingKw
+        var repeatsEnd = double.IsNaN(kwh) ? point.TimeMs == range?.EndMs : Math.Abs(kwh - range!.TotalKwh) <= ToleranceKwh;
+        var repeatsEdge = repeatsEnd || point.TimeMs == state.StartMs;
+        var isCovered = isInside ? fits || !(point.Kwh > 0) : repeatsEdge;
+        var showsCharging = point is { Kind: PointKind.Stop } or { IdHash: not 0 } or { Kw: >= MeteringLimits.ChargingKw }
             || !settled.HasTransactions;
         if (isCovered || !showsCharging) return;
         owner.Warn(new ChargerWarning(ChargerWarningKind.UnusedReading, state.Gun, point.TimeMs,
@@ -157,7 +179,8 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
     {
         var known = state.Points[index];
         if (known.Kind != point.Kind || known.ErrorCode != point.ErrorCode) return false;
-        if (point.Kind == PointKind.Reading && known.HasKwh && point.HasKwh && known.Kwh != point.Kwh) return false;
+        var areTwoReadings = point is { Kind: PointKind.Reading, HasKwh: true } && known.HasKwh;
+        if (areTwoReadings && known.Kwh != point.Kwh) return false;
         var merged = point.Clone();
         merged.MergeFrom(known);
         merged.DelayMs = known.DelayMs;
@@ -170,6 +193,7 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
     private bool TryAppend(GunPoint point)
     {
         if (newest is null) return false;
+        activity = null;
         state.Points.Add(point);
         Run.Run(newest, state, null, state.Points.Count - 1, state.Points.Count);
         Run.Finish();
@@ -179,7 +203,7 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
             return false;
         }
 
-        foreach (var sample in Run.Result.Samples) owner.Emit(state.Gun, sample);
+        (appended ??= new List<GridSample>(1)).AddRange(Run.Result.Samples);
         return true;
     }
 
@@ -189,6 +213,7 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
         Run.Run(reached, state, Next?.State, 0, state.Points.Count);
         Run.Finish();
         newest = Run.Result.IsRegular ? reached : null;
+        activity = GunActivity.Of(reached);
         return Run.Result;
     }
 
@@ -201,8 +226,16 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
             if (!isKept) owner.Emit(state.Gun, new GridSample(sample.TimeMs, sample.Phase, SampleLayout.Withdrawn));
         }
 
+        var meteredMs = MeteredUntilMs();
         foreach (var (key, sample) in current)
-            if (!old.TryGetValue(key, out var known) || known != sample) owner.Emit(state.Gun, sample);
+        {
+            var isChanged = !old.TryGetValue(key, out var known) || known != sample;
+            // An estimate that a reading has confirmed now shows a delivery. Other samples must not be repeated, because TryAppend
+            // does not repeat them, and the result must not depend on the cache.
+            var mayBeEstimate = sample.Phase != SamplePhase.Start && !double.IsNaN(sample.Kwh);
+            var isConfirmed = mayBeEstimate && sample.TimeMs > meteredBeforeMs && sample.TimeMs <= meteredMs;
+            if (isChanged || isConfirmed) owner.Emit(state.Gun, sample);
+        }
     }
 
     /// <param name="forcedBefore">What the points before this index have caused cannot wait, because these points are about to be
@@ -210,13 +243,13 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
     private void Publish(Reconciled result, int forcedBefore, bool isSessionDue = false, bool isWarningDue = false)
     {
         WaitState? sessionWait = null;
-        CompareWithReport(
-            result.Sessions.FindAll(known => known.State.BeginMs < state.ReportedUntilMs && known.EndMs > state.ReportedFromMs));
+        if (result.Sessions.Count > 0 && state.HasReportedKwh)
+            CompareWithReport(result.Sessions.FindAll(known => known.State.BeginMs < state.ReportedUntilMs && known.EndMs > state.ReportedFromMs));
         foreach (var session in result.Sessions)
         {
             if (session.State.BeginMs < state.ReportedUntilMs) continue;
-            var waitMs = session.Index < forcedBefore || (isSessionDue && session.EndMs <= state.SessionWait.EventMs)
-                ? 0 : owner.WaitMsOf(state.Gun, session);
+            var hasWaited = isSessionDue && session.EndMs <= state.SessionWait.EventMs;
+            var waitMs = hasWaited || session.Index < forcedBefore ? 0 : owner.WaitMsOf(state.Gun, session);
             if (waitMs > 0)
             {
                 sessionWait = Wait(state.SessionWait?.EventMs == session.EndMs ? state.SessionWait : null, waitMs, session.EndMs);
@@ -225,6 +258,8 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
 
             owner.Report(state.Gun, session);
             state.ReportedUntilMs = Math.Max(session.EndMs, session.State.BeginMs + 1);
+            // A reported session cannot continue, so the same points can now give another state.
+            activity = null;
             state.ReportedFromMs = session.State.BeginMs;
             state.ReportedKwh = session.Kwh > 0 ? session.Kwh : 0;
         }
@@ -235,7 +270,9 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
         {
             var point = index < state.Points.Count ? state.Points[index] : null;
             // The end of a segment is provisional while its session waits.
-            if (((point?.Warned ?? state.Warned) & warning.Bit) != 0 || (point is null && sessionWait is not null)) continue;
+            var isProvisional = point is null && sessionWait is not null;
+            var isReported = ((point?.Warned ?? state.Warned) & warning.Bit) != 0;
+            if (isProvisional || isReported) continue;
             if (!isWarningDue && index >= forcedBefore)
             {
                 warningWait ??= Wait(state.WarningWait, WarningWaitMs, warning.TimeMs);
@@ -258,7 +295,7 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
     {
         var kwh = sessions.Where(session => session.Kwh > 0).Sum(session => session.Kwh);
         var differenceKwh = Math.Abs(kwh - state.ReportedKwh);
-        if (sessions.Count == 0 || !state.HasReportedKwh || differenceKwh <= ToleranceKwh) return;
+        if (sessions.Count == 0 || differenceKwh <= ToleranceKwh) return;
         state.ReportedKwh = kwh;
         var text = FormattableString.Invariant(
             $"A late message changed a reported session to {kwh:0.###} kWh. Only the view power was corrected.");
@@ -268,6 +305,7 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
     private void Settle()
     {
         var points = state.Points;
+        if (points.Count == 0) return;
         var count = points.Count > PointsMax ? points.Count - PointsMax * 3 / 4 : 0;
         var waitingMs = Math.Min(state.SessionWait?.EventMs ?? long.MaxValue, state.WarningWait?.EventMs ?? long.MaxValue);
         if (count > 0 && waitingMs < long.MaxValue) Publish(Reconcile(), forcedBefore: count);
@@ -275,8 +313,9 @@ internal sealed class GunSegment(GunSegmentState state, IGunOwner owner)
         {
             if (point.TimeMs >= waitingMs || owner.RecordMs - (point.TimeMs + point.DelayMs) < RetainedMs) break;
             // Without a stop, the points may yet turn out to belong to another transaction.
-            if (points.Count - count <= Reconciler.Lookahead && point.TimeMs > state.ReportedUntilMs
-                && (Next is null || waitingMs < long.MaxValue)) break;
+            var isUndecided = points.Count - count <= Reconciler.Lookahead && point.TimeMs > state.ReportedUntilMs;
+            var isSegmentOpen = Next is null || waitingMs < long.MaxValue;
+            if (isUndecided && isSegmentOpen) break;
         }
 
         if (count == 0) return;

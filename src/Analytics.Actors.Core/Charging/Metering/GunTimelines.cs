@@ -15,6 +15,10 @@ internal sealed class GunTimelines
     private readonly IList<GunSegmentState> stored;
     private readonly IGunOwner owner;
 
+    // These caches let a message that changes no gun skip the segments. They are null after a change.
+    private bool? hasWaits;
+    private long? overdueAfterMs;
+
     public GunTimelines(IList<GunSegmentState> stored, IGunOwner owner)
     {
         this.stored = stored;
@@ -32,10 +36,28 @@ internal sealed class GunTimelines
         get
         {
             var dueMs = DueTimes.Never;
+            if (hasWaits == false) return dueMs;
             foreach (var segment in segments) dueMs = Math.Min(dueMs, segment.DueMs);
+            hasWaits = dueMs != DueTimes.Never;
             return dueMs;
         }
     }
+
+    /// <summary>The earliest <see cref="GunActivity.OverdueAfterMs"/> of all guns.</summary>
+    public long OverdueAfterMs
+    {
+        get
+        {
+            if (overdueAfterMs is { } knownMs) return knownMs;
+            var earliestMs = long.MaxValue;
+            foreach (var segment in segments)
+                if (segment.Next is null) earliestMs = Math.Min(earliestMs, segment.Activity.OverdueAfterMs);
+            overdueAfterMs = earliestMs;
+            return earliestMs;
+        }
+    }
+
+    public GunActivity ActivityOf(string gun) => Find(gun, long.MaxValue)?.Activity ?? GunActivity.None;
 
     /// <summary>Returns the segment that contains a time, or null.</summary>
     public GunSegment? Find(string gun, long timeMs)
@@ -47,6 +69,7 @@ internal sealed class GunTimelines
 
     public void Add(string gun, GunPoint point)
     {
+        ClearCaches();
         if (point.Kind == PointKind.Start)
         {
             Start(gun, point);
@@ -54,9 +77,11 @@ internal sealed class GunTimelines
         }
 
         // At the time of a start, whatever ends a transaction belongs to the previous one.
-        var endsPrevious = point.StartMs != point.TimeMs && (point.Kind >= PointKind.Stop || point.StartMs != 0);
+        var followsStart = point.Kind >= PointKind.Stop || point.StartMs != 0;
+        var endsPrevious = followsStart && point.StartMs != point.TimeMs;
         var segment = Find(gun, endsPrevious ? point.TimeMs - 1 : point.TimeMs) ?? Insert(gun, 0, new GunState());
-        if (point.StartMs == 0 || point.StartMs == segment.State.StartMs || Find(gun, point.StartMs) is not { } linked) segment.Add(point);
+        var namesOtherStart = point.StartMs != 0 && point.StartMs != segment.State.StartMs;
+        if (!namesOtherStart || Find(gun, point.StartMs) is not { } linked) segment.Add(point);
         else if (point.StartMs < point.TimeMs && linked.Next is not null) AddOverlapping(linked, segment, point);
         else linked.Add(new GunPoint(point) { TimeMs = Math.Max(point.StartMs, point.TimeMs) });
     }
@@ -65,28 +90,39 @@ internal sealed class GunTimelines
     public void Commit()
     {
         foreach (var segment in segments) segment.Commit();
+        ClearCaches();
     }
 
     /// <inheritdoc cref="GunSegment.Expire"/>
     public bool Expire(long nowMs, long recordMs, long beforeMs)
     {
+        if (hasWaits == false) return false;
         var isChanged = false;
         foreach (var segment in segments) isChanged |= segment.Expire(nowMs, recordMs, beforeMs);
+        if (isChanged) ClearCaches();
         return isChanged;
     }
 
     /// <summary>Drops the segments that ended before a time. The last segment of a gun stays.</summary>
     public void Trim(long beforeMs)
     {
-        for (var index = 0; index < segments.Count && (segments[index].State.StartMs < beforeMs || segments.Count > SegmentsMax); index++)
+        for (var index = 0; index < segments.Count && IsDroppableUntil(segments[index], beforeMs); index++)
         {
             var segment = segments[index];
-            if (segment.Next is not { } next || (segments.Count <= SegmentsMax && next.State.StartMs >= beforeMs)) continue;
+            if (segment.Next is not { } next || !IsDroppableUntil(next, beforeMs)) continue;
             if (segment.DueMs != DueTimes.Never) segment.Flush();
             segments.RemoveAt(index);
             stored.RemoveAt(index--);
         }
     }
+
+    private void ClearCaches()
+    {
+        hasWaits = null;
+        overdueAfterMs = null;
+    }
+
+    private bool IsDroppableUntil(GunSegment segment, long beforeMs) => segment.State.StartMs < beforeMs || segments.Count > SegmentsMax;
 
     private void Start(string gun, GunPoint point)
     {
@@ -159,8 +195,10 @@ internal sealed class GunTimelines
     {
         var second = earlier.Next!.State;
         var meter = earlier.StateAt(second.StartMs).Session?.ImportMeter;
-        var isShared = meter is null || meter.PeakRateKw + second.StartKwh + point.Kwh == 0
-            || (second.StartKwh >= meter.RegisterKwh - Plausibility.RoundingKwh && !(point.HasKwh && point.Kwh < second.StartKwh));
+        var lacksRegisters = meter is null || meter.PeakRateKw + second.StartKwh + point.Kwh == 0;
+        var isBelowSecondStart = point.HasKwh && point.Kwh < second.StartKwh;
+        var continuesRegister = second.StartKwh >= meter?.RegisterKwh - Plausibility.RoundingKwh && !isBelowSecondStart;
+        var isShared = lacksRegisters || continuesRegister;
         if (!isShared) earlier.Add(point);
         else if (!(point.Kind == PointKind.Stop && point.Kwh <= second.StartKwh))
             current.Add(new GunPoint(point) { Kind = PointKind.Reading, StartMs = 0, IdHash = 0 });

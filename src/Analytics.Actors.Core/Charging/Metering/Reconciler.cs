@@ -40,10 +40,10 @@ internal sealed class Reconciler(MeteringLimits limits)
     private SessionMeter Export => new(this, Session.ExportMeter, isExport: true);
     private bool IsInUse => Gun.Status is PointKind.Preparing or PointKind.Occupied or PointKind.Charging;
 
-    /// <summary>True if the readings of a session have ceased, and no status explains that.</summary>
-    public static bool IsOverdue(GunState gun, long timeMs) =>
+    /// <summary>Returns the time after which the readings of a session have ceased, or <see cref="long.MaxValue"/> if none is expected.</summary>
+    public static long OverdueAfterMs(GunState gun) =>
         gun is { Session: { ReadMs: > 0, EndMs: 0, IsOverdue: false } open, Status: not PointKind.Suspended }
-            && timeMs - open.ReadMs > HourMs + StatusSkewMs;
+            ? open.ReadMs + HourMs + StatusSkewMs : long.MaxValue;
 
     /// <summary>Applies a range of a segment's points to a state, and replaces <see cref="Result"/>.</summary>
     public void Run(GunState state, GunSegmentState of, GunSegmentState? following, int from, int until) =>
@@ -76,15 +76,16 @@ internal sealed class Reconciler(MeteringLimits limits)
         if (Gun.Session is { } open)
         {
             var endMs = open.EndMs > 0 ? open.EndMs : next!.StartMs;
-            if (!open.HasFinalKwh && next is { StartKwh: > 0 } && next.StartMs - endMs <= limits.ReachMs) open.FinalKwh = next.StartKwh;
+            var nextStartHasRegister = next is { StartKwh: > 0 } && next.StartMs - endMs <= limits.ReachMs;
+            if (!open.HasFinalKwh && nextStartHasRegister) open.FinalKwh = next!.StartKwh;
             End(endMs, null);
         }
 
         if (next is not { StartKwh: > 0 } || next.StartMs < Gun.TimeMs) return;
-        if (segment is { HasStartKwh: true, StartKwh: 0 } && Gun.ImportRegister is { CountsFromZero: true } last
-            && next.StartKwh >= last.Kwh)
+        var hasCountedFromZero = segment is { HasStartKwh: true, StartKwh: 0 } && Gun.ImportRegister is { CountsFromZero: true };
+        if (hasCountedFromZero && next.StartKwh >= Gun.ImportRegister.Kwh)
             Warn(ChargerWarningKind.StartRegister,
-                $"The previous session was counted from 0, but this start has a lifetime register.", last.Kwh);
+                $"The previous session was counted from 0, but this start has a lifetime register.", Gun.ImportRegister.Kwh);
         NoteIdleRegister(next.StartKwh, next.StartMs);
     }
 
@@ -148,7 +149,7 @@ internal sealed class Reconciler(MeteringLimits limits)
                     codes.Add(point.ErrorCode);
                 break;
             case PointKind.Overdue:
-                if (IsOverdue(Gun, point.TimeMs)) WarnOverdue();
+                if (point.TimeMs > OverdueAfterMs(Gun)) WarnOverdue();
                 return;
             default:
                 SetStatus(point.Kind, point.TimeMs);
@@ -176,18 +177,27 @@ internal sealed class Reconciler(MeteringLimits limits)
     {
         if (Session.IsAvailable)
         {
-            var isOwn = point.StartMs != 0 || (point.IdHash != 0 && point.IdHash == Session.IdHash);
-            var isOther = !isOwn && point.Kind == PointKind.Reading
-                && (point.IdHash != 0 ? Session.IdHash != 0 || IsInUse : IsInUse && Flows(point));
-            // A reported session cannot continue, so further charging is another session.
-            isOther |= segment.ReportedUntilMs == Session.EndMs && point.Kind == PointKind.Reading && Flows(point);
-            if (isOther || (!isOwn && point.TimeMs - Session.EndMs > limits.ReachMs)) End(Session.EndMs, null);
+            if (FollowsSession(point)) End(Session.EndMs, null);
+            return;
         }
-        else if (Session is { HasStart: false, IdHash: 0 } && !IsInUse && Gun.TimeMs - Session.ActiveMs >= HourMs)
-        {
-            // Only energy has shown this session, so it ends where the energy does.
-            End(Gun.TimeMs, null, shownMs: Session.ActiveMs);
-        }
+
+        // A session that only energy has shown ends where the energy does.
+        var hasOnlyEnergy = Session is { HasStart: false, IdHash: 0 } && !IsInUse;
+        if (hasOnlyEnergy && Gun.TimeMs - Session.ActiveMs >= HourMs) End(Gun.TimeMs, null, shownMs: Session.ActiveMs);
+    }
+
+    // True if a point after the status Available does not belong to the session.
+    private bool FollowsSession(GunPoint point)
+    {
+        var isReading = point.Kind == PointKind.Reading;
+        var showsCharging = isReading && Flows(point);
+        // A reported session cannot continue, so further charging is another session.
+        if (showsCharging && segment.ReportedUntilMs == Session.EndMs) return true;
+        var hasSameId = point.IdHash != 0 && point.IdHash == Session.IdHash;
+        if (hasSameId || point.StartMs != 0) return false;
+        if (point.TimeMs - Session.EndMs > limits.ReachMs) return true;
+        if (isReading && point.IdHash != 0) return Session.IdHash != 0 || IsInUse;
+        return showsCharging && IsInUse;
     }
 
     // After the status Available, the first register is the final one, and only further growth shows charging.
@@ -232,8 +242,8 @@ internal sealed class Reconciler(MeteringLimits limits)
         else
         {
             // A stop that is much later than the status Available has the register of that status.
-            var isLate = isStop && Session is { IsAvailable: true, HasReadings: true } && point.TimeMs - Session.EndMs > MinuteMs;
-            var measured = isLate ? new GunPoint(point) { TimeMs = Session.EndMs } : point;
+            var isLate = Session is { IsAvailable: true, HasReadings: true } && point.TimeMs - Session.EndMs > MinuteMs;
+            var measured = isStop && isLate ? new GunPoint(point) { TimeMs = Session.EndMs } : point;
             if (Session.IsAvailable) Resume();
             Measure(measured);
             if (isStop) End(measured.TimeMs, point, shownMs: point.TimeMs);
@@ -252,7 +262,9 @@ internal sealed class Reconciler(MeteringLimits limits)
             || (growthKwh > 0 && growthKwh * HourMs > ChargingKw * (point.TimeMs - Gun.ImportRegister.TimeMs));
         var hasPower = point.Kw >= ChargingKw;
         if (!Gun.HasTransactions || Gun.Status is PointKind.Charging or PointKind.Occupied) return hasGrown || hasPower;
-        return hasGrown && hasPower && Gun.Status != PointKind.Available && point.TimeMs - (Gun.Ended?.EndMs ?? 0) > MinuteMs;
+        var mayBeOfLastSession = Gun.Status == PointKind.Available || point.TimeMs - (Gun.Ended?.EndMs ?? 0) <= MinuteMs;
+        if (mayBeOfLastSession) return false;
+        return hasGrown && hasPower;
     }
 
     private double IdleGrowthOf(GunPoint point)
@@ -298,11 +310,11 @@ internal sealed class Reconciler(MeteringLimits limits)
         }
 
         var beforeKwh = Session.ImportMeter.TotalKwh;
-        Import.Take(point);
+        Import.Apply(point);
         if (point.HasExportKwh || point.HasExportKw)
         {
             Session.ExportMeter ??= SessionMeter.Create(Session.BeginMs);
-            Export.Take(point);
+            Export.Apply(point);
         }
 
         if (point.Kw < ChargingKw && (Session.ImportMeter.TotalKwh - beforeKwh) * HourMs <= ChargingKw * (point.TimeMs - Gun.TimeMs))
@@ -314,17 +326,19 @@ internal sealed class Reconciler(MeteringLimits limits)
     private void SetStatus(PointKind status, long timeMs)
     {
         // In OCPP 2, a connector is Occupied in every state of its transaction.
-        if (status == Gun.Status || (status == PointKind.Occupied && Gun.Status is PointKind.Charging or PointKind.Suspended)) return;
+        var isImplied = status == PointKind.Occupied && Gun.Status is PointKind.Charging or PointKind.Suspended;
+        if (status == Gun.Status || isImplied) return;
         if (Gun.Session is { } open)
         {
             CountCharging(timeMs);
             open.WasSuspended |= status == PointKind.Suspended;
+            var mayBeNextDriver = open.IsAvailable || status == PointKind.Preparing;
             if (status is PointKind.Finishing or PointKind.Available)
             {
                 if (open.EndMs == 0) open.EndMs = timeMs;
                 open.IsAvailable |= status == PointKind.Available;
             }
-            else if (timeMs - open.BeginMs < StatusSkewMs || !(open.IsAvailable || status == PointKind.Preparing))
+            else if (timeMs - open.BeginMs < StatusSkewMs || !mayBeNextDriver)
             {
                 Resume();
             }
@@ -367,10 +381,8 @@ internal sealed class Reconciler(MeteringLimits limits)
     {
         var last = Gun.ImportRegister;
         if (kwh == 0 && last is not null) return;
-        // After a session that counted from 0, a much higher reading is from the lifetime register.
-        var isSameCounter = last is not null && kwh >= last.Kwh && !(last.CountsFromZero && kwh - last.Kwh > 1);
-        if (!isSameCounter) Gun.ImportRegister = last = new RegisterState();
-        else if ((kwh - last!.Kwh) * HourMs > StandbyKw * (timeMs - last.TimeMs) || kwh - last.Kwh > 1) Gun.UncountedKwh += kwh - last.Kwh;
+        if (last is null || !IsSameCounter(last, kwh)) Gun.ImportRegister = last = new RegisterState();
+        else if (ExceedsStandby(kwh - last.Kwh, timeMs - last.TimeMs)) Gun.UncountedKwh += kwh - last.Kwh;
         last.Kwh = kwh;
         last.TimeMs = timeMs;
         if (Gun.UncountedKwh < StandbyKwh) return;
@@ -378,4 +390,13 @@ internal sealed class Reconciler(MeteringLimits limits)
             Gun.UncountedKwh);
         Gun.UncountedKwh = 0;
     }
+
+    private static bool IsSameCounter(RegisterState last, double kwh)
+    {
+        // After a session that counted from 0, a much higher reading is from the lifetime register.
+        var isLifetimeRegister = last.CountsFromZero && kwh - last.Kwh > 1;
+        return kwh >= last.Kwh && !isLifetimeRegister;
+    }
+
+    private static bool ExceedsStandby(double growthKwh, long ms) => growthKwh * HourMs > StandbyKw * ms || growthKwh > 1;
 }

@@ -13,12 +13,17 @@ internal readonly struct RegisterEvidence(Reconciler run, MeterState meter, bool
 
     public RegisterState? Previous => isExport ? run.Gun.ExportRegister : run.Gun.ImportRegister;
 
-    public double PowerOf(GunPoint point) =>
-        isExport ? (point.HasExportKw ? point.ExportKw : double.NaN) : point.HasKw ? point.Kw : double.NaN;
+    public double PowerOf(GunPoint point)
+    {
+        if (isExport) return point.HasExportKw ? point.ExportKw : double.NaN;
+        return point.HasKw ? point.Kw : double.NaN;
+    }
 
-    public double RegisterOf(GunPoint point) =>
-        isExport ? (point.HasExportKwh ? point.ExportKwh : double.NaN) : point.HasKwh && !IsBesideTransaction(point)
-            ? point.Kwh : double.NaN;
+    public double RegisterOf(GunPoint point)
+    {
+        if (isExport) return point.HasExportKwh ? point.ExportKwh : double.NaN;
+        return point.HasKwh && !IsBesideTransaction(point) ? point.Kwh : double.NaN;
+    }
 
     /// <summary>True for a reading without a transaction id, if the transaction has readings of its own that count from 0.</summary>
     public bool IsBesideTransaction(GunPoint point)
@@ -44,8 +49,11 @@ internal readonly struct RegisterEvidence(Reconciler run, MeterState meter, bool
         var ms = point.TimeMs - meter.GrownMs;
         if (!IsFarAbove(growthKwh, ms, Math.Max(meter.PeakKw, meter.PeakRateKw))) return false;
         var kw = HighestPower(point);
-        var isDense = kw >= 1 && !IsEarlyStop(point) && (ms <= DenseMs || (LastKwh == 0 && Previous is not { CountsFromZero: true }));
-        return IsFarAbove(growthKwh, ms, kw) && (isDense || growthKwh > BatteryKwh);
+        if (!IsFarAbove(growthKwh, ms, kw)) return false;
+        if (growthKwh > BatteryKwh) return true;
+        if (kw < 1 || IsEarlyStop(point)) return false;
+        var followsDoubtfulZero = LastKwh == 0 && Previous is not { CountsFromZero: true };
+        return ms <= DenseMs || followsDoubtfulZero;
     }
 
     /// <summary>True for a stop that only samples from the ramp-up of the power precede, by more than the length of a ramp-up.</summary>
@@ -82,7 +90,8 @@ internal readonly struct RegisterEvidence(Reconciler run, MeterState meter, bool
         for (var distance = 1; run.Peek(distance) is { } later; distance++)
         {
             var laterKwh = RegisterOf(later);
-            if (isUsual && !(later.Kind == PointKind.Stop && kwh - laterKwh < ResolutionKwh)) continue;
+            var isRoundedStop = later.Kind == PointKind.Stop && kwh - laterKwh < ResolutionKwh;
+            if (isUsual && !isRoundedStop) continue;
             if (laterKwh > LastKwh + RoundingKwh && laterKwh < kwh - RoundingKwh) votes += later.Kind == PointKind.Stop ? 2 : 1;
             // What follows a reset is no evidence.
             else if (laterKwh > 0 && laterKwh < LastKwh - RoundingKwh) break;
@@ -101,7 +110,8 @@ internal readonly struct RegisterEvidence(Reconciler run, MeterState meter, bool
             if (!(kwh > 0)) continue;
             var stepKwh = kwh - RegisterOf(other);
             var stepMs = later.TimeMs - other.TimeMs;
-            if (IsPossible(stepKwh, stepMs, run.Limits) && (stepKwh <= Math.Abs(kwh - LastKwh) || IsUsual(stepKwh, stepMs))) other = later;
+            var fitsOtherCounter = stepKwh <= Math.Abs(kwh - LastKwh) || IsUsual(stepKwh, stepMs);
+            if (fitsOtherCounter && IsPossible(stepKwh, stepMs, run.Limits)) other = later;
             else if (IsPossible(kwh - LastKwh, later.TimeMs - meter.TotalMs, run.Limits)) return kwh;
         }
 

@@ -46,7 +46,7 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
             if (Evidence.Previous is { CountsFromZero: false } previous && previous.Kwh != kwh)
                 meter.OtherOffsetKwh = meter.BaseKwh - previous.Kwh;
         }
-        else if (kwh > 0 && !meter.IsCorrected && kwh <= meter.TotalKwh && Math.Abs(kwh - meter.BaseKwh) < BatteryKwh)
+        else if (!meter.IsCorrected && IsPossibleBase(kwh))
         {
             meter.BaseKwh = kwh;
             Emit(run.Session.BeginMs, SamplePhase.Start, kwh);
@@ -55,19 +55,23 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         meter.StartKwh = kwh;
     }
 
-    public void Take(GunPoint point)
+    public void Apply(GunPoint point)
     {
         var isStop = point.Kind == PointKind.Stop;
-        var wasPowered = meter.HasPowerKw && point.TimeMs - meter.PowerMs <= DenseMs && meter.GapMs == 0;
-        var kw = TakePower(point);
+        var wasPowered = meter is { HasPowerKw: true, GapMs: 0 } && point.TimeMs - meter.PowerMs <= DenseMs;
+        var kw = AddPower(point);
         if (isStop) Power.End(point.TimeMs);
         if (!isExport) run.Emit(new GridSample(point.TimeMs, isStop ? SamplePhase.Stop : SamplePhase.Active, Kw: kw));
 
         var kwh = Evidence.RegisterOf(point);
         if (Evidence.IsBesideTransaction(point) && !Evidence.Allows(point.Kwh - Evidence.LastKwh, point)) WarnMixed(point.Kwh);
         run.Session.HasNamedRegister |= point is { Kind: PointKind.Reading, IdHash: not 0, Kwh: > 0 };
-        if (!double.IsNaN(kwh) && !meter.HasOffsetKwh) SetBase(BaselineOf(kwh, point));
-        if (!double.IsNaN(kwh) && point.Kind != PointKind.Start && TryAccept(kwh, point, wasPowered)) return;
+        if (!double.IsNaN(kwh))
+        {
+            if (!meter.HasOffsetKwh) SetBase(BaselineOf(kwh, point));
+            if (point.Kind != PointKind.Start && TryAccept(kwh, point, wasPowered)) return;
+        }
+
         if (double.IsNaN(kw) || isStop) return;
 
         Power.Mark(run.Limits.SlotMs);
@@ -89,25 +93,17 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
     public RegisterState? End(long timeMs, GunPoint? stop)
     {
         if (stop is null || isExport) Power.End(timeMs);
-        if (stop is null && !isExport && run.Session.HasFinalKwh && meter.HasOffsetKwh)
-        {
-            var final = new GunPoint { TimeMs = timeMs, Kind = PointKind.Stop };
-            var growthKwh = run.Session.FinalKwh - Evidence.LastKwh;
-            if (Evidence.LastKwh > 0 && Evidence.Allows(growthKwh, final) && !IsStalled(growthKwh, final)) Advance(timeMs, growthKwh);
-            else if (meter.HasOtherOffsetKwh && TrySwitch(meter.OtherOffsetKwh, run.Session.FinalKwh, final, double.NaN))
-                meter.IsCorrected = true;
-        }
+        if (stop is null && !isExport) UseRegisterAfterSession(timeMs);
 
         if (timeMs > meter.TotalMs && meter.HasPowerKw) UseEstimate(timeMs);
-        else if (timeMs - meter.TotalMs > MinuteMs && stop is not null && meter.IsKnown
-            && (isExport ? meter.GrownMs == meter.TotalMs : !UsesIntervals))
+        else if (stop is not null && LacksLastMinutes(timeMs))
             run.Warn(UnknownEnergy,
                 $"The stop has no usable {Name}. The energy of the last {(timeMs - meter.TotalMs) / MinuteMs} min is missing.");
 
-        var isInGrid = meter.IsKnown && !(meter.IsAdopted && meter.PeakRateKw == 0);
+        var isInGrid = meter.IsKnown && meter is not { IsAdopted: true, PeakRateKw: 0 };
         Emit(timeMs, SamplePhase.Stop, isInGrid ? meter.TotalKwh : double.NaN);
-        meter.IsKnown |= !UsesIntervals && meter is { HasStartKwh: true, StartKwh: 0, IsCorrected: false }
-            && stop is { HasKwh: true, Kwh: 0 };
+        var hasStayedAtZero = meter is { HasStartKwh: true, StartKwh: 0, IsCorrected: false } && stop is { HasKwh: true, Kwh: 0 };
+        meter.IsKnown |= hasStayedAtZero && !UsesIntervals;
         if (!meter.HasOffsetKwh) return null;
         var last = new RegisterState { Kwh = Evidence.LastKwh, TimeMs = timeMs };
         // Without a 0 in the start, only a register that has fallen differs from a new lifetime register.
@@ -116,7 +112,23 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         return last;
     }
 
-    private double TakePower(GunPoint point)
+    private void UseRegisterAfterSession(long timeMs)
+    {
+        if (!run.Session.HasFinalKwh || !meter.HasOffsetKwh) return;
+        var final = new GunPoint { TimeMs = timeMs, Kind = PointKind.Stop };
+        var growthKwh = run.Session.FinalKwh - Evidence.LastKwh;
+        var continuesCounter = Evidence.LastKwh > 0 && Evidence.Allows(growthKwh, final);
+        if (continuesCounter && !IsStalled(growthKwh, final)) Advance(timeMs, growthKwh);
+        else if (TrySwitchBack(run.Session.FinalKwh, final, double.NaN)) meter.IsCorrected = true;
+    }
+
+    private bool LacksLastMinutes(long timeMs)
+    {
+        if (!meter.IsKnown || timeMs - meter.TotalMs <= MinuteMs) return false;
+        return isExport ? meter.GrownMs == meter.TotalMs : !UsesIntervals;
+    }
+
+    private double AddPower(GunPoint point)
     {
         var kw = Evidence.PowerOf(point);
         if (double.IsNaN(kw)) return kw;
@@ -141,7 +153,9 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
             if (Evidence.Allows(kwh - fromKwh, point)) return fromKwh;
         }
 
-        if (!meter.HasPowerKw && run.Session.HasStart && kwh > 0 && point.TimeMs - run.Session.BeginMs > MinuteMs)
+        var isLongAfterStart = run.Session.HasStart && point.TimeMs - run.Session.BeginMs > MinuteMs;
+        var lacksEstimate = !meter.HasPowerKw && kwh > 0;
+        if (isLongAfterStart && lacksEstimate)
             run.Warn(UnknownEnergy, $"The start has no {Name}. The energy before this first reading is missing.");
         return Math.Max(0, kwh - Power.EstimateAt(point.TimeMs) - EnergyKwh);
     }
@@ -154,29 +168,32 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         if (!meter.IsAdopted) Emit(run.Session.BeginMs, SamplePhase.Start, meter.BaseKwh);
     }
 
+    private bool IsPossibleBase(double kwh)
+    {
+        var precedesReadings = kwh > 0 && kwh <= meter.TotalKwh;
+        return precedesReadings && Math.Abs(kwh - meter.BaseKwh) < BatteryKwh;
+    }
+
     private bool TryAccept(double kwh, GunPoint point, bool wasPowered)
     {
         var growthKwh = kwh - Evidence.LastKwh;
-        if (kwh == 0 && growthKwh == 0 && (UsesIntervals || point.Kind == PointKind.Stop)) return false;
+        var staysAtZero = kwh == 0 && growthKwh == 0;
+        var mayBePlaceholder = UsesIntervals || point.Kind == PointKind.Stop;
+        if (staysAtZero && mayBePlaceholder) return false;
 
-        // A start of 0 or an outdated start on a gun with a lifetime register is from a meter that was not ready.
         var isFirstAfterZero = Evidence.LastKwh == 0 && growthKwh > 0 && !meter.IsAdopted;
-        var isFirstAfterOutdated = point.Kind == PointKind.Reading && meter.TotalMs == run.Session.BeginMs
-            && meter.OtherOffsetKwh < -ResolutionKwh;
-        if ((isFirstAfterZero || isFirstAfterOutdated) && Evidence.Previous is { HasCountsFromZero: true, CountsFromZero: false }
-            && meter.HasOtherOffsetKwh
-            && TrySwitch(meter.OtherOffsetKwh, kwh, point, double.NaN))
-        {
-            return true;
-        }
+        if (WasUnreadyAtStart(point, isFirstAfterZero) && TrySwitchBack(kwh, point, double.NaN)) return true;
 
         if (!IsPossible(growthKwh, point.TimeMs - meter.TotalMs, run.Limits)) return TryOtherCounter(kwh, point);
         var isDoubtful = Evidence.Contradicts(growthKwh, point);
-        if (isDoubtful && IsUndecided(point)) return false;
-        // The power of a DC session can fall steeply before a late first reading.
-        var refutesZero = isDoubtful && isFirstAfterZero && (point.TimeMs - meter.GrownMs <= DenseMs || growthKwh > BatteryKwh)
-            && Evidence.HighestPower(point) > 0;
-        if (isDoubtful && (wasPowered || refutesZero || !double.IsNaN(Evidence.FindReturn(point)))) return TryOtherCounter(kwh, point);
+        if (isDoubtful)
+        {
+            if (IsUndecided(point)) return false;
+            var refutesZero = isFirstAfterZero && RefutesStartOfZero(growthKwh, point);
+            var isRefutedByPower = wasPowered || refutesZero;
+            if (isRefutedByPower || !double.IsNaN(Evidence.FindReturn(point))) return TryOtherCounter(kwh, point);
+        }
+
         if (Evidence.IsSpike(kwh, point.TimeMs)) return Ignore(kwh);
         if (IsStalled(growthKwh, point))
         {
@@ -185,8 +202,7 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
             return false;
         }
 
-        isDoubtful |= point.Kind == PointKind.Stop && run.Session.HasReadings && meter is { PeakRateKw: 0, HasPowerKw: false }
-            && !Evidence.IsEarlyStop(point) && IsFarAbove(growthKwh, point.TimeMs - meter.TotalMs, 0);
+        isDoubtful |= IsStopAfterStandstill(point) && IsFarAbove(growthKwh, point.TimeMs - meter.TotalMs, 0);
         var kind = isFirstAfterZero ? StartRegister : CounterJump;
         if (isDoubtful)
             run.Warn(kind, $"The {Name} rose to {kwh:0.###} kWh much faster than before or after. The growth was counted.", growthKwh);
@@ -195,13 +211,37 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         return true;
     }
 
+    // A start of 0 or an outdated start on a gun with a lifetime register is from a meter that was not ready.
+    private bool WasUnreadyAtStart(GunPoint point, bool isFirstAfterZero)
+    {
+        if (Evidence.Previous is not { HasCountsFromZero: true, CountsFromZero: false }) return false;
+        var isFirstReading = point.Kind == PointKind.Reading && meter.TotalMs == run.Session.BeginMs;
+        var isFirstAfterOutdated = isFirstReading && meter.OtherOffsetKwh < -ResolutionKwh;
+        return isFirstAfterZero || isFirstAfterOutdated;
+    }
+
+    private bool RefutesStartOfZero(double growthKwh, GunPoint point)
+    {
+        // The power of a DC session can fall steeply before a late first reading.
+        var isComparable = point.TimeMs - meter.GrownMs <= DenseMs || growthKwh > BatteryKwh;
+        return isComparable && Evidence.HighestPower(point) > 0;
+    }
+
+    private bool IsStopAfterStandstill(GunPoint point)
+    {
+        if (point.Kind != PointKind.Stop || Evidence.IsEarlyStop(point)) return false;
+        return run.Session.HasReadings && meter is { PeakRateKw: 0, HasPowerKw: false };
+    }
+
     // The power samples prevail over a register that has never moved. A register that pauses gets the chance to catch up until the stop.
     private bool IsStalled(double growthKwh, GunPoint point)
     {
         var estimateKwh = Power.EstimateAt(point.TimeMs);
         if (growthKwh >= StalledShare * estimateKwh || estimateKwh == 0) return false;
         if (point.Kind != PointKind.Stop && meter.PowerKw >= ChargingKw) return true;
-        return meter.PeakRateKw < StalledShare * meter.PeakKw && meter.PeakKw >= 1 && meter.MarkMs.Count > 0 && estimateKwh > ResolutionKwh;
+        var hasNeverMoved = meter.PeakRateKw < StalledShare * meter.PeakKw;
+        var powerShowsEnergy = meter is { PeakKw: >= 1, MarkMs.Count: > 0 } && estimateKwh > ResolutionKwh;
+        return hasNeverMoved && powerShowsEnergy;
     }
 
     // A doubtful reading waits for the next point.
@@ -213,7 +253,7 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         // Chargers send 0 or the register of the start in place of a measurement.
         if (kwh == 0 || kwh == meter.StartKwh) return Ignore(kwh);
         var returnKwh = Evidence.FindReturn(point);
-        if (meter.HasOtherOffsetKwh && TrySwitch(meter.OtherOffsetKwh, kwh, point, returnKwh)) return true;
+        if (TrySwitchBack(kwh, point, returnKwh)) return true;
         // A register that counts the session's energy has grown as the power implies. A register that was reset has not.
         var mayCountSession = kwh < Evidence.LastKwh / 2 && kwh - EnergyKwh >= meter.LeastKwh / PowerMargin - RoundingKwh;
         if (mayCountSession && TrySwitch(meter.BaseKwh, kwh, point, returnKwh)) return true;
@@ -225,16 +265,22 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         var isFromZero = kwh < Evidence.LastKwh
             && RateOf(kwh, point.TimeMs - meter.TotalMs) <= Math.Min(2 * Evidence.HighestPower(point), run.Limits.MaxPowerKw);
         var isFirstAfterZero = Evidence.LastKwh == 0;
-        var isRefuted = !double.IsNaN(returnKwh) && !(isFirstAfterZero && isConfirmed);
-        if (isRefuted || !(isConfirmed || (isFromZero && following is null))) return Ignore(kwh);
+        var replacesStartOfZero = isFirstAfterZero && isConfirmed;
+        var isRefuted = !double.IsNaN(returnKwh) && !replacesStartOfZero;
+        var isSupported = following is null ? isFromZero : isConfirmed;
+        if (isRefuted || !isSupported) return Ignore(kwh);
 
         var bridgedKwh = Math.Max(Power.EstimateAt(point.TimeMs), isFromZero && kwh < Evidence.LastKwh / 2 ? kwh : 0);
-        run.Warn(isFirstAfterZero ? StartRegister : kwh < Evidence.LastKwh ? CounterReset : CounterJump,
+        var change = kwh < Evidence.LastKwh ? CounterReset : CounterJump;
+        run.Warn(isFirstAfterZero ? StartRegister : change,
             $"The {Name} went from {Evidence.LastKwh:0.###} to {kwh:0.###} kWh and continued there. The change was counted as {bridgedKwh:0.###} kWh.",
             kwh - Evidence.LastKwh);
         Switch(meter.TotalKwh + bridgedKwh - kwh, kwh, point.TimeMs);
         return true;
     }
+
+    private bool TrySwitchBack(double kwh, GunPoint point, double returnKwh) =>
+        meter.HasOtherOffsetKwh && TrySwitch(meter.OtherOffsetKwh, kwh, point, returnKwh);
 
     /// <param name="returnKwh">A later reading of the current counter, which the other counter must not overtake, or NaN.</param>
     private bool TrySwitch(double offsetKwh, double kwh, GunPoint point, double returnKwh)
@@ -242,10 +288,12 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         run.Result.IsRegular = false;
         var growthKwh = kwh + offsetKwh - meter.TotalKwh;
         // A start and a stop on the same lifetime register outweigh the readings between them.
-        var isAllowed = point.Kind == PointKind.Stop && offsetKwh == 0 && meter.StartKwh > 0
+        var isCounterOfStart = offsetKwh == 0 && meter.StartKwh > 0;
+        var isAllowed = point.Kind == PointKind.Stop && isCounterOfStart
             ? IsPossible(growthKwh, point.TimeMs - meter.TotalMs, run.Limits) : Evidence.Allows(growthKwh, point);
         if (!isAllowed || growthKwh > returnKwh - Evidence.LastKwh + RoundingKwh) return false;
-        if (EnergyKwh > 0 || offsetKwh >= 0 || point is { Kind: PointKind.Reading, IdHash: 0 }) WarnMixed(kwh);
+        var isStartValid = EnergyKwh > 0 || offsetKwh >= 0;
+        if (isStartValid || point is { Kind: PointKind.Reading, IdHash: 0 }) WarnMixed(kwh);
         else run.Warn(StartRegister,
             $"The start has {Evidence.LastKwh:0.###} kWh, which is below the connector's last register. It was ignored.", offsetKwh);
         Switch(offsetKwh, kwh, point.TimeMs);
@@ -279,10 +327,12 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
     // The differences accumulate, so that a contradiction is found however often the charger samples.
     private void CompareWithPower(double growthKwh, long timeMs)
     {
-        if (!Power.Reaches(timeMs) || meter.GapMs > 0 || !run.Session.HasReadings) return;
+        var isCoveredByPower = Power.Reaches(timeMs) && meter.GapMs <= 0;
+        if (!isCoveredByPower || !run.Session.HasReadings) return;
         // A late first sample says little about the power before it. Only a start of 0 or a far higher growth is compared with that sample.
-        if (meter.PowerStepMs > DenseMs && EnergyKwh == 0 && Evidence.LastKwh > 0
-            && !IsFarAbove(growthKwh, timeMs - meter.TotalMs, meter.PeakKw)) return;
+        var isLateFirstSample = meter.PowerStepMs > DenseMs && EnergyKwh == 0;
+        var isOrdinaryGrowth = Evidence.LastKwh > 0 && !IsFarAbove(growthKwh, timeMs - meter.TotalMs, meter.PeakKw);
+        if (isLateFirstSample && isOrdinaryGrowth) return;
         meter.ExcessKwh = Math.Max(0, meter.ExcessKwh + growthKwh - PowerMargin * meter.PeakKw * (timeMs - meter.TotalMs) / HourMs);
         meter.DeficitKwh = Math.Max(0, meter.DeficitKwh + meter.LeastKwh / PowerMargin - growthKwh);
         var differenceKwh = Math.Max(meter.ExcessKwh, meter.DeficitKwh);
@@ -307,7 +357,9 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
             run.Warn(PowerGap,
                 $"Neither a {Name} nor power samples cover {meter.GapMs / MinuteMs} min. The energy of that time is uncertain.",
                 meter.PeakKw * meter.GapMs / HourMs);
-        if (meter.HasOffsetKwh && (meter.BaseKwh > 0 || meter.PeakRateKw > 0) && meter.MarkMs.Count > 0 && estimateKwh > 0)
+        var hadRegister = meter.HasOffsetKwh && meter is { BaseKwh: > 0 } or { PeakRateKw: > 0 };
+        var powerShowsEnergy = meter.MarkMs.Count > 0 && estimateKwh > 0;
+        if (hadRegister && powerShowsEnergy)
             run.Warn(PowerMismatch,
                 $"The {Name} did not follow the power samples, or has a wrong unit. The power samples were used.", estimateKwh);
         if (!meter.IsKnown && !meter.IsAdopted) Emit(run.Session.BeginMs, SamplePhase.Start, meter.BaseKwh);
@@ -320,7 +372,8 @@ internal readonly struct SessionMeter(Reconciler run, MeterState meter, bool isE
         if (timeMs <= run.Session.BeginMs && growthKwh > 0) timeMs = run.Session.BeginMs + 1;
         growthKwh = Math.Max(0, growthKwh);
         var stepMs = Math.Max(0, timeMs - meter.TotalMs);
-        if (meter.MarkMs.Count > 0 && !meter.IsAdopted && (isEstimate || meter.GapMs == 0)) EmitMarks(timeMs, growthKwh);
+        var followsPower = isEstimate || meter.GapMs == 0;
+        if (followsPower && meter is { MarkMs.Count: > 0, IsAdopted: false }) EmitMarks(timeMs, growthKwh);
         if (!isEstimate) meter.PeakRateKw = Math.Max(meter.PeakRateKw, RateOf(growthKwh, stepMs));
         if (growthKwh * HourMs >= ChargingKw * stepMs) meter.GrowingMs += stepMs;
         meter.TotalKwh = Math.Round(meter.TotalKwh + growthKwh, 9);

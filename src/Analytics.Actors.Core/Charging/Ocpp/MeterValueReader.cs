@@ -69,8 +69,9 @@ internal sealed class MeterValueReader
             rank = Math.Max(rank, phase.Rank);
         }
 
-        var usesTotal = total.Rank > rank || (total.Rank == rank && total.Value != 0);
-        return usesTotal ? total.Value : rank > 0 ? Math.Round(sum, 9) : double.NaN;
+        var usesTotal = total.Rank == rank ? total.Value != 0 : total.Rank > rank;
+        if (usesTotal) return total.Value;
+        return rank > 0 ? Math.Round(sum, 9) : double.NaN;
     }
 
     // Returns null if the time is invalid.
@@ -93,7 +94,8 @@ internal sealed class MeterValueReader
         }
 
         // Some chargers repeat the register of the transaction's start in every message. It is not a reading of that time.
-        for (var slot = 0; slot < Slots && hasCurrentValue && hasBeginValue; slot++)
+        var repeatsBegin = hasCurrentValue && hasBeginValue;
+        for (var slot = 0; slot < Slots && repeatsBegin; slot++)
             if (element[slot].Rank < CurrentRank) element[slot] = default;
         into.Problem ??= badTime;
         return badTime is null ? timeMs ?? long.MinValue : null;
@@ -128,8 +130,11 @@ internal sealed class MeterValueReader
         if (first == Energy && phase < 0) first = OtherPhase;
         if (first >= Soc) phase = 0;
         if (first == Energy && (isSigned || value.StartsWith("OCMF|"u8))) into.UnusedValue = "is signed data";
+        var isKnownQuantity = first >= 0 && phase >= 0;
+        var isReadable = !isSigned && !value.IsEmpty;
+        if (!isKnownQuantity || !isReadable) return;
         // The location Upstream of OCPP 2.1 is the grid connection of the site.
-        if (first < 0 || phase < 0 || isSigned || value.IsEmpty || location.SequenceEqual("Upstream"u8)) return;
+        if (location.SequenceEqual("Upstream"u8)) return;
         var isOutlet = location.IsEmpty || location.SequenceEqual("Outlet"u8);
         var number = OcppValues.Number(value);
         var exponent = first == Soc ? 0 : ExponentOf(unit);
@@ -143,7 +148,9 @@ internal sealed class MeterValueReader
 
         var scaled = OcppValues.Scale(number, multiplier + exponent.Value);
         var rank = (isBegin ? BeginRank : CurrentRank) + (isOutlet ? 1 : 0);
-        if (isBegin && first + phase == Energy && (isOutlet || double.IsNaN(into.BeginKwh))) into.BeginKwh = scaled;
+        var isRegisterOfBegin = isBegin && first + phase == Energy;
+        var isPreferred = isOutlet || double.IsNaN(into.BeginKwh);
+        if (isRegisterOfBegin && isPreferred) into.BeginKwh = scaled;
         if (rank <= element[first + phase].Rank) return;
         element[first + phase] = (scaled, rank);
         if (first == Interval) isFinal = context.SequenceEqual("Transaction.End"u8);
@@ -188,8 +195,11 @@ internal sealed class MeterValueReader
     };
 
     // The power of ten that converts the unit to kWh or kW, or null. The default unit is Wh or W.
-    private static int? ExponentOf(ReadOnlySpan<byte> unit) =>
-        unit.IsEmpty || Ascii.EqualsIgnoreCase(unit, "Wh"u8) || Ascii.EqualsIgnoreCase(unit, "W"u8) ? -3
-        : Ascii.EqualsIgnoreCase(unit, "kWh"u8) || Ascii.EqualsIgnoreCase(unit, "kW"u8) ? 0
-        : unit.SequenceEqual("MWh"u8) || unit.SequenceEqual("MW"u8) ? 3 : null;
+    private static int? ExponentOf(ReadOnlySpan<byte> unit)
+    {
+        if (unit.IsEmpty) return -3;
+        if (Ascii.EqualsIgnoreCase(unit, "Wh"u8) || Ascii.EqualsIgnoreCase(unit, "W"u8)) return -3;
+        if (Ascii.EqualsIgnoreCase(unit, "kWh"u8) || Ascii.EqualsIgnoreCase(unit, "kW"u8)) return 0;
+        return unit.SequenceEqual("MWh"u8) || unit.SequenceEqual("MW"u8) ? 3 : null;
+    }
 }

@@ -71,8 +71,10 @@ internal sealed class OcppReader
         Message.Clear();
         hasSnakeCase = false;
         var reader = new Utf8JsonReader(frame);
-        var type = reader.Read() && reader.TokenType == JsonTokenType.StartArray && reader.Read() ? OcppValues.Number(reader.Scalar()) : 0;
-        if (type is not (>= Call and <= Send) || !reader.Read() || reader.TokenType is not (JsonTokenType.String or JsonTokenType.Number))
+        var isArray = reader.Read() && reader.TokenType == JsonTokenType.StartArray;
+        var type = isArray && reader.Read() ? OcppValues.Number(reader.Scalar()) : 0;
+        var hasSecondElement = type is >= Call and <= Send && reader.Read();
+        if (!hasSecondElement || reader.TokenType is not (JsonTokenType.String or JsonTokenType.Number))
             throw new OcppFormatException("The value is not an OCPP-J frame such as [2, \"id\", \"MeterValues\", {...}].");
         var id = reader;
         Message.IdHash = Checksum.Of(id.ValueSpan) | 1;
@@ -91,8 +93,8 @@ internal sealed class OcppReader
         if (reader.Read() && type == CallResult && reader.TokenType == JsonTokenType.String) reader.Read();
         if (reader.TokenType == JsonTokenType.StartObject) ReadPayload(ref reader, frame);
         else if (type != CallResult) throw new OcppFormatException($"The payload of the {Message.Action} message is not an object.");
-        if (Message.Action == OcppAction.StartTransaction || (type == CallResult && Message.TransactionId.Length > 0))
-            Message.MessageId = id.Text();
+        var isResultOfStart = type == CallResult && Message.TransactionId.Length > 0;
+        if (Message.Action == OcppAction.StartTransaction || isResultOfStart) Message.MessageId = id.Text();
     }
 
     private void ReadAction(ref Utf8JsonReader reader)

@@ -8,7 +8,7 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Core.Charging.Reliability;
 
 /// <summary>The newest attempts of one station, and the number of attempts per gun and day.</summary>
-internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(context), IViewWindow
+internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(context), IGunWindow
 {
     private const int DaysMax = 400;
 
@@ -19,6 +19,8 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
     public override long? NewestTimeMs => IsEmpty ? null : state.NewestMs;
 
     public override long SizeBytes => state.CalculateSize();
+
+    public bool HasOwnGuns => state.Guns.Any(gun => GunNames.IsOwn(gun.Gun));
 
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
@@ -33,6 +35,23 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
 
     public void Restore(WindowState saved) => state = saved.Attempts ?? state;
 
+    /// <summary>Removes the guns of the charger that is this station, and returns the items that add them to another station.</summary>
+    public List<AttemptItem> TakeOwnGuns()
+    {
+        List<AttemptItem> items = [];
+        foreach (var gun in state.Guns.Where(gun => GunNames.IsOwn(gun.Gun)).ToList())
+        {
+            var announcement = new AttemptItem(gun.Charger, gun.Gun, null, IsWithdrawn: false, IsRemoved: false);
+            items.Add(announcement with { Counts = gun });
+            items.AddRange(
+                state.Recent.Where(known => known.Gun == gun.Gun).Select(known => announcement with { Attempt = known, IsCounted = true }));
+            Remove(gun);
+        }
+
+        MarkChanged();
+        return items;
+    }
+
     private protected override void Save(StateWriter writer) => writer.Message(WindowState.AttemptsFieldNumber, state);
 
     // An attempt never changes after it was added, so the fragment can share it.
@@ -40,7 +59,8 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
     {
         ChargeAttempt[] recent = [.. state.Recent];
         GunAttempts[] guns = [.. state.Guns.Select(gun => gun.Clone())];
-        return new DeferredFragment(Context.FieldNames, json => Write(json, recent, guns));
+        const long TypicalBytes = 200;
+        return new DeferredFragment(Context.FieldNames, TypicalBytes * (recent.Length + guns.Length), json => Write(json, recent, guns));
     }
 
     private static void Write(Utf8JsonWriter json, ChargeAttempt[] recent, GunAttempts[] guns)
@@ -69,20 +89,14 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
         json.WriteString("charger"u8, gun.Charger);
         var firstDay = DateTime.UnixEpoch.AddDays(gun.FirstDay).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
         json.WriteString("firstDay"u8, gun.Attempts.Count == 0 ? null : firstDay);
-        foreach (var (name, counts) in (ReadOnlySpan<(string, IList<int>)>)[("attempts", gun.Attempts), ("failed", gun.Failed)])
-        {
-            json.WriteStartArray(name);
-            foreach (var count in counts) json.WriteNumberValue(count);
-            json.WriteEndArray();
-        }
-
+        json.WriteDays(gun);
         json.WriteEndObject();
     }
 
     private void Apply(AttemptItem update)
     {
         // The gun 0 stands for the charger only until another gun is announced, unless it has attempts.
-        if (update.Attempt is null
+        if (update is { Attempt: null, IsRemoved: false }
             && state.Guns.FirstOrDefault(known => known.Charger == update.Charger && IsPlaceholder(known)) is { } placeholder)
             state.Guns.Remove(placeholder);
         var index = 0;
@@ -91,18 +105,28 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
             state.Guns.Insert(index, new GunAttempts { Gun = update.Gun, Charger = update.Charger });
         if (update.IsRemoved)
         {
-            state.Guns.RemoveAt(index);
-            foreach (var known in state.Recent.Where(known => known.Gun == update.Gun).ToList()) state.Recent.Remove(known);
+            Remove(state.Guns[index]);
+        }
+        else if (update.Counts is { } counts)
+        {
+            foreach (var (offset, (attempts, failed)) in counts.Attempts.Zip(counts.Failed).Index())
+                Count(state.Guns[index], counts.FirstDay + offset, attempts, failed);
         }
         else if (update.Attempt is { } attempt)
         {
-            Count(state.Guns[index], attempt, update.IsWithdrawn ? -1 : 1);
+            if (!update.IsCounted) Count(state.Guns[index], attempt, update.IsWithdrawn ? -1 : 1);
             if (update.IsWithdrawn) Withdraw(attempt);
             else state.Recent.Insert(state.Recent.Count(known => Precedes(known, attempt)), attempt);
         }
     }
 
-    private static bool IsPlaceholder(GunAttempts gun) => gun.Attempts.Count == 0 && gun.Gun.Split('/')[^1] == ChargerIds.WholeCharger;
+    private void Remove(GunAttempts gun)
+    {
+        state.Guns.Remove(gun);
+        foreach (var known in state.Recent.Where(known => known.Gun == gun.Gun).ToList()) state.Recent.Remove(known);
+    }
+
+    private static bool IsPlaceholder(GunAttempts gun) => gun.Attempts.Count == 0 && GunNames.IsPlaceholder(gun.Gun);
 
     private static bool Precedes(ChargeAttempt left, ChargeAttempt right) =>
         left.StartMs == right.StartMs ? string.CompareOrdinal(left.Gun, right.Gun) <= 0 : left.StartMs < right.StartMs;
@@ -113,9 +137,11 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
             state.Recent.Remove(listed);
     }
 
-    private void Count(GunAttempts gun, ChargeAttempt attempt, int step)
+    private void Count(GunAttempts gun, ChargeAttempt attempt, int step) =>
+        Count(gun, (int)(Context.Times.Clock.ToLocalMs(attempt.StartMs) / DayMs), step, attempt.Failure == AttemptFailure.None ? 0 : step);
+
+    private static void Count(GunAttempts gun, int day, int attempts, int failed)
     {
-        var day = (int)(Context.Times.Clock.ToLocalMs(attempt.StartMs) / DayMs);
         if (gun.Attempts.Count == 0) gun.FirstDay = day;
         if (day <= gun.FirstDay + gun.Attempts.Count - 1 - DaysMax) return;
         var firstDay = Math.Max(Math.Min(gun.FirstDay, day), day + 1 - DaysMax);
@@ -129,7 +155,7 @@ internal sealed class AttemptsWindow(WindowContext context) : TopicWindow(contex
 
         gun.FirstDay = firstDay;
         // A charger that has moved can withdraw an attempt that counted at its previous station.
-        gun.Attempts[day - firstDay] = Math.Max(0, gun.Attempts[day - firstDay] + step);
-        if (attempt.Failure != AttemptFailure.None) gun.Failed[day - firstDay] = Math.Max(0, gun.Failed[day - firstDay] + step);
+        gun.Attempts[day - firstDay] = Math.Max(0, gun.Attempts[day - firstDay] + attempts);
+        gun.Failed[day - firstDay] = Math.Max(0, gun.Failed[day - firstDay] + failed);
     }
 }

@@ -10,11 +10,14 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// <remarks>The input of a call that was restored from a checkpoint may have only the JSON form. A module must handle both.</remarks>
 public sealed class AvailabilityFragment : InputFragment
 {
+    // The typical size of an interval as JSON.
+    private const long IntervalBytes = 100;
+
     private readonly DeferredFragment deferred;
 
     internal AvailabilityFragment(string[] names, long asOfMs, string timeZone, AvailabilityTimeline[] guns)
     {
-        deferred = new DeferredFragment(names, Write);
+        deferred = new DeferredFragment(names, guns.Sum(static gun => IntervalBytes * (1 + gun.Intervals.Count)), Write);
         AsOfMs = asOfMs;
         TimeZone = timeZone;
         Guns = guns;
@@ -31,6 +34,8 @@ public sealed class AvailabilityFragment : InputFragment
 
     /// <inheritdoc/>
     public override IReadOnlyList<string> Names => deferred.Names;
+
+    internal override long SizeBytes => deferred.SizeBytes;
 
     /// <inheritdoc/>
     public override ReadOnlyMemory<byte> GetJson(string name) => deferred.GetJson(name);

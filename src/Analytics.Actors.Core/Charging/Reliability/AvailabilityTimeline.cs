@@ -1,9 +1,12 @@
+using Analytics.Actors.Core.Protocol;
+
 namespace Analytics.Actors.Core.Charging.Reliability;
 
 /// <summary>The states of one gun over time.</summary>
 public sealed class AvailabilityTimeline
 {
-    internal AvailabilityTimeline(string gunNo, string charger, IReadOnlyList<TimelineInterval> intervals)
+    /// <summary>Creates a timeline, for example from the JSON form of the view.</summary>
+    public AvailabilityTimeline(string gunNo, string charger, IReadOnlyList<TimelineInterval> intervals)
     {
         GunNo = gunNo;
         Charger = charger;
@@ -23,10 +26,16 @@ public sealed class AvailabilityTimeline
 /// <summary>A state of a gun that lasts until the next interval starts.</summary>
 public readonly struct TimelineInterval
 {
-    internal TimelineInterval(long startMs, string state, IReadOnlyList<string> errorCodes, bool isOnline)
+    /// <summary>Creates an interval. A state with an unknown name is <c>unknown</c>.</summary>
+    public TimelineInterval(long startMs, string? state, IReadOnlyList<string> errorCodes, bool isOnline)
+        : this(startMs, ReliabilityJson.StateOf(state), errorCodes, isOnline)
+    {
+    }
+
+    internal TimelineInterval(long startMs, Availability state, IReadOnlyList<string> errorCodes, bool isOnline)
     {
         StartMs = startMs;
-        State = state;
+        Kind = state;
         ErrorCodes = errorCodes;
         IsOnline = isOnline;
     }
@@ -35,11 +44,13 @@ public readonly struct TimelineInterval
     public long StartMs { get; }
 
     /// <summary>The name of the state in the JSON form, such as <c>available</c>.</summary>
-    public string State { get; }
+    public string State => ReliabilityJson.NameOf(Kind);
 
     /// <summary>The errors that the charger reported for a down state.</summary>
     public IReadOnlyList<string> ErrorCodes { get; }
 
     /// <summary>True if the state is unknown only because the charger has reported no status.</summary>
     public bool IsOnline { get; }
+
+    internal Availability Kind { get; }
 }

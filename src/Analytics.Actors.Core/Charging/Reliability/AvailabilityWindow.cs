@@ -8,7 +8,7 @@ namespace Analytics.Actors.Core.Charging.Reliability;
 /// The timelines of the guns of one station. It triggers modules when a timeline changes and when a day ends. Older days keep only their
 /// outages, so the size does not grow with the sessions.
 /// </summary>
-internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(context), IViewWindow
+internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(context), IGunWindow
 {
     private const long DetailMs = 8 * DayMs, RetainedMs = 400 * DayMs;
     private const int IntervalsMax = 5_000;
@@ -21,6 +21,8 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     public override long? NewestTimeMs => IsEmpty ? null : guns.Max(gun => gun.AsOfMs);
 
     public override long SizeBytes => guns.Sum(gun => 100 + gun.Intervals.SizeBytes);
+
+    public bool HasOwnGuns => guns.Exists(gun => GunNames.IsOwn(gun.Name));
 
     public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
     {
@@ -41,6 +43,16 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
             AsOfMs = gun.AsOfMs, Sequence = gun.Sequence, Basis = gun.Basis, Intervals = IntervalList.Of(gun.Intervals),
         }),
     ];
+
+    /// <summary>Removes the guns of the charger that is this station, and returns the items that add them to another station.</summary>
+    public List<AvailabilityItem> TakeOwnGuns()
+    {
+        var own = guns.FindAll(gun => GunNames.IsOwn(gun.Name));
+        guns.RemoveAll(own.Contains);
+        MarkChanged();
+        return own.ConvertAll(gun => new AvailabilityItem(
+            gun.Charger, gun.Name, gun.AsOfMs, gun.Sequence, gun.Intervals.ToMessages(), IsStable: false, IsRemoved: false));
+    }
 
     private protected override void Save(StateWriter writer)
     {
@@ -103,6 +115,7 @@ internal sealed class AvailabilityWindow(WindowContext context) : TopicWindow(co
     {
         var removed = guns[index];
         guns.RemoveAt(index);
+        if (!GunNames.IsPlaceholder(removed.Name)) return;
         foreach (var gun in guns.Where(other => other.Charger == removed.Charger)) FillIn(gun, removed.Intervals.ToMessages());
     }
 

@@ -24,7 +24,8 @@ internal static class Cadences
         // An interval that is too short causes false outages, so it needs the most evidence.
         // An announcement only guards the first interval against a burst.
         if (cadence.IntervalMs > 0 || distanceMs > BurstMaxMs) expectedMs = cadence.IntervalMs;
-        var needed = expectedMs == 0 ? 2 : distanceMs > expectedMs ? 3 : 4;
+        var neededForChange = distanceMs > expectedMs ? 3 : 4;
+        var needed = expectedMs == 0 ? 2 : neededForChange;
         if (distanceMs < RepeatMaxMs) needed = Math.Max(needed, burstLength);
         if (cadence.Count >= needed && !IsSimilar(distanceMs, cadence.IntervalMs)) cadence.IntervalMs = distanceMs;
     }

@@ -32,7 +32,8 @@ internal readonly struct ChargerEvents(ReliabilityState state)
         {
             var known = Events[index];
             if (known.TimeMs - known.ShiftMs != added.TimeMs - added.ShiftMs || known.Kind != added.Kind) continue;
-            if (known.Gun != added.Gun && !(known.IsUnaddressed && added.IsUnaddressed)) continue;
+            var areBothUnaddressed = known.IsUnaddressed && added.IsUnaddressed;
+            if (known.Gun != added.Gun && !areBothUnaddressed) continue;
             if (known.Kind == ChargerEventKind.Transaction
                 || (known.Message, known.Status, known.Code) == (added.Message, added.Status, added.Code))
                 return true;
@@ -59,9 +60,7 @@ internal readonly struct ChargerEvents(ReliabilityState state)
     {
         var index = IndexFrom(Events, added.TimeMs + 1);
         // A delivery begins at the down status that it refutes. The charger may send that status again with the same time.
-        while (added.Kind == ChargerEventKind.Status && index > 0 && Events[index - 1] is { Kind: ChargerEventKind.Delivery } delivery
-            && delivery.TimeMs == added.TimeMs)
-            index--;
+        while (added.Kind == ChargerEventKind.Status && IsDeliveryAt(index - 1, added.TimeMs)) index--;
         Events.Insert(index, added);
         if (added.Kind is not (ChargerEventKind.Status or ChargerEventKind.Registration)) return;
 
@@ -111,9 +110,12 @@ internal readonly struct ChargerEvents(ReliabilityState state)
             var fromMs = Math.Min(floorMs, known.Gun.Length == 0 ? chargerFromMs : attemptsFromMs.GetValueOrDefault(known.Gun, floorMs));
             if (lastMs < fromMs && !isRunning)
             {
-                var isEvidence = known.Kind is ChargerEventKind.Status or ChargerEventKind.Registration or ChargerEventKind.Delivery
-                    || known.Kwh >= GunVisits.SuccessKwh;
-                if (!isEvidence || !(baselines.Add((known.Kind, known.Gun)) || IsInUnjudgedSilence(known))) continue;
+                // A fault needs its error code again when the charger returns from a silence.
+                var isEvidence = known.Kind is not (ChargerEventKind.Transaction or ChargerEventKind.Id or ChargerEventKind.Rejection)
+                    || known is { Kwh: >= GunVisits.SuccessKwh, MayCatchUp: false };
+                if (!isEvidence) continue;
+                var isNewestOfKind = baselines.Add((known.Kind, known.Gun));
+                if (!isNewestOfKind && !IsInUnjudgedSilence(known)) continue;
                 known.IsBaseline = true;
             }
 
@@ -127,10 +129,18 @@ internal readonly struct ChargerEvents(ReliabilityState state)
     private bool IsInUnjudgedSilence(ChargerEvent known) => known.Kind == ChargerEventKind.Delivery
         && state.Silences.Any(silence => silence.DueMs > 0 && silence.FromMs < known.UntilMs && silence.UntilMs > known.TimeMs);
 
-    private int Previous(int index, ChargerEventKind kind, string? gun, int downTo = 0)
+    private bool IsDeliveryAt(int index, long timeMs) =>
+        index >= 0 && (Events[index].Kind, Events[index].TimeMs) == (ChargerEventKind.Delivery, timeMs);
+
+    /// <param name="gun">Null for any gun.</param>
+    private int Previous(int before, ChargerEventKind kind, string? gun, int downTo = 0)
     {
-        do index--;
-        while (index >= downTo && (Events[index].Kind != kind || (gun is not null && Events[index].Gun != gun)));
-        return index >= downTo ? index : -1;
+        for (var index = before - 1; index >= downTo; index--)
+        {
+            if (Events[index].Kind != kind) continue;
+            if (gun is null || Events[index].Gun == gun) return index;
+        }
+
+        return -1;
     }
 }

@@ -32,15 +32,18 @@ internal static class ChargerIds
         {
             if (events[index] is not { Kind: ChargerEventKind.Transaction } transaction) continue;
             if (transaction.UntilMs > 0) stopMs = Math.Min(stopMs, Math.Abs(transaction.UntilMs - id.TimeMs));
-            if (transaction.TimeMs < id.TimeMs && (transaction.UntilMs == 0 || transaction.UntilMs >= id.TimeMs)) busy.Add(transaction.Gun);
+            var lastsUntilId = transaction.UntilMs == 0 || transaction.UntilMs >= id.TimeMs;
+            if (transaction.TimeMs < id.TimeMs && lastsUntilId) busy.Add(transaction.Gun);
         }
 
         var closest = ClosestStart(events, id.TimeMs, [.. busy]);
         var hasFailed = id.IsRejected || id.IsRefused;
         // The id has the record timestamp, and the stop has the time of a clock that may be some minutes off.
-        if (stopMs <= TimeoutMs && !(Math.Abs(closest?.TimeMs - id.TimeMs ?? long.MaxValue) <= stopMs) && !hasFailed) return "";
+        var isClosestToStop = stopMs <= TimeoutMs && stopMs < Math.Abs(closest?.TimeMs - id.TimeMs ?? long.MaxValue);
+        if (isClosestToStop && !hasFailed) return "";
         if (closest is not null) return closest.Gun;
-        if (busy.Count > 0 && (busy.Count >= guns.Count || !hasFailed)) return "";
+        var mayBeForFreeGun = hasFailed && busy.Count < guns.Count;
+        if (busy.Count > 0 && !mayBeForFreeGun) return "";
         return guns is [var only] ? only : WholeCharger;
     }
 
@@ -64,8 +67,8 @@ internal static class ChargerIds
         for (var index = ChargerEvents.IndexFrom(events, timeMs + 1) - 1; index >= 0 && closest is null; index--)
         {
             var known = events[index];
-            if (known.Kind is ChargerEventKind.Status or ChargerEventKind.Transaction && excluded.Add(known.Gun) && IsPlugIn(known))
-                closest = known;
+            var isLastOfGun = known.Kind is ChargerEventKind.Status or ChargerEventKind.Transaction && excluded.Add(known.Gun);
+            if (isLastOfGun && IsPlugIn(known)) closest = known;
         }
 
         var later = Near(events, timeMs)

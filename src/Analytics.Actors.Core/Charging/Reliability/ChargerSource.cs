@@ -20,6 +20,9 @@ internal sealed record SourceSilent(ShardId Shard, string Topic, long FromMs, lo
 /// <summary>Feeds the <see cref="SourceActivity"/> of a source that has the view <c>availability</c> or <c>attempts</c>.</summary>
 internal sealed class ChargerSource(TopicConfiguration protocol, ShardSettings settings, ShardOutputs outputs) : ISourceObserver
 {
+    // Copying the witnesses costs about as much as observing this many records.
+    private const int SummarizedRecordsMin = 16;
+
     private SourceActivity activity = new(new SourceActivityState());
     private bool isDirty;
 
@@ -40,8 +43,9 @@ internal sealed class ChargerSource(TopicConfiguration protocol, ShardSettings s
         var partition = activity.Begin(run.Partition.Partition, run.Opening.Incarnation, fromOffset);
         if (partition.NextOffset >= run.To) return;
         var newestMs = State.NewestMs;
-        if (run.Opening.Reader is null) ObserveEvents(partition, run.Events, nowMs);
-        else ObserveRecords(partition, run, nowMs);
+        if (run.Opening.Reader is not null) ObserveRecords(partition, run, nowMs);
+        else if (run.Records.Length < SummarizedRecordsMin || settings.ShardCount == 1) ObserveEvents(activity, partition, run.Events, nowMs, times: null);
+        else activity.Apply(partition, ActivityIn(run, partition, nowMs));
         partition.NextOffset = run.To;
         isDirty = true;
         if (State.NewestMs > newestMs) ArrivedMs = nowMs;
@@ -73,9 +77,24 @@ internal sealed class ChargerSource(TopicConfiguration protocol, ShardSettings s
         if (outputs.Shard.Value == 0 || settings.IsKeyed(topic)) outputs.Raise(new SourceSilent(outputs.Shard, topic, fromMs, untilMs));
     }
 
-    private void ObserveEvents(PartitionActivity partition, RoutedEvents routed, long nowMs)
+    // Another shard has usually summarized the run already.
+    private RunActivity ActivityIn(RoutedRun run, PartitionActivity partition, long nowMs)
     {
         var latestMs = settings.LatestMsOf(protocol.SourceName, nowMs);
+        if (run.Summary is RunActivity known && known.Topic == protocol.Name && known.NewestMs <= latestMs && known.Before.Equals(partition)) return known;
+        var after = new SourceActivity(new SourceActivityState { Partitions = { partition.Clone() } });
+        List<long> times = new(run.Records.Length);
+        var newestMs = ObserveEvents(after, after.State.Partitions[0], run.Events, nowMs, times);
+        var summary = new RunActivity(protocol.Name, partition.Clone(), after.State, RunActivity.SpansOf(times), newestMs);
+        run.Summary = summary;
+        return summary;
+    }
+
+    /// <param name="times">Receives the times of the activity, which then leave the gaps unchanged. Null to update the gaps.</param>
+    /// <returns>See <see cref="RunActivity.NewestMs"/>.</returns>
+    private long ObserveEvents(SourceActivity target, PartitionActivity partition, RoutedEvents routed, long nowMs, List<long>? times)
+    {
+        var (latestMs, newestMs) = (settings.LatestMsOf(protocol.SourceName, nowMs), long.MinValue);
         foreach (ref readonly var record in routed.Records.Span)
         {
             if (record.Offset < partition.NextOffset) continue;
@@ -84,9 +103,15 @@ internal sealed class ChargerSource(TopicConfiguration protocol, ShardSettings s
                 var item = routedEvent.Rejected is null ? Array.IndexOf(routedEvent.ItemTopics ?? [], protocol.Name) : -1;
                 if (item < 0) continue;
                 var timeMs = RecordTimestamp.ReadOr(record.TimestampMs, latestMs, nowMs);
-                activity.Observe(partition, Checksum.Of(routedEvent.Station.Span), routed.Items.Of(routedEvent.Items)[item].Span, timeMs);
+                newestMs = Math.Max(newestMs, RecordTimestamp.ReadOr(record.TimestampMs, latestMs, long.MaxValue));
+                var charger = Checksum.Of(routedEvent.Station.Span);
+                var frame = routed.Items.Of(routedEvent.Items)[item].Span;
+                if (times is null) target.Observe(partition, charger, frame, timeMs);
+                else if (target.ObserveInPartition(partition, charger, frame, timeMs)) times.Add(timeMs);
             }
         }
+
+        return newestMs;
     }
 
     private void ObserveRecords(PartitionActivity partition, RoutedRun run, long nowMs)

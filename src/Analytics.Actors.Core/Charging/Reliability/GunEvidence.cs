@@ -25,10 +25,25 @@ internal struct GunEvidence(string gun)
         for (var index = 0; index < events.Count && events[index].TimeMs < timeMs; index++)
         {
             upUntilMs = Math.Max(upUntilMs, evidence.UpUntil(events[index].TimeMs));
-            evidence.Take(events, index);
+            evidence.Apply(events, index);
         }
 
         return (evidence.StateAt(timeMs - 1, null), Math.Max(upUntilMs, evidence.UpUntil(timeMs)));
+    }
+
+    /// <summary>True if a down status with the time of a transaction's start has arrived after that start, and still stands.</summary>
+    public static bool IsInterruptedAtStart(IList<ChargerEvent> events, string gun, long startMs)
+    {
+        var evidence = new GunEvidence(gun);
+        var hasStartedWhileUp = false;
+        for (var index = 0; index < events.Count && events[index].TimeMs <= startMs; index++)
+        {
+            var isStart = (events[index].Kind, events[index].Gun, events[index].TimeMs) == (ChargerEventKind.Transaction, gun, startMs);
+            if (isStart) hasStartedWhileUp = !evidence.IsDown;
+            evidence.Apply(events, index);
+        }
+
+        return hasStartedWhileUp && evidence.IsDown;
     }
 
     /// <param name="silence">The state that a silence of the charger gives at this time, or null.</param>
@@ -50,12 +65,12 @@ internal struct GunEvidence(string gun)
     public readonly long NextChangeAfter(long timeMs) =>
         Math.Min(deliveredUntilMs > timeMs ? deliveredUntilMs : long.MaxValue, busyUntilMs > timeMs ? busyUntilMs : long.MaxValue);
 
-    /// <summary>Takes the next event. It may concern another gun.</summary>
-    public void Take(IList<ChargerEvent> events, int index)
+    /// <summary>Applies the next event. It may concern another gun.</summary>
+    public void Apply(IList<ChargerEvent> events, int index)
     {
         var happened = events[index];
         if (!GunIntervals.Concerns(happened, gun)) return;
-        TakeStatus(happened);
+        ApplyStatus(happened);
         if (happened.Kind == ChargerEventKind.Delivery)
         {
             deliveredUntilMs = Math.Max(deliveredUntilMs, happened.UntilMs);
@@ -64,14 +79,19 @@ internal struct GunEvidence(string gun)
         else if (happened.Kind == ChargerEventKind.Transaction)
         {
             sessionUntilMs = happened.UntilMs == 0 ? long.MaxValue : happened.UntilMs;
-            if (happened.Kwh >= GunVisits.SuccessKwh && !(IsDown && RecoversDuring(events, index))) Occupy(happened.UntilMs);
+            if (happened.Kwh < GunVisits.SuccessKwh) return;
+            var staysDown = IsDown && (happened.MayCatchUp || RecoversDuring(events, index));
+            if (!staysDown) Occupy(happened.UntilMs);
         }
     }
 
-    private readonly long UpUntil(long timeMs) =>
-        StateAt(timeMs - 1, null) is Availability.Available or Availability.Occupied ? timeMs : IsDown ? 0 : busyUntilMs;
+    private readonly long UpUntil(long timeMs)
+    {
+        if (StateAt(timeMs - 1, null) is Availability.Available or Availability.Occupied) return timeMs;
+        return IsDown ? 0 : busyUntilMs;
+    }
 
-    private void TakeStatus(ChargerEvent happened)
+    private void ApplyStatus(ChargerEvent happened)
     {
         if (happened.Kind == ChargerEventKind.Registration) isBootRefused = happened.Status == GunStatus.Unavailable;
         if (happened.Kind != ChargerEventKind.Status) return;
@@ -101,7 +121,7 @@ internal struct GunEvidence(string gun)
         var later = this;
         for (var next = index + 1; later.IsDown && next < events.Count && events[next].TimeMs < events[index].UntilMs; next++)
         {
-            if (GunIntervals.Concerns(events[next], gun)) later.TakeStatus(events[next]);
+            if (GunIntervals.Concerns(events[next], gun)) later.ApplyStatus(events[next]);
         }
 
         return !later.IsDown;

@@ -36,7 +36,7 @@ internal static class GunIntervals
         for (var timeMs = long.MinValue; timeMs < part.UntilMs;)
         {
             while (nextEvent < charger.Events.Count && charger.Events[nextEvent].TimeMs <= timeMs)
-                evidence.Take(charger.Events, nextEvent++);
+                evidence.Apply(charger.Events, nextEvent++);
             var (silence, nextMs) = Silences.StateAt(charger.Silences, ref nextSilence, timeMs);
             var state = evidence.StateAt(timeMs, silence);
             if (evidence.StateAt(timeMs, null) is var online && online != reported.State) reported = (online, timeMs);
@@ -73,8 +73,8 @@ internal static class GunIntervals
         for (var index = ChargerEvents.IndexFrom(events, fromMs); index < events.Count && events[index].TimeMs <= untilMs; index++)
         {
             var error = events[index];
-            if (error.Kind == ChargerEventKind.Error && Concerns(error, gun) && codes.Count < ErrorCodesMax && !codes.Contains(error.Code))
-                codes.Add(error.Code);
+            if (error.Kind != ChargerEventKind.Error || !Concerns(error, gun)) continue;
+            if (codes.Count < ErrorCodesMax && !codes.Contains(error.Code)) codes.Add(error.Code);
         }
 
         return codes;

@@ -31,7 +31,7 @@ internal sealed class GunVisits
         events = charger.Events;
         this.gun = gun;
         this.fromMs = fromMs;
-        for (; index < events.Count; index++) Take(events[index]);
+        for (; index < events.Count; index++) Apply(events[index]);
         if (!visit.Exists) return;
         var timeoutMs = visit.EndMs + ChargerIds.TimeoutMs;
         var waitsForPlug = visit is { HasOnlyId: true, IsDecided: false };
@@ -50,12 +50,13 @@ internal sealed class GunVisits
     /// <summary>The start of the first attempt that is open, or that a change at the given time can reach.</summary>
     public long FirstStartMs { get; private set; } = long.MaxValue;
 
-    private void Take(ChargerEvent happened)
+    private void Apply(ChargerEvent happened)
     {
-        if (happened.Gun != gun && (happened.Gun.Length > 0 || happened.Kind != ChargerEventKind.Status)) return;
-        if (happened.Kind == ChargerEventKind.Status) TakeStatus(happened);
-        else if (happened.Kind == ChargerEventKind.Id) TakeId(happened);
-        else if (happened is { Kind: ChargerEventKind.Transaction, IsBaseline: false }) TakeTransaction(happened);
+        var isStatusOfCharger = happened is { Kind: ChargerEventKind.Status, Gun.Length: 0 };
+        if (happened.Gun != gun && !isStatusOfCharger) return;
+        if (happened.Kind == ChargerEventKind.Status) ApplyStatus(happened);
+        else if (happened.Kind == ChargerEventKind.Id) ApplyId(happened);
+        else if (happened is { Kind: ChargerEventKind.Transaction, IsBaseline: false }) ApplyTransaction(happened);
         if (happened.Kind != ChargerEventKind.Delivery && !(happened.Kwh >= SuccessKwh)) return;
 
         // Delivered energy ends a fault.
@@ -64,7 +65,7 @@ internal sealed class GunVisits
         if (GunEvidence.IsDownStatus(status)) status = GunStatus.Unknown;
     }
 
-    private void TakeStatus(ChargerEvent change)
+    private void ApplyStatus(ChargerEvent change)
     {
         var previous = status;
         var lastUsable = usable;
@@ -75,7 +76,8 @@ internal sealed class GunVisits
         if (isOwn && !GunEvidence.IsDownStatus(status)) usable = status;
         ref var faultMs = ref isOwn ? ref gunFaultMs : ref chargerFaultMs;
         faultMs = change.Status == GunStatus.Faulted ? faultMs ?? timeMs : null;
-        if (change.IsBaseline || (isOwn && status == previous)) return;
+        var isRepeat = isOwn && status == previous;
+        if (change.IsBaseline || isRepeat) return;
         if (isOwn && status is GunStatus.Available or GunStatus.Reserved)
         {
             Free(timeMs, wasDown: previous is GunStatus.Faulted or GunStatus.Unavailable);
@@ -83,7 +85,8 @@ internal sealed class GunVisits
         }
 
         CloseIfOver(timeMs);
-        if (change.Status is GunStatus.Faulted or GunStatus.Unavailable || (isOwn && status == GunStatus.Finishing)) Interrupt(change);
+        var isFinishing = isOwn && status == GunStatus.Finishing;
+        if (isFinishing || GunEvidence.IsDownStatus(change.Status)) Interrupt(change);
         else if (isOwn) PlugIn(timeMs, lastUsable);
     }
 
@@ -99,7 +102,8 @@ internal sealed class GunVisits
 
     private void Interrupt(ChargerEvent change)
     {
-        if (!visit.Exists || (visit.HasTransaction && change.TimeMs > visit.BusyUntilMs)) return;
+        var isAfterTransaction = visit.HasTransaction && change.TimeMs > visit.BusyUntilMs;
+        if (!visit.Exists || isAfterTransaction) return;
         visit.HasFault |= change.Status == GunStatus.Faulted;
         if (visit.HasTransaction) return;
         visit.EndMs = change.TimeMs;
@@ -118,14 +122,14 @@ internal sealed class GunVisits
         else if (timeMs > visit.BusyUntilMs && status == GunStatus.Preparing) visit.AgainMs ??= timeMs;
     }
 
-    private void TakeId(ChargerEvent id)
+    private void ApplyId(ChargerEvent id)
     {
         // A charger refuses a remote start while a transaction runs.
         if (id.IsRefused && id.TimeMs <= visit.BusyUntilMs) return;
         CloseIfOver(id.TimeMs);
         Begin(id.TimeMs, endsPrevious: visit is { IsSuccess: true } && id.TimeMs > visit.BusyUntilMs);
         visit.IsRejected = id.IsRejected;
-        visit.IsDecided = id.IsRefused || (visit.IsDecided && !visit.HasOnlyId);
+        visit.IsDecided = id.IsRefused || visit is { IsDecided: true, HasOnlyId: false };
         visit.IdMs = id.TimeMs;
         if (!visit.HasTransaction && (gunFaultMs ?? chargerFaultMs) is { } sinceMs)
         {
@@ -136,24 +140,25 @@ internal sealed class GunVisits
         visit.EndMs = Math.Max(visit.EndMs, id.TimeMs);
     }
 
-    private void TakeTransaction(ChargerEvent transaction)
+    private void ApplyTransaction(ChargerEvent transaction)
     {
         CloseIfOver(transaction.TimeMs);
-        Begin(transaction.TimeMs,
-            endsPrevious: visit is { HasTransaction: true } && (visit.IsSuccess || !visit.IsDecided || !visit.IsPlugged));
+        var isRetry = visit is { IsSuccess: false, IsDecided: true, IsPlugged: true };
+        Begin(transaction.TimeMs, endsPrevious: visit.HasTransaction && !isRetry);
         visit.IsDecided = transaction.UntilMs > 0;
         visit.BusyUntilMs = visit.IsDecided ? transaction.UntilMs : long.MaxValue;
         visit.EndMs = Math.Max(transaction.TimeMs, transaction.UntilMs);
         visit.AgainMs = null;
-        visit.IsRejected = transaction.Code == "DeAuthorized" || transaction.IsRejected
-            || (visit.IsRejected && visit.IdMs == transaction.TimeMs);
+        var wasOwnIdRejected = visit.IsRejected && visit.IdMs == transaction.TimeMs;
+        visit.IsRejected = wasOwnIdRejected || transaction is { IsRejected: true } or { Code: "DeAuthorized" };
         if (!visit.IsDecided) return;
 
         if (transaction.HasKwh) visit.Kwh = (visit.Kwh ?? 0) + transaction.Kwh;
         var endsInFault = IsFaultReason(transaction.Code) || IsFaultedAtEnd(transaction);
         visit.HasFault |= endsInFault;
         // A session whose energy is unknown has its own warning.
-        visit.IsSuccess = !endsInFault && (!transaction.HasKwh || transaction.Kwh >= SuccessKwh);
+        var mayHaveDelivered = !transaction.HasKwh || transaction.Kwh >= SuccessKwh;
+        visit.IsSuccess = mayHaveDelivered && !endsInFault;
     }
 
     private void Begin(long timeMs, bool endsPrevious)
@@ -179,16 +184,18 @@ internal sealed class GunVisits
         for (var next = ChargerEvents.IndexFrom(events, transaction.TimeMs, index); next < events.Count; next++)
         {
             var change = events[next];
-            if (change.Kind == ChargerEventKind.Delivery && change.Gun == gun && change.TimeMs < transaction.UntilMs)
-                isGunFaulted = isChargerFaulted = false;
+            var isOwnDelivery = change.Kind == ChargerEventKind.Delivery && change.Gun == gun;
+            if (isOwnDelivery && change.TimeMs < transaction.UntilMs) isGunFaulted = isChargerFaulted = false;
             if (change.TimeMs - transaction.UntilMs > GunIntervals.ErrorSkewMs) break;
             if (change.Kind != ChargerEventKind.Status || !GunIntervals.Concerns(change, gun)) continue;
             var afterMs = change.TimeMs - transaction.UntilMs;
             var isOwn = change.Gun.Length > 0;
-            var isFault = change.Status == GunStatus.Faulted;
-            if (afterMs >= 0 && isOwn && !isFault && change.Status != GunStatus.Finishing) break;
-            if (isOwn) isGunFaulted = isFault || (isGunFaulted && change.Status is not (GunStatus.Charging or GunStatus.Occupied));
-            else isChargerFaulted = isFault || (isChargerFaulted && afterMs >= -GunIntervals.ErrorSkewMs);
+            var hasMovedOn = afterMs >= 0 && change.Status is not (GunStatus.Faulted or GunStatus.Finishing);
+            if (isOwn && hasMovedOn) break;
+            var endsFault = isOwn ? change.Status is GunStatus.Charging or GunStatus.Occupied : afterMs < -GunIntervals.ErrorSkewMs;
+            ref var isFaulted = ref isOwn ? ref isGunFaulted : ref isChargerFaulted;
+            if (change.Status == GunStatus.Faulted) isFaulted = true;
+            else if (endsFault) isFaulted = false;
         }
 
         return isGunFaulted || isChargerFaulted;
@@ -198,7 +205,9 @@ internal sealed class GunVisits
     {
         if (!visit.Exists || timeMs <= visit.BusyUntilMs) return;
         var idleMs = timeMs - visit.EndMs;
-        if (visit.HasOnlyId ? idleMs > ChargerIds.TimeoutMs : !visit.IsPlugged || (visit.IsDecided && idleMs > RetryMs)) Close();
+        var isTooLateToRetry = visit.IsDecided && idleMs > RetryMs;
+        var isOver = visit.HasOnlyId ? idleMs > ChargerIds.TimeoutMs : !visit.IsPlugged || isTooLateToRetry;
+        if (isOver) Close();
     }
 
     private void Close(bool? isDecided = null)

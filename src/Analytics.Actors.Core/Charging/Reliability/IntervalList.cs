@@ -27,7 +27,7 @@ internal sealed class IntervalList : IReadOnlyList<TimelineInterval>
     public long SizeBytes => 24L * Count;
 
     public TimelineInterval this[int index] =>
-        new(At(index).StartMs, ReliabilityJson.NameOf(At(index).State), At(index).ErrorCodes, At(index).IsOnline);
+        new(At(index).StartMs, At(index).State, At(index).ErrorCodes, At(index).IsOnline);
 
     public static IntervalList Of(IEnumerable<GunInterval> intervals) => Empty.Edit(long.MinValue, all => all.AddRange(intervals));
 

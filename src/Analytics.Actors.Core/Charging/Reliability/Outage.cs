@@ -79,8 +79,6 @@ internal sealed class Outage
 /// <summary>Decides which doubts a report and a station's page attach to an uptime.</summary>
 internal static class UptimeDoubts
 {
-    public static bool IsMostlyUnknown(long knownMs, long unknownMs) => unknownMs > knownMs;
-
     /// <summary>A warning is raised at most once a day, so it also stands for the day after it.</summary>
     public static bool Concerns(long warnedMs, long fromMs) => warnedMs + Milliseconds.DayMs > fromMs;
 

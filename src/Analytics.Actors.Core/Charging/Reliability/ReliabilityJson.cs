@@ -23,7 +23,14 @@ internal sealed record AvailabilityItem(
 /// <param name="Attempt">Null if the item only announces the gun.</param>
 /// <param name="IsWithdrawn">True if a later message has changed the attempt, which was sent earlier.</param>
 /// <param name="IsRemoved">True if the gun no longer belongs to the station.</param>
-internal sealed record AttemptItem(string Charger, string Gun, ChargeAttempt? Attempt, bool IsWithdrawn, bool IsRemoved);
+internal sealed record AttemptItem(string Charger, string Gun, ChargeAttempt? Attempt, bool IsWithdrawn, bool IsRemoved)
+{
+    /// <summary>The daily counts that the gun brings along from its charger's own station, or null.</summary>
+    public GunAttempts? Counts { get; init; }
+
+    /// <summary>True if the <see cref="Counts"/> of an earlier item include the attempt. A release that ignores both counts it.</summary>
+    public bool IsCounted { get; init; }
+}
 
 /// <summary>
 /// Writes and reads the JSON of intervals and attempts. Module inputs and the items from a charger to its station have the same fields.
@@ -40,6 +47,8 @@ internal static class ReliabilityJson
     public static ReadOnlySpan<byte> Removed => "\"removed\":true"u8;
 
     public static string NameOf(Availability state) => States[(int)state];
+
+    public static Availability StateOf(string? name) => (Availability)Math.Max(0, Array.IndexOf(States, name));
 
     public static string NameOf(AttemptFailure failure) => Failures[(int)failure];
 
@@ -86,6 +95,25 @@ internal static class ReliabilityJson
         json.WriteErrorCodes(attempt.ErrorCodes);
     }
 
+    public static void WriteCounts(this Utf8JsonWriter json, GunAttempts counts)
+    {
+        json.WriteStartObject("counts"u8);
+        json.WriteNumber("firstDay"u8, counts.FirstDay);
+        json.WriteDays(counts);
+        json.WriteEndObject();
+    }
+
+    /// <summary>Writes the lists with the number of attempts and of failures per day.</summary>
+    public static void WriteDays(this Utf8JsonWriter json, GunAttempts gun)
+    {
+        foreach (var (name, counts) in (ReadOnlySpan<(string, IList<int>)>)[("attempts", gun.Attempts), ("failed", gun.Failed)])
+        {
+            json.WriteStartArray(name);
+            foreach (var count in counts) json.WriteNumberValue(count);
+            json.WriteEndArray();
+        }
+    }
+
     public static void WriteErrorCodes(this Utf8JsonWriter json, IEnumerable<string> codes)
     {
         json.WriteStartArray("errorCodes"u8);
@@ -124,8 +152,18 @@ internal static class ReliabilityJson
             : new ChargeAttempt { Gun = gun, StartMs = TimeOf(json, "start"u8), EndMs = TimeOf(json, "end"u8), ErrorCodes = { ErrorCodesOf(json) } };
         if (Has(json, "reason"u8)) attempt!.Failure = (AttemptFailure)IndexOf(Failures, json, "reason"u8);
         if (json.TryGetProperty("energyKwh"u8, out var kwh)) attempt!.Kwh = kwh.GetDouble();
-        return new AttemptItem(TextOf(json, "charger"u8), gun, attempt, Has(json, "withdrawn"u8), Has(json, "removed"u8));
+        return new AttemptItem(TextOf(json, "charger"u8), gun, attempt, Has(json, "withdrawn"u8), Has(json, "removed"u8))
+        {
+            Counts = json.TryGetProperty("counts"u8, out var counts) ? ReadCounts(counts) : null, IsCounted = Has(json, "counted"u8),
+        };
     }
+
+    private static GunAttempts ReadCounts(JsonElement json) => new()
+    {
+        FirstDay = json.GetProperty("firstDay"u8).GetInt32(),
+        Attempts = { json.GetProperty("attempts"u8).EnumerateArray().Select(count => count.GetInt32()) },
+        Failed = { json.GetProperty("failed"u8).EnumerateArray().Select(count => count.GetInt32()) },
+    };
 
     private static UptimeBasis ReadBasis(JsonElement json) => new()
     {

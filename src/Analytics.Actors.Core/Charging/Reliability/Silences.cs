@@ -36,7 +36,8 @@ internal static class Silences
     {
         var isOpen = silence.UntilMs == 0;
         var limitMs = silence.LimitMs;
-        if (isOpen && !silence.IsOffline && source.MayBeSilent(clockMs, clockMs + limitMs))
+        var isUnreported = isOpen && !silence.IsOffline;
+        if (isUnreported && source.MayBeSilent(clockMs, clockMs + limitMs))
             return new ChargerSilence(silence) { DueMs = clockMs + RecheckMs };
 
         var untilMs = isOpen ? clockMs : silence.UntilMs;
@@ -55,9 +56,11 @@ internal static class Silences
         }
 
         // An outage that a timer has reported stands until the judgment is final.
-        judged.IsOffline |= untilMs - activeFromMs > limitMs || (silence.IsOffline && !isFinal);
+        judged.IsOffline |= silence.IsOffline && !isFinal;
+        judged.IsOffline |= untilMs - activeFromMs > limitMs;
         // The state during a silence never depends on statuses, so a silence can be judged after its events have been dropped.
-        if (!judged.IsOffline && (!isFinal || judged.Unknown.Count > 0))
+        var mayBeDueToSource = !isFinal || judged.Unknown.Count > 0;
+        if (!judged.IsOffline && mayBeDueToSource)
         {
             judged.Unknown.Clear();
             judged.Unknown.Add(new SourceGap { FromMs = silence.FromMs, UntilMs = EndOf(silence) });

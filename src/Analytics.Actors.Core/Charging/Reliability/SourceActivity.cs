@@ -54,19 +54,31 @@ internal sealed class SourceActivity(SourceActivityState state)
     /// <param name="charger">A checksum of the charger id.</param>
     public void Observe(PartitionActivity partition, uint charger, ReadOnlySpan<byte> frame, long timeMs)
     {
+        if (ObserveInPartition(partition, charger, frame, timeMs)) Cover(timeMs, timeMs);
+    }
+
+    /// <summary>Like <see cref="Observe"/>, but leaves the gaps unchanged. Returns false if the message shows no activity.</summary>
+    public bool ObserveInPartition(PartitionActivity partition, uint charger, ReadOnlySpan<byte> frame, long timeMs)
+    {
         // A backend also logs its calls to chargers that it cannot reach. One check per second is enough to keep them from closing a gap.
-        if (timeMs / 1_000 > partition.NewestMs / 1_000 && OcppReader.IsBackendCall(frame)) return;
+        if (timeMs / 1_000 > partition.NewestMs / 1_000 && OcppReader.IsBackendCall(frame)) return false;
         if (partition.NewestMs > 0 && timeMs - partition.NewestMs > GapMinMs) NotePause(partition, timeMs);
         partition.HasSkipped = false;
         Witnesses.Observe(partition, charger, frame, timeMs);
         partition.NewestMs = Math.Max(partition.NewestMs, timeMs);
+        return true;
+    }
 
-        if (state.NewestMs == 0) state.FirstMs = state.NewestMs = timeMs;
-        if (timeMs >= state.NewestMs) AddGap(state.Gaps.Count, state.NewestMs, timeMs);
-        else if (timeMs < state.FirstMs) AddGap(0, timeMs, state.FirstMs);
-        else Split(timeMs);
-        state.FirstMs = Math.Min(state.FirstMs, timeMs);
-        state.NewestMs = Math.Max(state.NewestMs, timeMs);
+    /// <summary>Has the effect of <see cref="Observe"/> for each message of a run.</summary>
+    public void Apply(PartitionActivity partition, RunActivity run)
+    {
+        var after = run.After.Partitions[0];
+        (partition.NewestMs, partition.HasSkipped) = (after.NewestMs, after.HasSkipped);
+        partition.Witnesses.Clear();
+        foreach (var witness in after.Witnesses) partition.Witnesses.Add(witness.Clone());
+        foreach (var skipped in run.After.Skipped) AddSkipped(skipped.Clone());
+        foreach (var witness in run.After.Absent) AddAbsent(witness);
+        foreach (var (fromMs, untilMs) in run.Spans) Cover(fromMs, untilMs);
     }
 
     /// <summary>Returns the gaps between two times, sorted by start. Skipped times can overlap other gaps.</summary>
@@ -135,35 +147,59 @@ internal sealed class SourceActivity(SourceActivityState state)
 
     private void NotePause(PartitionActivity partition, long timeMs)
     {
-        if (partition.HasSkipped) state.Skipped.Add(new SourceGap { FromMs = partition.NewestMs, UntilMs = timeMs });
-        if (state.Skipped.Count > SilencesMax) state.Skipped.RemoveAt(0);
+        if (partition.HasSkipped) AddSkipped(new SourceGap { FromMs = partition.NewestMs, UntilMs = timeMs });
         for (var index = 0; index < partition.Witnesses.Count; index++)
         {
             var witness = partition.Witnesses[index];
             if (timeMs - partition.NewestMs <= witness.LimitMs() || !witness.WasOnlineAt(partition.NewestMs)) continue;
-            if (state.Absent.Count == UnjudgedMax) state.Absent.RemoveAt(0);
-            state.Absent.Add(witness.Clone());
+            AddAbsent(witness);
             witness.ExcusedMs = timeMs;
         }
     }
 
-    private void Split(long timeMs)
+    private void AddSkipped(SourceGap gap)
+    {
+        state.Skipped.Add(gap);
+        if (state.Skipped.Count > SilencesMax) state.Skipped.RemoveAt(0);
+    }
+
+    private void AddAbsent(Witness witness)
+    {
+        if (state.Absent.Count == UnjudgedMax) state.Absent.RemoveAt(0);
+        state.Absent.Add(witness.Clone());
+    }
+
+    // The source had messages at both times, and no gap between them.
+    private void Cover(long fromMs, long untilMs)
+    {
+        if (state.NewestMs == 0) state.FirstMs = state.NewestMs = fromMs;
+        if (fromMs >= state.NewestMs) AddGap(state.Gaps.Count, state.NewestMs, fromMs);
+        else if (untilMs < state.FirstMs) AddGap(0, untilMs, state.FirstMs);
+        else Split(fromMs, untilMs);
+        state.FirstMs = Math.Min(state.FirstMs, fromMs);
+        state.NewestMs = Math.Max(state.NewestMs, untilMs);
+    }
+
+    private void Split(long fromMs, long untilMs)
     {
         var gaps = state.Gaps;
         var (low, high) = (0, gaps.Count);
         while (low < high)
         {
             var middle = (low + high) / 2;
-            if (gaps[middle].UntilMs <= timeMs) low = middle + 1;
+            if (gaps[middle].UntilMs <= fromMs) low = middle + 1;
             else high = middle;
         }
 
-        if (low == gaps.Count || gaps[low].FromMs >= timeMs) return;
-        var gap = gaps[low];
-        var fromMs = gap.FromMs;
-        gap.FromMs = timeMs;
-        if (gap.UntilMs - timeMs <= Math.Max(GapMinMs, gap.LimitMs)) gaps.RemoveAt(low);
-        AddGap(low, fromMs, timeMs, gap.LimitMs);
+        if (low == gaps.Count) return;
+        var (firstMs, limitMs) = (gaps[low].FromMs, gaps[low].LimitMs);
+        while (low < gaps.Count && gaps[low] is var gap && gap.FromMs < untilMs)
+        {
+            gap.FromMs = untilMs;
+            if (gap.UntilMs - untilMs <= Math.Max(GapMinMs, gap.LimitMs)) gaps.RemoveAt(low);
+        }
+
+        AddGap(low, firstMs, fromMs, limitMs);
     }
 
     private void AddGap(int index, long fromMs, long untilMs, long limitMs = 0)

@@ -82,18 +82,21 @@ internal sealed class FieldLocator
         {
             if (number == FieldScanner.Failed) return JsonScanner.Failed;
             if (number <= FieldNameCache.VariantBase) (variants ??= []).Add((node.Children[FieldNameCache.VariantBase - number], walk.At));
-            walk.At = number >= 0 ? Take(json, walk.At, node.Children[number], found, levels) : JsonScanner.SkipValue(json, walk.At, levels);
+            walk.At = number >= 0
+                ? OnField(json, walk.At, node.Children[number], found, levels)
+                : JsonScanner.SkipValue(json, walk.At, levels);
             if (walk.At < 0) return JsonScanner.Failed;
         }
 
         repeat = walk.Duplicate;
         if (variants is null) return walk.At;
         foreach (var (child, start) in variants)
-            if (!found[child.Slot].IsPresent && variants.Count(other => other.Child == child) == 1) Take(json, start, child, found, levels);
+            if (!found[child.Slot].IsPresent && variants.Count(other => other.Child == child) == 1)
+                OnField(json, start, child, found, levels);
         return walk.At;
     }
 
-    private static int Take(ReadOnlySpan<byte> json, int start, Node child, Span<JsonSlice> found, int levels)
+    private static int OnField(ReadOnlySpan<byte> json, int start, Node child, Span<JsonSlice> found, int levels)
     {
         var kind = JsonScanner.Kind(JsonScanner.At(json, start));
         var end = child.Children.Count > 0 && kind == JsonTokenType.StartObject && levels > 0

@@ -2,7 +2,9 @@ using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Core.Windows.Devices;
+using Analytics.Actors.Core.Windows.Samples;
 
 namespace Analytics.Actors.Core.Stations.Devices;
 
@@ -11,7 +13,7 @@ namespace Analytics.Actors.Core.Stations.Devices;
 /// otherwise go to their station by message. One instance serves a whole shard.
 /// </summary>
 /// <param name="delivery">Supplies the actor and the time, and collects the items that stay in the actor.</param>
-internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outputs, DerivedItems delivery) : IDeviceOutput
+internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outputs, DerivedItems delivery) : IDeviceHost
 {
     private readonly DeviceMessages messages = new(settings, outputs);
     private DeviceWindow? emitting;
@@ -35,7 +37,8 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
         emitting = window;
         try
         {
-            if (!window.Receive(item, origin, this, delivery.NowMs)) outputs.Raise(new RecordFiltered(outputs.Shard, name));
+            if (!window.IsPlaced) Place(window);
+            if (!window.Receive(item, origin, this, ClockMs(window))) outputs.Raise(new RecordFiltered(outputs.Shard, name));
         }
         catch (Exception cause) when (cause is not OutOfMemoryException)
         {
@@ -48,8 +51,31 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
     /// <summary>Takes an item of a declaration with a lookup.</summary>
     public void Route(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin)
     {
-        var lookup = settings.Pipeline.DeviceWindows[topic.Lookup!.WindowName];
-        Note(Windows.Route(lookup, topic, item, origin, this, delivery.NowMs), topic.Name);
+        var lookup = LookupOf(topic);
+        Note(Windows.Route(lookup, topic, item, origin, this, ClockMs(Windows.Of(lookup))), topic.Name);
+    }
+
+    /// <summary>See <see cref="DeviceWindow.Place"/>.</summary>
+    public void Place()
+    {
+        foreach (var window in Windows.All.All) Place(window);
+    }
+
+    /// <inheritdoc cref="DeviceWindow.TryRedirect"/>
+    public bool TryRedirect(TopicConfiguration view, ReadOnlyMemory<byte> item, in ItemOrigin origin, bool isReplayed)
+    {
+        if (view.View is not { HasTimers: true }) return false;
+        try
+        {
+            foreach (var window in (Actor.Device?.All ?? default).All)
+                if (window.TryRedirect(view, item, origin, isReplayed, this)) return true;
+            return false;
+        }
+        catch (Exception cause) when (cause is not OutOfMemoryException)
+        {
+            Reject(view.Name, RecordFault.Of($"apply the item to {view.Name}", cause), item, origin);
+            return true;
+        }
     }
 
     /// <summary>Delivers or rejects the held items that are due.</summary>
@@ -57,11 +83,11 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
     {
         foreach (var window in Windows.All.All)
         {
-            if (window.DueMs > delivery.NowMs) continue;
+            if (window.DueMs > window.Context.GroupClock.TimersAt(delivery.NowMs)) continue;
             outputs.Raise(new TimerFired(outputs.Shard, "device", Actor.Id));
             Actor.Windows.UseClock(Actor, window.Context);
             emitting = window;
-            window.TimePassed(this, delivery.NowMs);
+            window.TimePassed(this, ClockMs(window));
             Note(window, window.Topic.Name);
         }
     }
@@ -69,11 +95,15 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
     /// <summary>See <see cref="DeviceWindow.Forget"/>.</summary>
     public void Forget()
     {
-        foreach (var window in Windows.All.All) window.Forget(this, delivery.NowMs);
+        foreach (var window in Windows.All.All) window.Forget(this, ClockMs(window));
     }
 
-    /// <summary>Queues the items for other actors for the next checkpoint.</summary>
-    public void Send() => messages.Send();
+    /// <inheritdoc cref="DeviceMessages.Send"/>
+    public bool Send() => messages.Send();
+
+    /// <inheritdoc cref="DeviceMessages.TryRelay"/>
+    public bool TryRelay(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin) =>
+        messages.TryRelay(Actor.Id, topic, item, origin, delivery.Current, delivery.NowMs);
 
     public void Reject(string topic, Rejection reason, ReadOnlyMemory<byte> item, in ItemOrigin origin) =>
         delivery.Reject(topic, reason, item, origin);
@@ -95,13 +125,53 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
         else Route(topic, item, origin);
     }
 
+    // Observers, lookups, messages and event-time windows need the JSON.
+    void IDeviceOutput.Emit(TopicConfiguration view, in DeviceSample sample, in ItemOrigin origin)
+    {
+        var staysInActor = !settings.DivertsViewItems && view.Lookup is null && !messages.Relays(view, delivery.Current);
+        if (staysInActor && Actor.Context.WindowContexts.Of(view).Spans.Length == 0) delivery.Add(view, sample, origin);
+        else ((IDeviceOutput)this).Emit(view, sample.ToJson(), origin);
+    }
+
     void IDeviceOutput.Forward(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin) =>
-        messages.Add(station, topic.Name, item, origin, delivery.TraceParent);
+        messages.Add(station, topic, item, origin, delivery.Current, delivery.NowMs);
+
+    void IDeviceOutput.Keep(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin) =>
+        delivery.AddCopy(topic, item, origin);
+
+    string? IDeviceHost.EntryOf(TopicConfiguration view) => view.Lookup is null ? null : Windows.EntryOf(LookupOf(view), Actor.Id);
+
+    void IDeviceHost.FollowEntry(TopicConfiguration view, in ItemOrigin origin) => Windows.FollowEntry(LookupOf(view), view, origin, this);
+
+    void IDeviceHost.DropItems(TopicConfiguration view, LookupConfiguration? except) => Windows.DropItems(view, except);
+
+    TopicWindow? IDeviceHost.FindOwnWindow(TopicConfiguration view) => Actor.Windows.Find(view.Name);
+
+    void IDeviceHost.OwnWindowChanged(TopicWindow window)
+    {
+        if (window.IsEmpty) Actor.Remove(window.Topic, default, delivery.NowMs);
+        else Actor.Windows.Touch(window);
+    }
+
+    string IDeviceHost.ChannelOf(TopicConfiguration view) => messages.ChannelOf(view);
+
+    void IDeviceHost.ForwardAfter(string channel, string station, TopicConfiguration view, ReadOnlySpan<byte> item, in ItemOrigin origin) =>
+        messages.AddAfter(channel, station, view, item, origin, delivery.NowMs);
+
+    private TopicConfiguration LookupOf(TopicConfiguration topic) => settings.Pipeline.DeviceWindows[topic.Lookup!.WindowName];
+
+    private void Place(DeviceWindow window)
+    {
+        window.IsPlaced = true;
+        if (!settings.DivertsViewItems) window.Place(this, ClockMs(window));
+    }
 
     private void Note(DeviceWindow window, string topic)
     {
         emitting = null;
-        Actor.Timers.NoteIdle(window.DueMs);
+        Actor.Timers.Wake(Actor, window.Context.GroupClock, window.DueMs);
         StationWindows.ReportWarnings(Actor, window.Context, topic);
     }
+
+    private long ClockMs(DeviceWindow window) => window.Context.GroupClock.At(delivery.NowMs);
 }

@@ -2,6 +2,8 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows.Samples;
 using Google.Protobuf;
 
 namespace Analytics.Actors.Core.Windows.Devices;
@@ -39,6 +41,12 @@ internal interface IDeviceOutput
     /// <summary>Takes an item of a declaration whose station is not determined yet.</summary>
     void Emit(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin);
 
+    /// <summary>Takes a sample whose station is not determined yet.</summary>
+    void Emit(TopicConfiguration view, in DeviceSample sample, in ItemOrigin origin) => Emit(view, sample.ToJson(), origin);
+
+    /// <summary>Takes an item for the device's own station, even if the declaration has a lookup.</summary>
+    void Keep(TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin) => Emit(topic, item, origin);
+
     /// <summary>Sends an item to a station, or to another device.</summary>
     void Forward(string station, TopicConfiguration topic, ReadOnlySpan<byte> item, in ItemOrigin origin);
 
@@ -68,9 +76,12 @@ internal abstract class DeviceWindow(WindowContext context) : INamed
     /// <summary>True if the window has changed since it was last checkpointed.</summary>
     public bool IsDirty { get; set; }
 
+    /// <summary>True if <see cref="Place"/> has run since the window was created or loaded.</summary>
+    public bool IsPlaced { get; set; }
+
     public abstract bool IsEmpty { get; }
 
-    /// <summary>When a held item is due, or <see cref="Times.DueTimes.Never"/>.</summary>
+    /// <summary>When a held item is due, or <see cref="DueTimes.Never"/>.</summary>
     public abstract long DueMs { get; }
 
     /// <summary>The time before which the timelines that the window has emitted can no longer change.</summary>
@@ -82,13 +93,29 @@ internal abstract class DeviceWindow(WindowContext context) : INamed
     /// <summary>Delivers or rejects the held items that are due.</summary>
     public abstract void TimePassed(IDeviceOutput output, long nowMs);
 
+    /// <summary>
+    /// Moves the state of the views with timers to the stations that the pipeline and the lookups name now. It runs before the window's
+    /// first item or timer, and after each lookup entry.
+    /// </summary>
+    public virtual void Place(IDeviceHost host, long nowMs)
+    {
+    }
+
+    /// <summary>Sends on an item of such a view that was written for an earlier station. Returns false for any other item.</summary>
+    /// <param name="isReplayed">True for a dead letter, and false for an item that a device has sent to this actor.</param>
+    public virtual bool TryRedirect(
+        TopicConfiguration view, ReadOnlyMemory<byte> item, in ItemOrigin origin, bool isReplayed, IDeviceOutput output) => false;
+
     /// <summary>Removes from the device's station what would outlive the device. The window is deleted afterwards.</summary>
-    public virtual void Forget(IDeviceOutput output, long nowMs)
+    public virtual void Forget(IDeviceHost host, long nowMs)
     {
     }
 
     /// <summary>Clamps future processing times to the current time, after the clock was set back.</summary>
     public abstract void LimitTimers(long nowMs);
+
+    /// <summary>Postpones the timers that measure how long the window has waited.</summary>
+    public abstract void Skip(BacklogGap gap);
 
     /// <summary>Serializes the window as a protobuf <see cref="WindowState"/>.</summary>
     public abstract byte[] Save();

@@ -61,6 +61,20 @@ internal sealed class DeviceWindows(WindowContexts contexts)
         return window;
     }
 
+    /// <summary>Returns the station of the device's present entry in a lookup, or null.</summary>
+    public string? EntryOf(TopicConfiguration lookup, string device) => ((LookupWindow)Of(lookup)).StationAt(device, long.MaxValue);
+
+    /// <summary>See <see cref="IDeviceHost.FollowEntry"/>.</summary>
+    public void FollowEntry(TopicConfiguration lookup, TopicConfiguration view, in ItemOrigin origin, IDeviceOutput output) =>
+        ((LookupWindow)Of(lookup)).FollowEntry(view, origin, output);
+
+    /// <inheritdoc cref="IDeviceHost.DropItems"/>
+    public void DropItems(TopicConfiguration view, LookupConfiguration? except)
+    {
+        foreach (var window in windows.All)
+            if (window is LookupWindow lookup && lookup.Topic.Name != except?.WindowName) lookup.DropItems(view);
+    }
+
     /// <summary>Returns the current entry of each lookup in which the device has a window.</summary>
     public List<DeviceEntry> EntriesOf(string device) =>
     [

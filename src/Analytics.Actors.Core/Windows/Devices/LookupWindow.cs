@@ -22,7 +22,7 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
 {
     private const int AssignmentsMax = 32, ListedMax = 100_000, HeldBytesMax = 16 * 1024 * 1024;
 
-    // A table changes only with the pipeline, which does not wake passivated devices.
+    // A table changes only with the pipeline, which does not wake all passivated devices.
     private const long TableCheckMs = 30_000;
 
     private static readonly ConditionalWeakTable<TopicConfiguration, FieldLocator> DeviceFields = new();
@@ -96,12 +96,31 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
             RejectOldest($"The item waited for {DurationText.Of(Lookup.HoldMs)}", output);
     }
 
-    public override void Forget(IDeviceOutput output, long nowMs)
+    /// <inheritdoc cref="IDeviceHost.FollowEntry"/>
+    public void FollowEntry(TopicConfiguration view, in ItemOrigin origin, IDeviceOutput output)
+    {
+        var station = StationAt(output.Device, long.MaxValue) ?? "";
+        List<SeriesRouteState> behind = [.. state.Routes.Where(route => route.Topic == view.Name && route.Steps[0].Station != station)];
+        StateRoutes.Follow(behind, station, origin, output);
+        IsDirty |= behind.Count > 0;
+    }
+
+    /// <summary>Forgets the newest and the held items of a view, whose state the device sends again.</summary>
+    public void DropItems(TopicConfiguration view)
+    {
+        var count = state.Routes.Count + state.Held.Count;
+        foreach (var route in state.Routes.Where(route => route.Topic == view.Name).ToList()) state.Routes.Remove(route);
+        foreach (var held in state.Held.Where(held => held.Topic == view.Name).ToList()) state.Held.Remove(held);
+        heldBytes = state.Held.Sum(held => (long)held.Item.Length);
+        IsDirty |= state.Routes.Count + state.Held.Count < count;
+    }
+
+    public override void Forget(IDeviceHost host, long nowMs)
     {
         foreach (var route in state.Routes)
         {
-            if (output.FindTopic(route.Topic) is not { View.HasTimers: true } topic) continue;
-            StateRoutes.Follow([route], "", new ItemOrigin(new SourcePartition(topic.SourceName, 0, 0), -1, 0, nowMs), output);
+            if (host.FindTopic(route.Topic) is not { View.HasTimers: true } topic) continue;
+            StateRoutes.Follow([route], "", new ItemOrigin(new SourcePartition(topic.SourceName, 0, 0), -1, 0, nowMs), host);
         }
     }
 
@@ -116,6 +135,12 @@ internal sealed class LookupWindow(WindowContext context) : DeviceWindow(context
     {
         checkedMs = Math.Min(checkedMs, nowMs);
         foreach (var held in state.Held) held.HeldMs = Math.Min(held.HeldMs, nowMs);
+    }
+
+    public override void Skip(BacklogGap gap)
+    {
+        foreach (var held in state.Held) held.HeldMs = gap.Skip(held.HeldMs);
+        IsDirty |= state.Held.Count > 0;
     }
 
     public override byte[] Save() => new WindowState { Lookup = state }.ToByteArray();

@@ -136,6 +136,11 @@ internal sealed class GridColumn
         return false;
     }
 
+    /// <summary>Null if all values are missing.</summary>
+    public int? FirstRowWithNumber =>
+        (integers is not null ? integers.AsSpan().IndexOfAnyExcept(Missing) : doubles.AsSpan().IndexOfAnyExcept(double.NaN)) is >= 0 and var index
+            ? index / Width : null;
+
     /// <summary>True if all values are missing.</summary>
     public bool IsEmpty =>
         integers is not null ? integers.AsSpan().IndexOfAnyExcept(Missing) < 0 : Array.TrueForAll(doubles!, double.IsNaN);

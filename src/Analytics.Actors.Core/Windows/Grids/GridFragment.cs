@@ -13,6 +13,9 @@ namespace Analytics.Actors.Core.Windows.Grids;
 /// </summary>
 internal sealed class GridFragment : InputFragment
 {
+    // The size of a period's time as JSON.
+    private const int TimeBytes = 22;
+
     private readonly GridColumns grid;
     private readonly FillStrategy fill;
     private readonly string[] names;
@@ -43,6 +46,8 @@ internal sealed class GridFragment : InputFragment
     }
 
     public override IReadOnlyList<string> Names => names;
+
+    internal override long SizeBytes => grid.Count * (TimeBytes + (sizeof(double) * (((long)grid.Keys.Length * grid.Keyed.Length) + grid.Single.Length)));
 
     internal override int? FilledPeriods => filledPeriods >= 0 ? filledPeriods : filledPeriods = CountFilledPeriods();
 
@@ -115,12 +120,20 @@ internal sealed class GridFragment : InputFragment
     private int CountFilledPeriods()
     {
         if (Array.Exists(grid.Single, IsComplete) || Array.Exists(grid.Keyed, IsComplete)) return 0;
-        var filled = 0;
-        for (var row = 0; row < grid.Count; row++)
+        // The window of a new station begins with many periods without a number.
+        var filled = Math.Min(grid.Count, Math.Min(FirstRowWithNumber(grid.Single), FirstRowWithNumber(grid.Keyed)));
+        for (var row = filled; row < grid.Count; row++)
             if (!grid.HasRow(row) || !(HasNumber(grid.Single, row) || HasNumber(grid.Keyed, row))) filled++;
         return filled;
 
         static bool IsComplete(GridColumn? column) => column is { Width: > 0 } && !column.HasMissing();
+    }
+
+    private static int FirstRowWithNumber(GridColumn?[] columns)
+    {
+        var row = int.MaxValue;
+        foreach (var column in columns) row = Math.Min(row, column?.FirstRowWithNumber ?? int.MaxValue);
+        return row;
     }
 
     private static bool HasNumber(GridColumn?[] columns, int row)

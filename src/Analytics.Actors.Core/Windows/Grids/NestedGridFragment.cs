@@ -7,6 +7,8 @@ internal sealed class NestedGridFragment(string member, GridFragment grid) : Inp
 
     public override IReadOnlyList<string> Names { get; } = [member];
 
+    internal override long SizeBytes => grid.SizeBytes;
+
     internal override int? FilledPeriods => grid.FilledPeriods;
 
     public override ReadOnlyMemory<byte> GetJson(string name) => name == member ? grid.Saved.Memory : default;

@@ -101,11 +101,6 @@ internal sealed class AppendWindow : TopicWindow
         return new WindowChange(changed, rejected ?? (IReadOnlyList<RejectedItem>)[]);
     }
 
-    internal override void PrefetchData()
-    {
-        if (count == 1 && single.Array is { } array) Core.Prefetch.Object(array, Math.Min(16 + single.Length, 8 * 64));
-    }
-
     public override bool Expire(long nowMs)
     {
         if (Topic.TtlMs is not { } ttl || count == 0) return false;

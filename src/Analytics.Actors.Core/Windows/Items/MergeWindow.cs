@@ -21,7 +21,6 @@ internal sealed class MergeWindow : TopicWindow
 {
     // The limit per device. Above the limit, the two oldest updates are merged.
     private const int UpdatesMax = 16;
-    private const int PrefetchedMax = 4;
 
     // Sorted by device, then in ascending order of precedence.
     private Update[] held = [];
@@ -79,13 +78,6 @@ internal sealed class MergeWindow : TopicWindow
             held = before;
             throw;
         }
-    }
-
-    // Finding the device of an item reads the device code in the held items.
-    internal override void PrefetchData()
-    {
-        foreach (ref readonly var update in held.AsSpan(0, Math.Min(held.Length, PrefetchedMax)))
-            Core.Prefetch.Object(update.Entry.Array, 2 * 64);
     }
 
     private WindowChange ApplyItems(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)

@@ -35,10 +35,16 @@ internal readonly struct SpanSet(NamedItems<TopicWindow> windows, SpanModule mod
         }
 
         if (oldest is not var (startMs, endMs)) return null;
+        var leastDelayMs = long.MaxValue;
+        for (var index = 0; index < module.Topics.Length; index++)
+        {
+            if (At(index) is { IsEmpty: false } window) leastDelayMs = Math.Min(leastDelayMs, window.DelayMs);
+        }
+
         var dueMs = long.MinValue;
         for (var index = 0; index < module.Topics.Length; index++)
         {
-            if (At(index) is { IsEmpty: false } window) dueMs = Math.Max(dueMs, window.ReachesAtMs(endMs + module.Module.Span!.LatenessMs));
+            if (At(index) is { IsEmpty: false } window) dueMs = Math.Max(dueMs, window.ReachesAtMs(endMs + module.Module.Span!.LatenessMs, leastDelayMs));
         }
 
         return new DueSpan(startMs, endMs, dueMs);

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows.Validation;
 
 namespace Analytics.Actors.Core.Windows.Items;
@@ -27,6 +28,7 @@ internal sealed class SpanWindow : TopicWindow
     // Sorted by start time. There is usually only one span.
     private readonly List<Bucket> spans = [];
     private long newestMs = long.MinValue, arrivedMs, closedUntilMs = long.MinValue;
+    private long skippedMs;
 
     // Closed spans before this time have been evicted, so they cannot be distinguished from spans without entries.
     private long keptFromMs = long.MinValue;
@@ -59,7 +61,15 @@ internal sealed class SpanWindow : TopicWindow
     /// <summary>
     /// Returns when the watermark reaches this time if no entry arrives, or <see cref="long.MinValue"/> if an entry has reached it.
     /// </summary>
-    public long ReachesAtMs(long timeMs) => timeMs <= newestMs ? long.MinValue : arrivedMs + WindowTimer.IdleDelayMs + (timeMs - newestMs);
+    /// <param name="leastDelayMs">
+    /// The lowest <see cref="DelayMs"/> of the module's topics. Once one of them is live again, a topic that has been silent since a backlog must not
+    /// hold the spans back for the length of that backlog's gap.
+    /// </param>
+    public long ReachesAtMs(long timeMs, long leastDelayMs) =>
+        timeMs <= newestMs ? long.MinValue : timeMs + WindowTimer.IdleDelayMs + Math.Max(DelayMs - skippedMs, leastDelayMs);
+
+    /// <summary>How long after its event time the newest entry arrived.</summary>
+    public long DelayMs => arrivedMs - newestMs;
 
     /// <summary>True if the span has an entry that is not from a warm record. The module is called only for such spans.</summary>
     public bool HasLiveEntries(long startMs) => Find(startMs) is { IsWarm: false } span && span.StartMs == startMs;
@@ -149,6 +159,7 @@ internal sealed class SpanWindow : TopicWindow
         {
             newestMs = timeMs;
             arrivedMs = nowMs;
+            skippedMs = 0;
         }
 
         return true;
@@ -162,10 +173,19 @@ internal sealed class SpanWindow : TopicWindow
         FindNext();
     }
 
-    /// <summary>Drops the spans whose correction period has ended. Resets the state of a station that has been idle for a day.</summary>
-    public override bool Expire(long nowMs)
+    internal override void Skip(BacklogGap gap)
     {
-        var dropped = spans.FindAll(span => span.CorrectionDueMs is null && span.ClosedMs + (Configuration.CorrectionMs ?? 0) < nowMs);
+        skippedMs += gap.Skip(arrivedMs) - arrivedMs;
+        arrivedMs = gap.Skip(arrivedMs);
+    }
+
+    public override bool Expire(long nowMs) => Expire(nowMs, default);
+
+    /// <summary>Drops the spans whose correction period has ended. Resets the state of a station that has been idle for a day.</summary>
+    /// <param name="siblings">The station's windows. A correction in any topic of the module needs the span's entries of all topics.</param>
+    public override bool Expire(long nowMs, NamedItems<TopicWindow> siblings)
+    {
+        var dropped = spans.FindAll(span => span.ClosedMs + (Configuration.CorrectionMs ?? 0) < nowMs && !AwaitsCorrection(span, siblings));
         foreach (var span in dropped) Evict(span);
         var isForgotten = !IsEmpty && spans.Count == 0 && nowMs - arrivedMs > IdleRetentionMs + Configuration.LengthMs;
         if (isForgotten)
@@ -198,6 +218,7 @@ internal sealed class SpanWindow : TopicWindow
             state.Close(SpansState.SpansFieldNumber, mark);
         }
 
+        state.Number(SpansState.SkippedMsFieldNumber, skippedMs);
         if (keptFromMs != long.MinValue) state.OptionalNumber(SpansState.KeptFromMsFieldNumber, keptFromMs);
         if (closedUntilMs != long.MinValue) state.OptionalNumber(SpansState.OverUntilMsFieldNumber, closedUntilMs);
         state.Number(SpansState.ArrivedMsFieldNumber, arrivedMs);
@@ -209,6 +230,7 @@ internal sealed class SpanWindow : TopicWindow
     {
         newestMs = state.NewestMs;
         arrivedMs = state.ArrivedMs;
+        skippedMs = state.SkippedMs;
         if (state.HasOverUntilMs) closedUntilMs = state.OverUntilMs;
         else if (state.HasOverBeforeMs) closedUntilMs = EndOf(state.OverBeforeMs - 1);
         keptFromMs = state.HasKeptFromMs ? state.KeptFromMs : state.HasOverBeforeMs ? closedUntilMs : long.MinValue;
@@ -229,6 +251,9 @@ internal sealed class SpanWindow : TopicWindow
     protected override InputFragment? ShapeCore() => null;
 
     private long EndOf(long startMs) => Context.Times.Clock.EndOfPeriod(startMs, Configuration.LengthMs);
+
+    private bool AwaitsCorrection(Bucket span, NamedItems<TopicWindow> siblings) => span.CorrectionDueMs is not null
+        || Topic.SpanSiblings.Any(name => siblings.TryGetValue(name, out var other) && ((SpanWindow)other).Find(span.StartMs)?.CorrectionDueMs is not null);
 
     private Bucket? Find(long timeMs)
     {

@@ -28,7 +28,15 @@ internal sealed class SampleChunks(SampleBuffers buffers)
     /// </summary>
     public Sample? UnchangedThrough { get; set; }
 
-    public long SizeBytes => chunks.Sum(chunk => chunk.Bytes.Length + 80L);
+    public long SizeBytes
+    {
+        get
+        {
+            var bytes = 0L;
+            foreach (var chunk in chunks) bytes += chunk.Bytes.Length + 80;
+            return bytes;
+        }
+    }
 
     public ReadOnlySpan<byte> BytesOf(int chunk) => chunks[chunk].Bytes.AsSpan(0, chunks[chunk].Length);
 
@@ -121,7 +129,7 @@ internal sealed class SampleChunks(SampleBuffers buffers)
     private void Append(Chunk chunk, SampleCodec codec, in Sample sample, ReadOnlySpan<double> values)
     {
         var length = codec.Write(sample, values, buffers.Encoded);
-        if (chunk.Length + length > chunk.Bytes.Length) Array.Resize(ref chunk.Bytes, (chunk.Length + length) * 9 / 8 + 16);
+        if (chunk.Length + length > chunk.Bytes.Length) Array.Resize(ref chunk.Bytes, (chunk.Length + length) * 17 / 16 + 16);
         buffers.Encoded.AsSpan(0, length).CopyTo(chunk.Bytes.AsSpan(chunk.Length));
         chunk.Length += length;
         chunk.Count++;

@@ -15,8 +15,13 @@ internal sealed class SampleJournal
     // The snapshot size for which the limits are tuned.
     private const double ReferenceSnapshotBytes = 80_000;
 
+    private const int PrefixBytesMax = 5, SpareBytes = 32;
+
     private readonly byte[][] levels = [.. Capacities.Select(_ => Array.Empty<byte>())];
     private int changedLevels;
+
+    // Every sample is appended to the first level, so its array has spare capacity and is reused.
+    private int firstLength;
 
     // For a larger snapshot, each level is larger than the previous one by this additional factor. The last level grows with the snapshot.
     private double growth = 1;
@@ -29,8 +34,20 @@ internal sealed class SampleJournal
     /// <summary>The time that the times of entries are relative to.</summary>
     public long EpochMs { get; private set; }
 
-    public long SizeBytes => levels.Sum(level => (long)level.Length);
+    public long SizeBytes
+    {
+        get
+        {
+            var bytes = 0L;
+            foreach (var level in levels) bytes += level.Length;
+            return bytes;
+        }
+    }
 
+    /// <summary>The entries of the first level. They are valid until the journal changes.</summary>
+    public ReadOnlyMemory<byte> First => levels[0].AsMemory(0, firstLength);
+
+    /// <summary>The entries of a level after the first one.</summary>
     public byte[] this[int level] => levels[level];
 
     public void Add(string key, in Sample sample, ReadOnlySpan<double> values, SampleBuffers buffers)
@@ -38,12 +55,14 @@ internal sealed class SampleJournal
         if (NeedsSnapshot) return;
         buffers.Codec.Reset(EpochMs);
         var encoded = buffers.Encoded.AsSpan(0, buffers.Codec.Write(sample, values, buffers.Encoded));
-        Span<byte> prefix = stackalloc byte[5 + SampleReader.KeyBytesMax];
-        var length = 0;
-        SampleCodec.WriteSigned(Encoding.UTF8.GetByteCount(key), prefix, ref length);
-        length += Encoding.UTF8.GetBytes(key, prefix[length..]);
-        levels[0] = [.. levels[0], .. prefix[..length], .. encoded];
-        for (var level = 0; !NeedsSnapshot && levels[level].Length > Capacities[level] * Math.Pow(growth, level + 1); level++)
+        var keyBytes = Encoding.UTF8.GetByteCount(key);
+        var lengthMax = firstLength + PrefixBytesMax + keyBytes + encoded.Length;
+        if (lengthMax > levels[0].Length) Array.Resize(ref levels[0], Math.Max(lengthMax + SpareBytes, Capacities[0]));
+        SampleCodec.WriteSigned(keyBytes, levels[0], ref firstLength);
+        firstLength += Encoding.UTF8.GetBytes(key, levels[0].AsSpan(firstLength));
+        encoded.CopyTo(levels[0].AsSpan(firstLength));
+        firstLength += encoded.Length;
+        for (var level = 0; !NeedsSnapshot && IsFull(level); level++)
         {
             if (level == LevelCount - 1)
             {
@@ -51,8 +70,9 @@ internal sealed class SampleJournal
             }
             else
             {
-                levels[level + 1] = [.. levels[level + 1], .. levels[level]];
-                levels[level] = [];
+                levels[level + 1] = [.. levels[level + 1], .. EntriesOf(level)];
+                if (level == 0) firstLength = 0;
+                else levels[level] = [];
                 changedLevels = Math.Max(changedLevels, level + 2);
             }
         }
@@ -62,6 +82,7 @@ internal sealed class SampleJournal
     {
         NeedsSnapshot = true;
         Array.Fill(levels, []);
+        firstLength = 0;
     }
 
     /// <summary>Starts an empty journal after a snapshot.</summary>
@@ -91,6 +112,7 @@ internal sealed class SampleJournal
         NeedsSnapshot = false;
         EpochMs = epochMs;
         stored.ToArray().CopyTo(levels, 0);
+        firstLength = levels[0].Length;
         List<string> keys = [];
         foreach (var level in Enumerable.Reverse(levels))
         {
@@ -106,4 +128,9 @@ internal sealed class SampleJournal
 
         return keys;
     }
+
+    private ReadOnlySpan<byte> EntriesOf(int level) => level == 0 ? First.Span : levels[level];
+
+    private bool IsFull(int level) =>
+        EntriesOf(level).Length is var length && length > Capacities[level] && length > Capacities[level] * Math.Pow(growth, level + 1);
 }

@@ -60,7 +60,7 @@ internal sealed class SampleLayout
         HasCounter = columns.Exists(column => column.Kind == SeriesKind.Counter);
         HasState = columns.Exists(column => column.Kind == SeriesKind.State);
         SessionColumns = [.. aggregations.Where(aggregation => SessionSeries.Is(aggregation.Sampling)).Select(aggregation => aggregation.Column)];
-        HasRowSeries = grid.RowSeries.Count > 0;
+        RowSeriesCount = grid.RowSeries.Count;
         TracksTransactions = topic.View is { TracksTransactions: true };
         HoldMs = TracksTransactions ? 1 : aggregations.Max(aggregation => aggregation.Sampling switch
         {
@@ -93,7 +93,8 @@ internal sealed class SampleLayout
 
     public bool HasCounter { get; }
     public bool HasState { get; }
-    public bool HasRowSeries { get; }
+    public int RowSeriesCount { get; }
+    public bool HasRowSeries => RowSeriesCount > 0;
 
     /// <summary>The columns with the amounts of a <see cref="SessionSeries"/>.</summary>
     public int[] SessionColumns { get; }

@@ -23,6 +23,9 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     public const int KeyBytesMax = 1024;
     private const int KeyCacheMax = 1024;
 
+    // In JSON, a time with 13 digits can only be Unix milliseconds.
+    private const long PlainFromMs = 1_000_000_000_000, PlainUntilMs = 10 * PlainFromMs;
+
     private readonly SampleLayout layout = SampleLayout.For(topic);
     private readonly JsonSlice[] found = new JsonSlice[SampleLayout.For(topic).Locator.SlotCount];
     private readonly List<JsonSlice>?[] lists = new List<JsonSlice>?[SampleLayout.For(topic).Locator.SlotCount];
@@ -32,6 +35,9 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
     // The devices of a station number their items independently, so the device is part of an id.
     private readonly FieldLocator? device = topic.Lookup is null ? null : new FieldLocator(topic.StationPaths);
     private Handover handover;
+
+    // For each column, the index of its value in a device sample, or -1.
+    private int[]? valueIndexes;
 
     // Why the current item has the record's timestamp as its time. Null if it has its own time.
     private string? replacedTime;
@@ -90,6 +96,40 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
 
         return hasAnyValue ? null : CheckHasFields(keyCount);
     }
+
+    /// <summary>Reads a sample as its JSON form would be read. Only an unusual sample is converted to that form.</summary>
+    public Rejection? Read(in DeviceSample sample, long recordMs)
+    {
+        if (!IsPlain(sample)) return Read(sample.ToJson(), recordMs);
+        Samples.Clear();
+        Keys.Clear();
+        handover = default;
+        Keys.Add(sample.Key);
+        var values = Samples.Add(new Sample(sample.TimeMs, sample.Phase));
+        valueIndexes ??= IndexesIn(sample.Format.Fields);
+        for (var column = 0; column < values.Length; column++)
+        {
+            if (valueIndexes[column] >= 0 && sample.Values[valueIndexes[column]] is not double.NaN and var value)
+                values[column] = Validate(value, layout.Columns[column]);
+        }
+
+        return null;
+    }
+
+    private int[] IndexesIn(string[] fields) => Array.ConvertAll(layout.Columns, column => Array.IndexOf(fields, column.Path));
+
+    // True if writing the sample as JSON and reading it again changes nothing.
+    private bool IsPlain(in DeviceSample sample)
+    {
+        foreach (var value in sample.Values)
+            if (!double.IsNaN(value) && !IsShortDecimal(value, 1e3) && !IsShortDecimal(value, 1e9)) return false;
+        return sample is { TimeMs: >= PlainFromMs and < PlainUntilMs, Phase: <= SamplePhase.Start, Key.Length: > 0 and < 10 }
+            && !sample.Key.AsSpan().ContainsAnyExceptInRange('0', '9') && !times.IsAhead(sample.TimeMs);
+    }
+
+    // The comparison of bits excludes negative zero.
+    private static bool IsShortDecimal(double value, double power) => Math.Round(value * power) is > -1e14 and < 1e14 and var scaled
+        && BitConverter.DoubleToInt64Bits((long)scaled / power) == BitConverter.DoubleToInt64Bits(value);
 
     private Rejection? CheckHasFields(int keyCount)
     {
@@ -245,7 +285,12 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         if (kind == JsonTokenType.String && LenientText.IsPlaceholder(LenientText.Trim(TextOf(json)))) return null;
         var number = kind == JsonTokenType.Number ? json : kind == JsonTokenType.String ? LenientNumber.Read(TextOf(json)) : default;
         if (number.IsEmpty) return WindowPlan.WrongType(column.Path, kind, FieldType.Number, json);
-        value = GridNumber.TryRead(number, 0, out var exact) == number.Length ? exact.Value : JsonText.ReadNumber(number, out _);
+        value = Validate(GridNumber.TryRead(number, 0, out var exact) == number.Length ? exact.Value : JsonText.ReadNumber(number, out _), column);
+        return null;
+    }
+
+    private double Validate(double value, SampleColumn column)
+    {
         var isBeyond = false;
         if (column.Numbers is { } rules) value = rules.Apply(value, out isBeyond);
         // Sums of larger numbers could overflow.
@@ -256,7 +301,7 @@ internal sealed class SampleReader(TopicConfiguration topic, EventTimeValidator 
         }
 
         if (isBeyond) times.Warn().OutOfRange++;
-        return null;
+        return value;
     }
 
     private static ReadOnlySpan<byte> TextOf(ReadOnlySpan<byte> json) => json is [(byte)'"', ..] ? JsonText.Unescape(json) : json;

@@ -7,13 +7,30 @@ internal sealed class SampleSet(SampleBuffers buffers)
 {
     private Dictionary<long, (SampleTrack Track, Sample Sample, long ReachMs)>? byId;
 
+    // One sample needs its track several times.
+    private SampleTrack? found;
+
     /// <summary>The tracks by key. Shorter keys come first, so that "2" precedes "10". The row series, if any, are first.</summary>
     public SortedList<string, SampleTrack> Tracks { get; } = new(KeyOrder.Instance);
 
-    public long SizeBytes => Tracks.Values.Sum(track => track.SizeBytes) + (byId?.Count ?? 0) * 80L;
+    public long SizeBytes
+    {
+        get
+        {
+            var bytes = (byId?.Count ?? 0) * 80L;
+            for (var index = 0; index < Tracks.Count; index++) bytes += Tracks.GetValueAtIndex(index).SizeBytes;
+            return bytes;
+        }
+    }
 
     /// <summary>The number of samples that are not settled.</summary>
     public int Count { get; private set; }
+
+    public SampleTrack? Find(string key)
+    {
+        if (found?.Key != key) Tracks.TryGetValue(key, out found);
+        return found;
+    }
 
     /// <summary>
     /// Gives a sample the reach of the stored version of its id, if that is later. A version that shortens or cancels a span is then not
@@ -46,14 +63,16 @@ internal sealed class SampleSet(SampleBuffers buffers)
     public bool Settle(long horizonMs, in Periods periods)
     {
         var count = Tracks.Count;
+        found = null;
+        Count = 0;
         for (var index = count - 1; index >= 0; index--)
         {
             var track = Tracks.GetValueAtIndex(index);
-            track.Settle(horizonMs, periods, id => byId!.Remove(id));
+            track.Settle(horizonMs, periods, byId is null ? null : id => byId.Remove(id));
+            Count += track.Recent.SampleCount;
             if (track.EndsBefore(Math.Min(horizonMs, periods.StartOf(periods.First - 1)))) Tracks.RemoveAt(index);
         }
 
-        Count = Tracks.Values.Sum(track => track.Recent.SampleCount);
         return Tracks.Count < count;
     }
 
@@ -115,7 +134,7 @@ internal sealed class SampleSet(SampleBuffers buffers)
 
     private SampleTrack TrackOf(string key)
     {
-        if (!Tracks.TryGetValue(key, out var track)) Tracks.Add(key, track = new SampleTrack(key, buffers));
+        if (Find(key) is not { } track) Tracks.Add(key, track = new SampleTrack(key, buffers));
         return track;
     }
 

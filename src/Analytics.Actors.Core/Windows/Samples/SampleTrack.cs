@@ -34,6 +34,9 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
     /// <summary>The lowest <see cref="Aggregator.OpenFromMs"/> at the last call of <see cref="Aggregate"/>.</summary>
     public long OpenFromMs { get; private set; } = long.MinValue;
 
+    /// <summary>The value of <see cref="NewestMs"/> at the last call of <see cref="Aggregate"/>, or <see cref="long.MaxValue"/>.</summary>
+    public long AggregatedUntilMs { get; private set; } = long.MaxValue;
+
     public long SizeBytes => 200 + Recent.SizeBytes + settled.SizeBytes + (cached?.SizeBytes ?? 0);
 
     /// <summary>True if the track contributes nothing to the periods from this time on.</summary>
@@ -41,8 +44,8 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
         Recent.Count == 0 && SettledMs < timeMs && !settled.All.Any(aggregator => aggregator?.NeededUntilMs >= timeMs);
 
     /// <summary>Settles the oldest samples that describe only time before the horizon.</summary>
-    /// <param name="forget">Called for each settled sample that has an id.</param>
-    public void Settle(long horizonMs, in Periods periods, Action<long> forget)
+    /// <param name="forget">Called for each settled sample that has an id. It may be null if no sample has one.</param>
+    public void Settle(long horizonMs, in Periods periods, Action<long>? forget)
     {
         while (Recent.Count > 0 && Recent.OldestMs < horizonMs)
         {
@@ -54,7 +57,7 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
             {
                 settled.Add(samples[index], samples.ValuesOf(index), periods);
                 SettledMs = Math.Max(SettledMs, buffers.ReachOf(samples[index], samples.ValuesOf(index)));
-                if (samples[index].Id != 0) forget(samples[index].Id);
+                if (samples[index].Id != 0) forget!(samples[index].Id);
             }
 
             Recent.RemoveOldest(samples, count);
@@ -88,8 +91,14 @@ internal sealed class SampleTrack(string key, SampleBuffers buffers)
 
         all ??= cached.Clone();
         Recent.UnchangedThrough = through;
-        OpenFromMs = all.All.Min(aggregator => aggregator?.OpenFromMs) ?? long.MaxValue;
-        foreach (var aggregator in all.All) aggregator?.HoldUntil(untilMs, periods);
+        AggregatedUntilMs = NewestMs;
+        OpenFromMs = long.MaxValue;
+        foreach (var aggregator in all.All)
+        {
+            OpenFromMs = Math.Min(OpenFromMs, aggregator?.OpenFromMs ?? long.MaxValue);
+            aggregator?.HoldUntil(untilMs, periods);
+        }
+
         return all.All;
     }
 

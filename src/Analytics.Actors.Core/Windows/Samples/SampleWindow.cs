@@ -33,6 +33,7 @@ internal sealed class SampleWindow : TopicWindow
 
     private readonly SampleJournal journal = new();
     private SampleSet samples;
+    private IncrementalGrid grid;
     private Periods periods;
     private long newestMs = Never, oldestMs = long.MaxValue, arrivedMs, closedUntilMs = Never;
     private long[] reported = [];
@@ -104,8 +105,12 @@ internal sealed class SampleWindow : TopicWindow
             - Topic.Window,
     };
 
-    public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs)
+    public override WindowChange Apply(ReadOnlySpan<ReadOnlyMemory<byte>> items, long recordTimeMs, long nowMs) =>
+        Apply(new WindowEvent(items, recordTimeMs), nowMs);
+
+    private WindowChange Apply(in WindowEvent input, long nowMs)
     {
+        var recordTimeMs = input.TimestampMs;
         UseAxis();
         Context.Times.Begin(recordTimeMs, nowMs);
         List<RejectedItem>? rejected = null;
@@ -116,9 +121,11 @@ internal sealed class SampleWindow : TopicWindow
         var isChanged = false;
         var keepsInput = HasCachedShape && !isFull;
         var reader = Context.Samples;
-        for (var index = 0; index < items.Length; index++)
+        for (var index = 0; index < input.Count; index++)
         {
-            var reason = reader.Read(items[index].Span, recordTimeMs, isFirst: index == 0) ?? Check(reader, horizonMs);
+            var reason = input.Samples.IsEmpty
+                ? reader.Read(input.Items[index].Span, recordTimeMs, isFirst: index == 0) : reader.Read(input.Samples[index], recordTimeMs);
+            reason ??= Check(reader, horizonMs);
             if (reason is null && isFull && !reader.IsHandover)
             {
                 isChanged |= AdvanceWatermark(reader, nowMs);
@@ -133,13 +140,15 @@ internal sealed class SampleWindow : TopicWindow
                 }
             }
 
-            if (reason is { } why) (rejected ??= []).Add(new RejectedItem(index, why, items[index]));
+            if (reason is { } why) (rejected ??= []).Add(new RejectedItem(index, why, input.JsonOf(index)));
         }
 
         if (isChanged)
         {
             if (!keepsInput) MarkChanged();
             if (newestMs >= NextEndMs) CloseUntil(IsComplete(newestMs) ? newestMs : newestMs - 1);
+            // An outdated grid would occupy memory for the rest of the period.
+            else if (!keepsInput && Topic.TriggersOnPeriod) grid.Clear();
         }
 
         return new WindowChange(isChanged, rejected ?? (IReadOnlyList<RejectedItem>)[]);
@@ -162,6 +171,7 @@ internal sealed class SampleWindow : TopicWindow
         oldestMs = long.MaxValue;
         closedUntilMs = Never;
         reported = [];
+        grid.Clear();
         journal.RequireSnapshot();
         MarkChanged();
         return true;
@@ -186,7 +196,7 @@ internal sealed class SampleWindow : TopicWindow
 
         for (var level = journal.TakeChangedLevels() - 1; level > 0; level--)
             rows.Add((level, journal[level].Length == 0 ? null : journal[level]));
-        rows.Add((0, FirstRow(journal[0], null)));
+        rows.Add((0, FirstRow(journal.First, null)));
         return rows;
     }
 
@@ -214,6 +224,8 @@ internal sealed class SampleWindow : TopicWindow
 
     internal override void LimitTimers(long nowMs) => arrivedMs = Math.Min(arrivedMs, nowMs);
 
+    internal override void Skip(BacklogGap gap) => arrivedMs = gap.Skip(arrivedMs);
+
     internal override MeasuredSeries? FindMeasured(string name)
     {
         var shown = base.FindMeasured(name);
@@ -221,7 +233,8 @@ internal sealed class SampleWindow : TopicWindow
             : shown?.WithHistory(SessionSeries.ProvisionalPeriodsOf(Topic), (fromMs, count) =>
             {
                 var first = fromMs / periods.Axis.PeriodMs;
-                return FragmentOf(Compute(new Periods(periods.Axis, first, first + count - 1), new long[Aggregator.AnomalyKinds]))
+                var range = new Periods(periods.Axis, first, first + count - 1);
+                return FragmentOf(SampledGrid.Compute(Aggregate(range), range, count, IsEmpty ? range.StartOf(range.Last + 1) : oldestMs))
                     .FindMeasured(name)!;
             });
     }
@@ -230,16 +243,16 @@ internal sealed class SampleWindow : TopicWindow
     {
         var closedBeforeMs = closedUntilMs;
         var newestBeforeMs = newestMs;
-        var change = Apply(input.Items, input.TimestampMs, nowMs);
+        var change = Apply(input, nowMs);
         if (!change.Changed) return change;
         isWarm = input.IsWarm && (isWarm || newestMs != newestBeforeMs);
         var isDue = !Topic.TriggersOnPeriod || closedUntilMs != closedBeforeMs;
         return change with { Triggers = isDue && HasInput && !input.IsWarm };
     }
 
-    protected override InputFragment? ShapeCore() => HasInput ? FragmentOf(Compute(Shown, new long[Aggregator.AnomalyKinds])) : null;
+    protected override InputFragment? ShapeCore() => HasInput ? InputOf(Aggregate(Shown)) : null;
 
-    private protected override void Save(StateWriter state) => state.Raw(FirstRow([], samples.Save(0, periods)));
+    private protected override void Save(StateWriter state) => state.Raw(FirstRow(default, samples.Save(0, periods)));
 
     private long NextEndMs => closedUntilMs == Never ? Never : periods.StartOf(periods.IndexOf(closedUntilMs) + 1);
 
@@ -249,7 +262,7 @@ internal sealed class SampleWindow : TopicWindow
     // Most samples only extend the open period. The cached input then stays valid, and checkpoints need not store it for pending calls.
     private bool IsAfterInput(string key, in Sample sample) =>
         HasInput && !Topic.IncludesOpenPeriod && Layout.SessionColumns.Length == 0 && sample.Id == 0
-        && samples.Tracks.TryGetValue(key, out var track) && sample.TimeMs > Math.Max(closedUntilMs, track.NewestMs)
+        && samples.Find(key) is { } track && sample.TimeMs > Math.Max(closedUntilMs, track.NewestMs)
         && track.OpenFromMs > closedUntilMs;
 
     // A refused sample still advances the watermark. Otherwise no sample would ever leave a full window.
@@ -288,6 +301,7 @@ internal sealed class SampleWindow : TopicWindow
         var isNewest = reachMs > newestMs;
         if (isNewest && Layout.HasCounter) intervalSeconds = SecondsSincePrevious(key, reachMs);
 
+        grid.NoteSample(samples.Find(key), sample);
         var isStored = samples.Add(key, sample, values);
         if (isStored) journal.Add(key, sample, values, reader.Buffers);
 
@@ -308,10 +322,11 @@ internal sealed class SampleWindow : TopicWindow
         return false;
     }
 
-    // A handover may repeat an old sample. It must not be lost, and it cannot precede settled samples.
+    // A handover may repeat an old sample. It must not be lost, and it cannot precede settled samples. An end follows the
+    // readings of its own time anyway, so its result does not depend on whether they are settled.
     private Sample AfterSettled(string key, Sample sample)
     {
-        var earliestMs = samples.Tracks.GetValueOrDefault(key)?.SettledMs + 1 ?? Never;
+        var earliestMs = samples.Find(key)?.SettledMs + (sample.Phase == SamplePhase.End ? 0 : 1) ?? Never;
         return sample with { TimeMs = Math.Max(sample.TimeMs, earliestMs) };
     }
 
@@ -324,7 +339,7 @@ internal sealed class SampleWindow : TopicWindow
     }
 
     private int SecondsSincePrevious(string key, long timeMs) =>
-        (int)((timeMs - Math.Max(samples.Tracks.GetValueOrDefault(key)?.NewestMs ?? Never, timeMs - periods.Axis.PeriodMs)) / 1_000);
+        (int)((timeMs - Math.Max(samples.Find(key)?.NewestMs ?? Never, timeMs - periods.Axis.PeriodMs)) / 1_000);
 
     private Rejection? Check(SampleReader read, long horizonMs)
     {
@@ -345,7 +360,7 @@ internal sealed class SampleWindow : TopicWindow
                     + "Increase \"lateness\" to accept such samples.");
             }
 
-            if (reachMs <= samples.Tracks.GetValueOrDefault(read.Keys[index])?.SettledMs)
+            if (reachMs <= samples.Find(read.Keys[index])?.SettledMs)
                 return Late(reachMs, "belongs to a period that was finalized before \"lateness\" was increased.");
         }
 
@@ -382,12 +397,16 @@ internal sealed class SampleWindow : TopicWindow
 
     private void ReportAnomalies()
     {
-        var totals = new long[Aggregator.AnomalyKinds];
-        CacheShape(FragmentOf(Compute(Shown, totals)));
-        var added = totals.Select((total, kind) => (int)Math.Max(0, total - reported.ElementAtOrDefault(kind))).ToArray();
+        var tracks = Aggregate(Shown);
+        CacheShape(InputOf(tracks));
+        Span<long> totals = stackalloc long[Aggregator.AnomalyKinds];
+        Span<int> added = stackalloc int[Aggregator.AnomalyKinds];
+        totals.Clear();
+        tracks.CountAnomalies(totals);
+        for (var kind = 0; kind < added.Length; kind++) added[kind] = (int)Math.Max(0, totals[kind] - (kind < reported.Length ? reported[kind] : 0));
         // A row without stale steps keeps the three counts of the released format.
-        reported = totals[^1] > 0 ? totals : totals.AsSpan().ContainsAnyExcept(0) ? totals[..^1] : [];
-        if (!added.AsSpan().ContainsAnyExcept(0)) return;
+        reported = totals[^1] > 0 ? [.. totals] : totals.ContainsAnyExcept(0) ? [.. totals[..^1]] : [];
+        if (!added.ContainsAnyExcept(0)) return;
         ref var warnings = ref Context.Times.Warn();
         warnings.CounterGlitches += added[(int)CounterAnomaly.Glitch];
         warnings.CounterResets += added[(int)CounterAnomaly.Reset];
@@ -395,12 +414,12 @@ internal sealed class SampleWindow : TopicWindow
         warnings.StaleCounter += added[(int)CounterAnomaly.Stale];
     }
 
-    private GridColumns Compute(Periods range, long[] anomalies) =>
-        SampledGrid.Compute(
-            Topic, samples, range, IsEmpty ? range.StartOf(range.Last + 1) : oldestMs, Math.Max(closedUntilMs, newestMs), anomalies);
+    private AggregatedTracks Aggregate(in Periods range) => new(Layout, samples, range, Math.Max(closedUntilMs, newestMs));
 
-    private InputFragment FragmentOf(GridColumns grid) =>
-        new GridFragment(Topic, grid, GridFragment.NamesOf(Plan, grid)).NestUnder(Topic.ShapeField);
+    private InputFragment InputOf(in AggregatedTracks tracks) => FragmentOf(grid.Compute(Topic, tracks, Shown, oldestMs, closedUntilMs));
+
+    private InputFragment FragmentOf(GridColumns columns) =>
+        new GridFragment(Topic, columns, GridFragment.NamesOf(Plan, columns)).NestUnder(Topic.ShapeField);
 
     // The station may have reported its own time zone since the last sample.
     private void UseAxis()
@@ -409,11 +428,12 @@ internal sealed class SampleWindow : TopicWindow
         var other = new Periods(Context.Axis);
         foreach (var track in samples.Tracks.Values) track.Rebase(periods, other);
         periods = other;
+        grid.Clear();
         closedUntilMs = IsEmpty ? Never : other.Floor(closedUntilMs);
         MarkChanged();
     }
 
-    private byte[] FirstRow(byte[] entries, SampleSnapshot? snapshot) => new WindowState
+    private byte[] FirstRow(ReadOnlyMemory<byte> entries, SampleSnapshot? snapshot) => new WindowState
     {
         Sampled = new SampledState
         {

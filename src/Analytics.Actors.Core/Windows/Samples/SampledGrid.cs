@@ -1,5 +1,4 @@
 using System.Buffers;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records.Json;
 using Analytics.Actors.Core.Windows.Grids;
 
@@ -32,22 +31,16 @@ internal readonly ref struct SampledGrid
 
     private int KeyedCount => layout.Series.Length - (totals.Length / count);
 
-    /// <summary>
-    /// Aggregates all tracks from the first of <paramref name="periods"/> on, until the last one or for the length of the window.
-    /// </summary>
+    /// <summary>Computes <paramref name="count"/> periods from the first of <paramref name="periods"/> on.</summary>
     /// <param name="oldestMs">The time of the station's oldest known sample. Earlier periods were not observed or are no longer
     /// stored.</param>
-    /// <param name="untilMs">The time until which gauges and states hold at most.</param>
-    /// <param name="anomalies">Receives the total number of each <see cref="CounterAnomaly"/>.</param>
-    public static GridColumns Compute(
-        TopicConfiguration topic, SampleSet samples, Periods periods, long oldestMs, long untilMs, long[] anomalies)
+    public static GridColumns Compute(in AggregatedTracks tracks, Periods periods, int count, long oldestMs)
     {
-        var count = periods.Last < long.MaxValue ? (int)(periods.Last - periods.First + 1) : topic.Window;
-        var rowSeries = topic.Grid!.RowSeries.Count;
-        var length = checked(count * (2 + rowSeries + (topic.Grid.KeyedSeries.Count * samples.Tracks.Count)));
+        var rowSeries = tracks.Layout.RowSeriesCount;
+        var length = checked(count * (2 + rowSeries + ((tracks.Layout.Series.Length - rowSeries) * tracks.All.Length)));
         var buffer = Rent(length);
-        var grid = new SampledGrid(SampleLayout.For(topic), periods, count, rowSeries, buffer.AsSpan(0, length));
-        var columns = grid.ToColumns(grid.Read(samples, untilMs, anomalies), oldestMs);
+        var grid = new SampledGrid(tracks.Layout, periods, count, rowSeries, buffer.AsSpan(0, length));
+        var columns = grid.ToColumns(grid.Read(tracks), oldestMs);
         Return(buffer);
         return columns;
     }
@@ -60,14 +53,12 @@ internal readonly ref struct SampledGrid
     }
 
     // Returns the keys that have a value.
-    private List<string> Read(SampleSet samples, long untilMs, long[] anomalies)
+    private List<string> Read(in AggregatedTracks tracks)
     {
-        MeasureLengths(untilMs);
+        MeasureLengths(tracks.UntilMs);
         List<string> keys = [];
-        foreach (var track in samples.Tracks.Values)
+        foreach (var (track, aggregators) in tracks.All)
         {
-            var aggregators = periods.Last < long.MaxValue ? track.AggregateRange(untilMs, periods) : track.Aggregate(untilMs, periods);
-            CountAnomalies(aggregators, anomalies);
             var hasValue = false;
             for (var series = 0; series < KeyedCount; series++) hasValue |= Fill(ValuesOf(keys.Count, series), series, aggregators);
             if (hasValue) keys.Add(track.Key);
@@ -80,7 +71,7 @@ internal readonly ref struct SampledGrid
 
         // Without any key, an idle window would have no place for its zeros.
         if (keys.Count == 0 && Array.Exists(layout.Series, series => series is { IsKeyed: true, IsZeroWhenIdle: true })
-            && samples.Tracks.Values.Where(track => track.Key.Length > 0).MaxBy(track => track.NewestMs) is { } latest)
+            && tracks.All.Select(each => each.Track).Where(track => track.Key.Length > 0).MaxBy(track => track.NewestMs) is { } latest)
             keys.Add(latest.Key);
         return keys;
     }
@@ -157,15 +148,5 @@ internal readonly ref struct SampledGrid
         var interleaved = GridColumn.CopyOf(buffer.AsSpan(0, count * width), width);
         Return(buffer);
         return interleaved;
-    }
-
-    // Several aggregations of one counter find the same anomalies, so only the first one counts.
-    private void CountAnomalies(Aggregator?[] aggregators, long[] counts)
-    {
-        foreach (var index in layout.FirstOfEachColumn)
-        {
-            var found = aggregators[index] is { } aggregator ? aggregator.Anomalies : [];
-            for (var kind = 0; kind < found.Length; kind++) counts[kind] += found[kind];
-        }
     }
 }

@@ -11,7 +11,15 @@ internal sealed class TrackAggregates(Aggregator?[] all)
     /// <summary>The phase of the last sample that had one.</summary>
     public SamplePhase Activity { get; set; }
 
-    public long SizeBytes => all.Sum(aggregator => aggregator?.SizeBytes ?? 0);
+    public long SizeBytes
+    {
+        get
+        {
+            var bytes = 0L;
+            foreach (var aggregator in all) bytes += aggregator?.SizeBytes ?? 0;
+            return bytes;
+        }
+    }
 
     /// <summary>
     /// Returns a partial copy. It reads the periods that samples from this time on cannot change from these aggregators.

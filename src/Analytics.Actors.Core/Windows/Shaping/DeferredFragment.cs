@@ -6,11 +6,13 @@ namespace Analytics.Actors.Core.Windows.Shaping;
 
 /// <summary>An input fragment with one field, whose JSON is written only when a module reads it.</summary>
 /// <param name="write">Writes the value from immutable data. Any thread may call it.</param>
-internal sealed class DeferredFragment(string[] names, Action<Utf8JsonWriter> write) : InputFragment
+internal sealed class DeferredFragment(string[] names, long sizeBytes, Action<Utf8JsonWriter> write) : InputFragment
 {
     private WeakCache<byte[]> cache;
 
     public override IReadOnlyList<string> Names => names;
+
+    internal override long SizeBytes => sizeBytes;
 
     public override ReadOnlyMemory<byte> GetJson(string name)
     {

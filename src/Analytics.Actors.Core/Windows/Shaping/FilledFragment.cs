@@ -8,6 +8,8 @@ internal sealed class FilledFragment(JsonFragment fields, int filledPeriods, Fun
 {
     public override IReadOnlyList<string> Names => fields.Names;
 
+    internal override long SizeBytes => fields.SizeBytes;
+
     internal override int? FilledPeriods => filledPeriods;
 
     public override ReadOnlyMemory<byte> GetJson(string name) => fields.GetJson(name);

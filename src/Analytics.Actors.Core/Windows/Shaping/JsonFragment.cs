@@ -25,6 +25,16 @@ internal sealed class JsonFragment : InputFragment
 
     public override IReadOnlyList<string> Names => names;
 
+    internal override long SizeBytes
+    {
+        get
+        {
+            var bytes = 0L;
+            for (var index = 0; index < names.Length; index++) bytes += names[index].Length + values[index].Length;
+            return bytes;
+        }
+    }
+
     public override ReadOnlyMemory<byte> GetJson(string name)
     {
         var index = Array.IndexOf(names, name);

@@ -10,6 +10,8 @@ internal sealed class OrdersFragment(string[] names, ReadOnlyMemory<byte> orders
 {
     public override IReadOnlyList<string> Names => names;
 
+    internal override long SizeBytes => orders.Length;
+
     public override ReadOnlyMemory<byte> GetJson(string name)
     {
         if (name != names[0]) return default;

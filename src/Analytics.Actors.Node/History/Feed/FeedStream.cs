@@ -11,7 +11,7 @@ namespace Analytics.Actors.Node.History.Feed;
 /// </summary>
 internal sealed class FeedStream : IAsyncDisposable
 {
-    private const long GroupBytesMax = 2 * 1024 * 1024, RunOverheadBytes = 1024;
+    private static readonly TimeSpan GroupPause = TimeSpan.FromSeconds(1);
 
     // A repeated result is recognized, so a late commit costs only a little work after a failover.
     private static readonly TimeSpan CommitInterval = TimeSpan.FromSeconds(1);
@@ -55,19 +55,14 @@ internal sealed class FeedStream : IAsyncDisposable
         return earlier;
     }
 
-    private static List<UploadRun> Append(List<UploadRun> runs, UploadRun run)
-    {
-        runs.Add(run);
-        return runs;
-    }
+    private async Task PauseAsync() => await Task.Delay(GroupPause, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private async Task ObserveAsync(ActorSystem system)
     {
         try
         {
             await ChannelSource.FromReader(Reader.Runs)
-                .BatchWeighted(GroupBytesMax, run => run.Bytes + RunOverheadBytes, run => new List<UploadRun> { run }, Append)
-                .SelectAsync(1, runs => GuardAsync(() => StoreAsync(runs)))
+                .Via(RunGroups.Storing(runs => GuardAsync(() => StoreAsync(runs)), PauseAsync))
                 .Conflate(Merge)
                 .SelectAsync(1, positions => GuardAsync(() => CommitAsync(positions)))
                 .RunWith(Sink.Ignore<Positions>(), system.Materializer()).ConfigureAwait(false);

@@ -15,6 +15,9 @@ internal sealed class HistoryRegion(IActorRef region, TimeSpan minForgetTimeout 
     // Far below the smallest frame between nodes. A larger result travels alone.
     private const int RequestBytesMax = 128 * 1024, ResultOverheadBytes = 1024;
 
+    // The journal writes the open requests one after another, and the last one must not time out.
+    private const int OpenBytesMax = 8 * 1024 * 1024;
+
     // Longer than the journal's own timeout, so that a failure has the database's message.
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(12);
 
@@ -24,26 +27,30 @@ internal sealed class HistoryRegion(IActorRef region, TimeSpan minForgetTimeout 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Completes when all results are durable. The results of one station arrive in their order.</summary>
-    public Task StoreAsync(IEnumerable<StationResult> results, CancellationToken cancellation) => Parallel.ForEachAsync(
-        results.GroupBy(result => result.Station, StringComparer.Ordinal),
-        new ParallelOptions { MaxDegreeOfParallelism = RequestsMax, CancellationToken = cancellation },
-        async (station, stopping) =>
-        {
-            foreach (var part in Split(station))
-                await AskAsync(new StoreResults(station.Key, part), StoreTimeout, stopping).ConfigureAwait(false);
-        });
+    public Task StoreAsync(IEnumerable<StationResult> results, CancellationToken cancellation)
+    {
+        var stations = results.ToLookup(result => result.Station, StringComparer.Ordinal);
+        var requestBytes = Math.Min(RequestBytesMax, OpenBytesMax / Math.Clamp(stations.Count, 1, RequestsMax));
+        return Parallel.ForEachAsync(
+            stations, new ParallelOptions { MaxDegreeOfParallelism = RequestsMax, CancellationToken = cancellation },
+            async (station, stopping) =>
+            {
+                foreach (var part in Split(station, requestBytes))
+                    await AskAsync(new StoreResults(station.Key, part), StoreTimeout, stopping).ConfigureAwait(false);
+            });
+    }
 
     public Task ForgetAsync(string station, long atMs, CancellationToken cancellation) =>
         AskAsync(new ForgetStation(station, atMs), minForgetTimeout > ForgetTimeout ? minForgetTimeout : ForgetTimeout, cancellation);
 
-    private static IEnumerable<List<StationResult>> Split(IEnumerable<StationResult> results)
+    private static IEnumerable<List<StationResult>> Split(IEnumerable<StationResult> results, int bytesMax)
     {
         var part = new List<StationResult>();
         var bytes = 0L;
         foreach (var result in results)
         {
             var size = result.Json.Length + ResultOverheadBytes;
-            if (part.Count > 0 && bytes + size > RequestBytesMax)
+            if (part.Count > 0 && bytes + size > bytesMax)
             {
                 yield return part;
                 part = [];

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.History.Journal;
+using static Analytics.Actors.Node.History.Feed.UploadFields;
 
 namespace Analytics.Actors.Node.History.Feed;
 
@@ -14,8 +15,6 @@ internal static class UploadParser
 {
     // 9999-12-31, the last day that a date can show.
     private const double SecondsMax = 253_402_300_799;
-
-    private static readonly JsonDocumentOptions Options = new() { MaxDepth = 256 };
 
     /// <summary>
     /// Returns null if the record is not an upload: another application wrote it, or it is a batch handler's own payload.
@@ -40,7 +39,6 @@ internal static class UploadParser
     {
         if (Text(Field(root, "module")) is not { } module) return null;
         var uploadedMs = Milliseconds(Field(root, "timestamp")) ?? Math.Max(0, record.TimestampMs);
-        var window = Field(root, "window");
         var common = new StationResult
         {
             Station = "",
@@ -49,12 +47,12 @@ internal static class UploadParser
             TimeMs = Milliseconds(Field(root, "record_timestamp")) ?? uploadedMs,
             UploadedMs = uploadedMs,
             BatchId = Text(Field(root, "batch_id")),
-            Revision = Revision(window) ?? Revision(root) ?? 1,
+            Revision = RevisionOf(root),
             Origin = record.Origin,
             ResultId = resultId,
             Version = Text(Field(root, "version")),
             IsRecomputed = record.IsRecomputed || Field(root, "recomputed").ValueKind == JsonValueKind.True,
-            WindowStart = Text(Field(window, "start")),
+            WindowStart = Text(Field(Field(root, "window"), "start")),
             ForecastStartMs = Milliseconds(Field(root, "forecast_start")),
         };
         return common.BatchId is null ? ReadSingle(root, common) : ReadBatch(root, common);
@@ -67,7 +65,7 @@ internal static class UploadParser
 
     private static List<StationResult>? ReadBatch(JsonElement root, StationResult common)
     {
-        var items = Field(root, "stations") is { ValueKind: JsonValueKind.Array } current ? current : Field(root, "results");
+        var items = ResultsOf(root);
         if (items.ValueKind != JsonValueKind.Array) return null;
         var versions = ByStation(Field(root, "versions"));
         var starts = ByStation(Field(root, "forecast_starts"));
@@ -114,14 +112,7 @@ internal static class UploadParser
         return json.WrittenMemory;
     }
 
-    private static JsonElement Field(JsonElement parent, string name) =>
-        parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var value) ? value : default;
-
     private static string? Text(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString() : null;
-
-    private static int? Revision(JsonElement parent) =>
-        Field(parent, "revision") is { ValueKind: JsonValueKind.Number } number && number.TryGetInt32(out var revision) && revision >= 0
-            ? revision : null;
 
     private static long? Milliseconds(JsonElement value) =>
         value.ValueKind == JsonValueKind.Number && value.TryGetDouble(out var seconds) && seconds is >= 0 and <= SecondsMax

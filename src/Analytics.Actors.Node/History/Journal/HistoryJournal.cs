@@ -32,7 +32,11 @@ internal sealed class HistoryJournal
     public string Hocon => $"{HistorySerializer.Hocon}\n{database.Hocon}";
 
     /// <summary>Adds <see cref="Hocon"/> to a running actor system, which reloads its serializers.</summary>
-    public void Install(ActorSystem system) => system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(Hocon));
+    public void Install(ActorSystem system)
+    {
+        IndexedSqlJournal.Bind(system, index);
+        system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(Hocon));
+    }
 
     /// <summary>Creates the journal's table if it is missing. Several nodes may call this concurrently.</summary>
     public Task PrepareAsync(CancellationToken cancellation) => database.PrepareAsync(cancellation);

@@ -23,7 +23,9 @@ public sealed class HistorySerializer(ExtendedActorSystem system) : SerializerWi
 
     // Compression gains little for a shorter result.
     private const int CompressedBytesMin = 256;
-    private const int BrotliQuality = 3, BrotliWindowBits = 16;
+
+    // For a forecast, quality 3 takes twice the time and saves 6% of the bytes.
+    private const int BrotliQuality = 2, BrotliWindowBits = 16;
 
     private static readonly Type[] Types =
         [typeof(StationResult), typeof(StationForgotten), typeof(StoreResults), typeof(ForgetStation), typeof(HistoryDone), typeof(HistoryFailed)];

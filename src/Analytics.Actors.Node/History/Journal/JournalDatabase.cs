@@ -16,13 +16,13 @@ internal sealed class JournalDatabase : IDisposable
 {
     public const string Table = "history_journal";
     public const string Plugin = "analytics.history.journal";
+    public const int QueriesMax = 4;
 
     private const int DefaultTimeoutSeconds = 8;
 
     // The circuit breaker waits longer than the driver, so that a failure has the database's message.
     private const int BreakerMarginSeconds = 2;
     private const int AkkaRecoverySeconds = 30;
-    private const int QueriesMax = 4;
 
     // An arbitrary number that differs from the lock of the store's migrations.
     private const long SchemaLock = 0x6161_6869_7374;
@@ -33,6 +33,8 @@ internal sealed class JournalDatabase : IDisposable
 
     // SQLite calls block their thread, and PostgreSQL has few connections to spare.
     private readonly SemaphoreSlim queries = new(QueriesMax);
+
+    private long statements;
 
     private JournalDatabase(string? path, string connectionString, string description, int timeoutSeconds)
     {
@@ -45,10 +47,13 @@ internal sealed class JournalDatabase : IDisposable
     /// <summary>The SQLite file, or null for PostgreSQL.</summary>
     public string? Path { get; }
 
+    /// <summary>The number of queries and deletions so far. It does not include the writes of the journal plugin.</summary>
+    public long Statements => Interlocked.Read(ref statements);
+
     /// <summary>The configuration of the journal plugin. It contains the password.</summary>
     public string Hocon => $$"""
         {{Plugin}} {
-          class = "Akka.Persistence.Sql.Journal.SqlWriteJournal, Akka.Persistence.Sql"
+          class = "{{typeof(IndexedSqlJournal).AssemblyQualifiedName}}"
           plugin-id = "{{Plugin}}"
           plugin-dispatcher = "akka.actor.default-dispatcher"
           provider-name = "{{(Path is null ? "PostgreSQL.9.5" : "SQLite.MS")}}"
@@ -60,8 +65,9 @@ internal sealed class JournalDatabase : IDisposable
           buffer-size = 50000
           batch-size = 500
           max-row-by-row-size = 1000000
-          # SQLite has one writer. Its driver takes the write lock for every transaction, except at the level read-uncommitted.
-          parallelism = {{(Path is null ? 2 : 1)}}
+          # The writes that arrive during a transaction share the next one. A second writer would halve the size of the transactions.
+          parallelism = 1
+          # The SQLite driver takes the write lock for every transaction, except at the level read-uncommitted.
           read-isolation-level = {{(Path is null ? "unspecified" : "read-uncommitted")}}
           # A write blocks its thread with SQLite, and must not delay the actors of the cluster.
           materializer-dispatcher = "{{(Path is null ? "akka.actor.default-dispatcher" : "analytics.history.sqlite-dispatcher")}}"
@@ -220,6 +226,7 @@ internal sealed class JournalDatabase : IDisposable
             throw new HistoryUnavailableException($"The history journal in {description} did not respond within {timeoutSeconds} s.");
         try
         {
+            Interlocked.Increment(ref statements);
             // The SQLite driver completes synchronously, and must not block the caller's actor.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             if (createsFolder && System.IO.Path.GetDirectoryName(Path) is { } folder) Directory.CreateDirectory(folder);

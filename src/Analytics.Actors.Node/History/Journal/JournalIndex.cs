@@ -23,6 +23,14 @@ internal sealed class JournalIndex(JournalDatabase database) : IJournalIndex
             + "ORDER BY tags DESC LIMIT 1) FROM wanted",
         row => (TimeOf(row, 1), TimeOf(row, 2)));
 
+    private readonly GroupedQuery<long> sequences = new(
+        database, $"SELECT request, (SELECT max(sequence_number) FROM {Table} WHERE persistence_id = p0) FROM wanted",
+        row => row.IsDBNull(1) ? 0 : row.GetInt64(1));
+
+    /// <summary>Returns the sequence number of the station's last event, or 0 if it has none.</summary>
+    public async Task<long> ReadHighestSequenceAsync(string persistenceId, CancellationToken cancellation) =>
+        (await sequences.RunAsync([persistenceId], cancellation).ConfigureAwait(false))[0];
+
     public async Task<(long NewestMs, long ForgottenMs)> ReadLimitsAsync(
         string persistenceId, string module, CancellationToken cancellation) =>
         (await limits.RunAsync([persistenceId, EventTags.From(module, 0), EventTags.After(module)], cancellation).ConfigureAwait(false))[0];

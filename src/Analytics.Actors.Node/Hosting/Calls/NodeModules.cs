@@ -20,6 +20,15 @@ internal sealed class NodeModules(ModuleLoader loader, NodeDependencies dependen
     public bool IsInstalled(string module) =>
         all.TryGetValue(module, out var code) ? code is not MissingModule : dependencies.Modules.ContainsKey(module);
 
+    /// <summary>Returns the version of a module that has declared code, joined with that of its batch handler. Null if there is none.</summary>
+    public string? VersionOf(string module)
+    {
+        var declared = pipeline?.Modules.GetValueOrDefault(module);
+        var versions = new[] { declared, declared?.Handler }.Where(code => code?.Code is not null)
+            .Select(code => ModuleVersions.NewestOf(all.GetValueOrDefault(code!.Name))).ToList();
+        return versions.Count == 0 || versions.Contains(null) ? null : string.Join('+', versions);
+    }
+
     /// <summary>Returns the enabled modules that declare no code and are not installed on the node. They produce no results.</summary>
     public IReadOnlyList<string> WithoutCode(PipelineConfiguration of) =>
         [.. of.Modules.Values.Where(module => module is { Enabled: true, Code: null } && !IsInstalled(module.Name)).Select(module => module.Name)];

@@ -39,9 +39,13 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consume
     /// <summary>
     /// Returns the lag of each shard of this node, summed over the partitions that it reads. Partitions with an unknown log end offset count as 0.
     /// </summary>
-    public async Task<IReadOnlyDictionary<ShardId, long>> LagsAsync()
+    public async Task<IReadOnlyDictionary<ShardId, long>> LagsAsync() =>
+        (await TopicLagsAsync().ConfigureAwait(false)).ToDictionary(shard => shard.Key, shard => shard.Sum(lag => lag.Records));
+
+    /// <summary>Returns the lag of each shard of this node in each topic that it reads.</summary>
+    public async Task<ILookup<ShardId, (string Topic, long Records)>> TopicLagsAsync()
     {
-        if (shards is null || consumers is null || opener is null) return new Dictionary<ShardId, long>();
+        if (shards is null || consumers is null || opener is null) return Array.Empty<(string, long)>().ToLookup(_ => default(ShardId));
         var positions = await shards.SelectManyAsync(shard => opener.Opened
             .Where(partition => (settings().ReaderOf(partition) ?? shard.Id) == shard.Id)
             .Select(partition => (Shard: shard.Id, Partition: partition, Next: shard.PositionOf(partition)))).ConfigureAwait(false);
@@ -49,7 +53,8 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consume
         foreach (var partition in positions.Select(position => position.Partition).Distinct())
             ends[partition] = await consumers.EndOf(partition).ConfigureAwait(false);
         Waiting.Observe(positions.Select(position => (position.Shard, position.Partition, position.Next, ends[position.Partition])));
-        return positions.GroupBy(position => position.Shard).ToDictionary(
-            shard => shard.Key, shard => shard.Sum(position => Math.Max(0, (ends[position.Partition] ?? 0) - (position.Next ?? 0))));
+        return positions.GroupBy(position => (position.Shard, position.Partition.Topic)).ToLookup(
+            topic => topic.Key.Shard,
+            topic => (topic.Key.Topic, topic.Sum(position => Math.Max(0, (ends[position.Partition] ?? 0) - (position.Next ?? 0)))));
     }
 }

@@ -25,8 +25,9 @@ internal sealed class SourceHub : IAsyncDisposable
     private bool isStopped;
 
     /// <param name="createConsumers">Creates the consumers, given the method that takes their runs.</param>
-    public SourceHub(ShardRouter router, Func<Action<RunFetched>, SourceConsumers> createConsumers, TimeProvider time)
+    public SourceHub(ShardRouter router, Func<Action<RunFetched>, SourceConsumers> createConsumers, LogEndWatch ends, TimeProvider time)
     {
+        Ends = ends;
         mailboxes = [.. Enumerable.Range(0, router.ExecutorCount).Select(router.MailboxOf)];
         this.time = time;
         created = time.GetTimestamp();
@@ -36,6 +37,8 @@ internal sealed class SourceHub : IAsyncDisposable
     }
 
     public SourceConsumers Consumers { get; }
+
+    public LogEndWatch Ends { get; }
 
     /// <summary>Faults when the hub or a consumer fails. The node must then stop.</summary>
     public Task Completion { get; }

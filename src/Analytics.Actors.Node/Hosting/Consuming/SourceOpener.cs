@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Hosting.Diagnostics;
@@ -99,12 +99,15 @@ internal sealed class SourceOpener : IAsyncDisposable
         this.commitInterval = commitInterval < GroupClaim.IntervalMax ? commitInterval : GroupClaim.IntervalMax;
         this.time = time;
         this.alignsShards = alignsShards;
+        Ends = new LogEndWatch(lookup, message => shards.Post(message), observer.Warn, alignsShards, time);
         this.settings = settings;
         Use(settings, topics);
     }
 
     /// <summary>True once every partition is either open or has a stored start, from which it is read when it opens.</summary>
     public bool HasOpened => hasOpened;
+
+    public LogEndWatch Ends { get; }
 
     /// <summary>The source topics that do not exist. Each is read from its first record once it is created.</summary>
     public IReadOnlyList<string> Missing =>
@@ -152,7 +155,7 @@ internal sealed class SourceOpener : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await stopping.CancelAsync().ConfigureAwait(false);
-        await running.ConfigureAwait(false);
+        await Task.WhenAll(running, Ends.DisposeAsync().AsTask()).ConfigureAwait(false);
         try
         {
             // Clear the group claim. Nodes that keep running claim the group again.
@@ -179,7 +182,7 @@ internal sealed class SourceOpener : IAsyncDisposable
                 if (unopened.IsEmpty) misses = 0;
                 if (misses == QuickMisses) ReportUnopened();
                 await CommitAsync().ConfigureAwait(false);
-                await PostLogEndsAsync().ConfigureAwait(false);
+                if (poll % PollsPerCount == 0) await PostEpochsAsync().ConfigureAwait(false);
             }
             catch (Exception unavailable) when (unavailable is StoreUnavailableException or BrokerUnavailableException or OperationCanceledException)
             {
@@ -215,17 +218,19 @@ internal sealed class SourceOpener : IAsyncDisposable
         counts = existing;
     }
 
-    // Event-time windows and sampled grids need the log end offsets to distinguish a station that sent nothing from records that are still unread.
-    private async Task PostLogEndsAsync()
+    private async Task PostEpochsAsync()
     {
-        var watched = SourceProgress.WatchedTopics(settings.Pipeline).ToList();
-        if (watched.Count == 0) return;
-        var known = counts;
-        var askedMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        List<TopicPartition> partitions =
-            [.. watched.SelectMany(topic => Partitions(topic, known.GetValueOrDefault(topic)))];
-        var ends = await lookup.EndsAsync(partitions).ConfigureAwait(false);
-        shards.Post(new LogEndsSeen(partitions.ToDictionary(partition => partition, partition => ends.GetValueOrDefault(partition, long.MaxValue)), askedMs));
+        if (store is not IClusterStore cluster) return;
+        var owners = await cluster.ReadOwnersAsync(stopping.Token).ConfigureAwait(false);
+        shards.Post(new EpochsSeen(owners.ToDictionary(owner => owner.Shard, owner => owner.Epoch)));
+    }
+
+    private void WatchEnds(ShardSettings current, IReadOnlyDictionary<string, int> partitions, HashSet<string> unfit)
+    {
+        List<string> sources = [.. current.Pipeline.SourceTopics.Select(topic => topic.Name)];
+        Ends.Watch(
+            [.. sources.Union([current.ReplayTopic]).SelectMany(topic => Partitions(topic, partitions.GetValueOrDefault(topic)))],
+            [.. sources.Where(topic => unfit.Contains(topic) || (alignsShards && current.IsKeyed(topic)))], current.ConfigurationVersion);
     }
 
     private void ReportUnopened()
@@ -244,6 +249,7 @@ internal sealed class SourceOpener : IAsyncDisposable
                 .ToHashSet(StringComparer.Ordinal);
             var wanted = topics.Keys.Where(topic => !unfit.Contains(topic)).SelectMany(topic => Partitions(topic, partitions.GetValueOrDefault(topic)))
                 .ToHashSet();
+            WatchEnds(settings, partitions, unfit);
             if (isAnyChanged)
             {
                 isAnyChanged = false;

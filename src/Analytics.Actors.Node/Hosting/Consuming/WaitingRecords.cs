@@ -31,8 +31,13 @@ internal sealed class WaitingRecords(TimeProvider time)
     }
 
     /// <summary>Returns a lower bound for the time that the shard's oldest unread record has been waiting.</summary>
-    public TimeSpan AgeOf(ShardId shard)
+    /// <param name="topic">Null for all topics.</param>
+    public TimeSpan AgeOf(ShardId shard, string? topic = null)
     {
-        lock (gate) return waiting.Where(entry => entry.Key.Shard == shard).Select(entry => time.GetElapsedTime(entry.Value.Since)).DefaultIfEmpty().Max();
+        lock (gate)
+        {
+            return waiting.Where(entry => entry.Key.Shard == shard && entry.Key.Partition.Topic == (topic ?? entry.Key.Partition.Topic))
+                .Select(entry => time.GetElapsedTime(entry.Value.Since)).DefaultIfEmpty().Max();
+        }
     }
 }

@@ -35,6 +35,7 @@ internal sealed class NodeObserver : IDisposable
     private readonly ConcurrentDictionary<string, long> misplacedLogMs = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, bool> warnedOfErasing = new(StringComparer.Ordinal);
     private readonly WarningLog warnings;
+    private readonly OrderWarnings orderWarnings;
     private string? storeFailure;
 
     // The dependencies of each module, with their output topics.
@@ -50,6 +51,7 @@ internal sealed class NodeObserver : IDisposable
         NewStations = new NewStations(time);
         Sources = new ReadRates(time);
         dependencies = DependenciesOf(pipeline);
+        orderWarnings = new OrderWarnings(logger, Metrics, time);
         warnings = new WarningLog(time, text =>
         {
             AddProblem("notice", "", text);
@@ -214,6 +216,15 @@ internal sealed class NodeObserver : IDisposable
                     break;
                 case OrderLate late:
                     Metrics.LateItems(late.Topic, late.Count);
+                    break;
+                case RecordsOutOfOrder records:
+                    orderWarnings.Add(records);
+                    break;
+                case ResultsNotAwaited results:
+                    orderWarnings.Add(results);
+                    break;
+                case InputStalled stalled:
+                    orderWarnings.Add(stalled);
                     break;
                 case GlobalCached cached:
                     logger.GlobalCached(cached.Topic, cached.Shard);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching;
+using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Records;
@@ -281,6 +282,7 @@ internal sealed class NodeLoop
             case SendMessage send when router.Runs(new ShardId(send.Message.To)): router.Post(new MessageArrived(send.Message)); break;
             case SendMessage send: cluster.Send(send.Message); break;
             case ReportReaders report: sources!.Report(number, report.Reports); break;
+            case RequestLogEnds: sources!.Ends.Request(); break;
             case AbandonShard abandon:
                 router.ShardStopped(abandon.Shard);
                 Dispatch();

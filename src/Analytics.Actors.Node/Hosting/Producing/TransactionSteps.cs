@@ -11,12 +11,15 @@ namespace Analytics.Actors.Node.Hosting.Producing;
 internal sealed class TransactionSteps(string group, OutputProducers producers, TailReader tails, OutputRecords records, TimeProvider time)
     : IDisposable
 {
-    private static readonly TimeSpan InitializationLimit = TimeSpan.FromSeconds(4), FirstFenceLimit = TimeSpan.FromMilliseconds(150);
+    private static readonly TimeSpan InitializationLimitMax = TimeSpan.FromSeconds(16), FirstFenceLimit = TimeSpan.FromMilliseconds(150);
 
     private readonly HashSet<string> readable = [];
     private PartitionProducer? producer;
 
-    /// <summary>The transactional id of this process.</summary>
+    // Each attempt has a new client, so a slow link succeeds only with a longer limit.
+    private TimeSpan initializationLimit = TimeSpan.FromSeconds(4);
+
+    /// <summary>The first transactional id of this process.</summary>
     public string Writer { get; } = $"{group}.outputs.{Guid.NewGuid():N}";
 
     public OutputRecords Records => records;
@@ -28,7 +31,7 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
         {
             return step switch
             {
-                InitializeProducer => Initialize(),
+                InitializeProducer initialize => Initialize(initialize.Writer),
                 FenceWriter fence => Fence(fence.Writer),
                 ReadTails read => Read(read, cancellation),
                 RunTransaction transaction => CheckReadable(transaction) ?? Run(transaction),
@@ -47,12 +50,19 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
         producer = null;
     }
 
-    private StepOutcome Initialize()
+    private StepOutcome Initialize(string writer)
     {
         Dispose();
-        producer = producers.CreateTransactional(Writer);
-        if (producer.InitTransactions(Writer, InitializationLimit) is { } error)
-            return new StepOutcome($"Cannot start Kafka transactions: {error}");
+        producer = producers.CreateTransactional(writer);
+        var begun = time.GetTimestamp();
+        if (producer.InitTransactions(writer, initializationLimit) is { } error)
+        {
+            var isStuck = error.EndsWith(TransactionErrors.Stuck, StringComparison.Ordinal);
+            if (!isStuck) initializationLimit = TimeSpan.FromTicks(Math.Min(2 * initializationLimit.Ticks, InitializationLimitMax.Ticks));
+            return new StepOutcome($"Cannot start Kafka transactions: {error}") { IsWriterStuck = isStuck };
+        }
+
+        initializationLimit = TimeSpan.FromSeconds(Math.Clamp(2 * time.GetElapsedTime(begun).TotalSeconds, 4, InitializationLimitMax.TotalSeconds));
         producers.FetchLeaders(producer);
         // A starting node has no shards yet, so the check delays no output.
         if (readable.Count == 0) FindUnreadable([]);
@@ -62,7 +72,7 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
     private StepOutcome Fence(string previous)
     {
         // The broker asks for a retry while it aborts the open transaction. librdkafka would wait 500 ms, and a new producer is faster.
-        if (Attempt(FirstFenceLimit) is not null && Attempt(InitializationLimit) is { } error)
+        if (Attempt(FirstFenceLimit) is not null && Attempt(initializationLimit) is { } error)
             return new StepOutcome($"Cannot fence {previous}, which wrote the outputs of a shard before this node: {error}");
         CrashPoint.Reached(CrashPoint.TransactionAfterFence);
         return StepOutcome.Success;
@@ -87,11 +97,10 @@ internal sealed class TransactionSteps(string group, OutputProducers producers, 
     {
         if (transaction.Entries.All(entry => readable.Contains(entry.Destination.Topic))) return null;
         var denied = FindUnreadable(transaction.Entries.Select(entry => entry.Destination.Topic));
-        // Nothing is produced. Reporting the other entries as acknowledged keeps their partitions from counting as failed.
         List<(SendStatus Status, string? Error)> deliveries =
         [
             .. transaction.Entries.Select(entry => denied.GetValueOrDefault(entry.Destination.Topic))
-                .Select(error => (error is null ? SendStatus.Acknowledged : SendStatus.Interrupted, error)),
+                .Select(error => (error is null ? SendStatus.NotAttempted : SendStatus.Interrupted, error)),
         ];
         return deliveries.Find(delivery => delivery.Error is not null).Error is { } first
             ? new StepOutcome(first) { Deliveries = deliveries } : null;

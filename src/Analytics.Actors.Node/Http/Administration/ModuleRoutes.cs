@@ -20,22 +20,25 @@ internal sealed class ModuleRoutes(IModuleAccess node, NodePeers peers)
     {
         var (module, by) = await CommandBody.ReadAsync(request, "module");
         _ = NodeApi.ModuleOf(node, module, StatusCodes.Status404NotFound);
-        List<(string Node, string? Problem)> done = [(node.Options.NodeId, await node.ReloadModuleAsync(module, by))];
+        var problem = await node.ReloadModuleAsync(module, by);
+        List<JsonNode> done = [new JsonObject { ["node"] = node.Options.NodeId, ["problem"] = problem, ["version"] = node.Modules.VersionOf(module) }];
         if (!ClusterRoutes.IsForNode(request))
         {
             var body = new JsonObject { ["module"] = module, ["by"] = by };
-            done.AddRange(await Task.WhenAll(peers.Running.Select(async other =>
-                (other.Node,
-                    await peers.SendAsync(other.Node, HttpMethod.Post, Path, body, NodePeers.LoadLimit,
-                        CancellationToken.None) is { Status: StatusCodes.Status200OK } response
-                    ? response.Body["nodes"]![0]!["problem"]?.ToString() : "the node is not responding"))));
+            done.AddRange(await Task.WhenAll(peers.Running.Select(other => ReloadOnAsync(other.Node, body))));
         }
 
         return JsonResponses.Json(new JsonObject
         {
             ["module"] = module,
             ["by"] = by,
-            ["nodes"] = new JsonArray([.. done.Select(one => (JsonNode)new JsonObject { ["node"] = one.Node, ["problem"] = one.Problem })]),
+            ["nodes"] = new JsonArray([.. done]),
         });
     }
+
+    private async Task<JsonNode> ReloadOnAsync(string other, JsonObject body) =>
+        await peers.SendAsync(other, HttpMethod.Post, Path, body, NodePeers.LoadLimit, CancellationToken.None)
+            is { Status: StatusCodes.Status200OK } response
+            ? response.Body["nodes"]![0]!.DeepClone()
+            : new JsonObject { ["node"] = other, ["problem"] = "the node is not responding" };
 }

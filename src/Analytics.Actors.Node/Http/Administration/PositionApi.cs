@@ -6,6 +6,7 @@ using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Administration;
 using Analytics.Actors.Node.Http.Access;
+using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Peers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -19,8 +20,17 @@ internal static class PositionApi
     public static void Map(IEndpointRouteBuilder routes, ClusterRoutes cluster, IShardAccess node, IAdminAccess admin, string root)
     {
         cluster.Get($"{root}/sources", async _ => await NodeApi.QueryAsync(node, async () =>
-            PositionViews.Sources(node, await node.Progress.SourcesAsync(), await node.Stored.PositionsAsync())),
-            async (responses, _) => PositionViews.WithStored(node, responses, await NodeApi.QueryAsync(node, node.Stored.PositionsAsync)));
+        {
+            var sources = PositionViews.Sources(node, await node.Progress.SourcesAsync(), await node.Stored.PositionsAsync());
+            return WaitViews.AddTo(sources, await WaitViews.CaptureAsync(node.Shards!));
+        }), async (responses, request) =>
+        {
+            // Only one node lists a partition, but the shards of every node can wait for it.
+            var peers = await cluster.FollowUpAsync(responses, $"{root}/shards", request.HttpContext.RequestAborted);
+            var waits = peers.SelectMany(shards => ApiJson.ReadAll<ShardView>(shards.AsArray())).SelectMany(shard => TopicWait.Read(shard.Waits));
+            var sources = PositionViews.WithStored(node, responses, await NodeApi.QueryAsync(node, node.Stored.PositionsAsync));
+            return WaitViews.AddTo(sources, [.. await NodeApi.AskAsync(node, WaitViews.CaptureAsync), .. waits]);
+        });
         cluster.Get($"{root}/positions", async request =>
         {
             var limit = JsonResponses.Limit(request, 1_000);

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Peers;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
 
@@ -14,26 +15,21 @@ internal static class PositionViews
         IShardAccess node, IReadOnlyList<(TopicPartition Partition, long Next, long? End)> read, IReadOnlyDictionary<TopicPartition, PartitionRow> rows)
     {
         var misplaced = node.Observer.Metrics.MisplacedByPartition;
-        return new JsonArray([.. WithStopped(node, read, rows).OrderBy(position => position.Partition).Select(position => (JsonNode)new JsonObject
+        return ApiJson.ToArray(WithStopped(node, read, rows).OrderBy(position => position.Partition).Select(position =>
         {
-            ["topic"] = position.Partition.Topic,
-            ["partition"] = position.Partition.Partition,
-            ["shard"] = ShardOf(node, position.Partition),
-            ["position"] = position.Next,
-            ["end"] = position.End,
-            ["lag"] = Lag(position.Next, position.End),
-            ["warm"] = node.Progress.WarmAfter(position.Partition, position.Next),
-            ["last_record"] = node.Observer.Sources.Read(position.Partition).LastRecordMs,
-            ["records_per_second"] = Math.Round(node.Observer.Sources.Read(position.Partition).PerSecond, 1),
-            ["incarnation"] = rows.GetValueOrDefault(position.Partition)?.Incarnation ?? 0,
-            ["gap"] = Gap(rows.GetValueOrDefault(position.Partition)),
-            ["misplaced"] = node.ShardSettings?.IsKeyed(position.Partition.Topic) == true ? misplaced.GetValueOrDefault(position.Partition) : null,
-            ["stopped"] = node.Observer.Metrics.StoppedPartitions.GetValueOrDefault(position.Partition),
-        })]);
+            var (partition, next, end) = position;
+            var row = rows.GetValueOrDefault(partition);
+            var rate = node.Observer.Sources.Read(partition);
+            return new SourceView(
+                partition.Topic, partition.Partition, ShardOf(node, partition), next, end, Lag(next, end), Warm: node.Progress.WarmAfter(partition, next),
+                rate.LastRecordMs, Math.Round(rate.PerSecond, 1), row?.Incarnation ?? 0, Gap(row),
+                Misplaced: node.ShardSettings?.IsKeyed(partition.Topic) == true ? misplaced.GetValueOrDefault(partition) : null,
+                Stopped: node.Observer.Metrics.StoppedPartitions.GetValueOrDefault(partition));
+        }));
     }
 
     /// <summary>
-    /// Lists every partition that any node reads. This node's positions are current. The others come from the store and may be about a second old. The logs
+    /// Lists every partition that any node reads. This node's positions are current. The others come from the last checkpoints. The logs
     /// of other nodes' shards are listed only if they have a gap or a position that was set.
     /// </summary>
     public static JsonArray Positions(
@@ -60,7 +56,7 @@ internal static class PositionViews
                 ["lag"] = isHere ? Lag(position.Next, position.End) : null,
                 ["here"] = isHere || stopped is not null,
                 ["incarnation"] = row?.Incarnation ?? 0,
-                ["gap"] = Gap(row),
+                ["gap"] = ApiJson.ToObject(Gap(row)),
                 ["wanted"] = row is { IsSeekRequested: true },
                 ["stopped"] = stopped ?? (row is { IsStopped: true } ? row.GapReason : null),
             };
@@ -75,17 +71,10 @@ internal static class PositionViews
         var stored = rows.Values.Where(row => row.Next >= 0 && node.Pipeline.FindKafkaTopic(row.Partition.Topic) is not null
             && !known.Contains((row.Partition.Topic, row.Partition.Partition)));
         var lines = reported.Select(line => line!.AsObject()).Concat(stored.Select(row => ClusterMerge.Stale(
-            new JsonObject
-            {
-                ["topic"] = row.Partition.Topic,
-                ["partition"] = row.Partition.Partition,
-                ["position"] = row.Next,
-                ["end"] = null,
-                ["lag"] = null,
-                ["incarnation"] = row.Incarnation,
-                ["gap"] = Gap(row),
-                ["stopped"] = row.IsStopped ? row.GapReason : null,
-            }, null, responses.LongestSilence))).ToList();
+            ApiJson.ToObject(new StoredSourceView(
+                row.Partition.Topic, row.Partition.Partition, row.Next, End: null, Lag: null, row.Incarnation, Gap(row),
+                Stopped: row.IsStopped ? row.GapReason : null))!,
+            null, responses.LongestSilence))).ToList();
         reported.Clear();
         return ClusterMerge.Order(lines, "topic", "partition");
     }
@@ -130,11 +119,7 @@ internal static class PositionViews
 
     private static long? Lag(long next, long? end) => end is { } known ? Math.Max(0, known - next) : null;
 
-    private static JsonObject? Gap(PartitionRow? row) => row is null || row.GapAtMs < 0 ? null : new JsonObject
-    {
-        ["from"] = row.GapFrom < 0 ? null : row.GapFrom,
-        ["to"] = row.GapTo < 0 ? null : row.GapTo,
-        ["reason"] = row.GapReason,
-        ["at"] = DateTimeOffset.FromUnixTimeMilliseconds(row.GapAtMs).ToString("O"),
-    };
+    private static GapView? Gap(PartitionRow? row) => row is null || row.GapAtMs < 0 ? null : new GapView(
+        From: row.GapFrom < 0 ? null : row.GapFrom, To: row.GapTo < 0 ? null : row.GapTo, row.GapReason,
+        At: DateTimeOffset.FromUnixTimeMilliseconds(row.GapAtMs).ToString("O"));
 }

@@ -14,6 +14,8 @@ const MEANINGS = {
   "The charger's heartbeats do not fit its offline limit, so its offline time may be wrong.": ["heartbeat-interval"],
   "The charger keeps restarting. It may not work although it counts as up.": ["boot-loop"],
   "A connector delivered energy while it was reported as down, so its statuses are unreliable.": ["charging-while-down"],
+  "A meter still rose after its connector went down. The connector may work although it counts as down.": ["meter-after-fault"],
+  "The charger's last boot was not accepted, but it keeps sending. It may work although it counts as down.": ["boot-not-accepted"],
   "The charger changes its state so often that its timeline may be inaccurate.": ["too-many-events"],
   "Several values arrived for the same time, and only one of them was kept.": ["repeated-time", "same-key", "finer"],
   "Records lack expected values, so the figures may have gaps.": ["no-keys", "no-series", "null-key", "partial", "erased"],

@@ -48,7 +48,8 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
     {
         var views = ReliabilityViews.Of(node.Pipeline);
         var query = FleetQuery.Of(node, request, views);
-        var (fleet, summary) = views.Count > 0 ? await ReadAsync(views, request, Timeout.InfiniteTimeSpan) : default;
+        var period = FleetQuery.PeriodOf(request, views);
+        var (fleet, summary) = views.Count > 0 ? await ReadAsync(views, period, request, Timeout.InfiniteTimeSpan) : default;
         return (query, summary, query.Apply(fleet?.Stations ?? []));
     }
 
@@ -68,7 +69,7 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
     {
         try
         {
-            return await ReadAsync(views, request, node.QueryTimeout(StationListWait));
+            return await ReadAsync(views, default, request, node.QueryTimeout(StationListWait));
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
@@ -79,17 +80,18 @@ internal sealed class FleetApi(IShardAccess node, INodeStatus status, NodePeers 
 
     /// <param name="wait">How long to wait for the store, within the time limit of every query.</param>
     private async Task<(FleetSnapshot Fleet, JsonObject Summary)> ReadAsync(
-        IReadOnlyList<SourceViews> views, HttpRequest request, TimeSpan wait)
+        IReadOnlyList<SourceViews> views, PeriodChoice period, HttpRequest request, TimeSpan wait)
     {
         var isForNode = ClusterRoutes.IsForNode(request);
-        var shards = isForNode
-            ? await NodeApi.AskAsync(node, router => router.SelectAsync(shard => shard.Id)) : FleetReader.AllShards(node);
-        var reading = NodeApi.QueryAsync(node, () => reader.ReadAsync(views, shards).WaitAsync(wait));
+        var shards = isForNode ? await NodeApi.AskAsync(node, router => router.SelectAsync(shard => shard.Id)) : null;
+        var wanted = FleetRequest.Of(node, views, shards) with { Period = period, HasTrend = true };
+        var reading = NodeApi.QueryAsync(node, () => reader.ReadAsync(wanted).WaitAsync(wait));
         var freshness = await FleetFreshness.ReadAsync(
-            node, status, isForNode ? null : peers, shards.Count, request.HttpContext.RequestAborted);
+            node, status, isForNode ? null : peers, views, wanted.Shards.Count, request.HttpContext.RequestAborted);
         if (!isForNode) ClusterRoutes.SetUnreachable(request.HttpContext, freshness.UnreachableNodes);
         var fleet = await reading;
-        string[] warnings = [.. SourceSilences.Warnings(node.Pipeline, freshness.Silences), .. freshness.Delays];
-        return (fleet, FleetJson.Summary(fleet, UptimeTarget.Of(node.Pipeline), warnings));
+        var silences = freshness.Silences.Select(silence => (silence.Topic, silence.SinceMs));
+        string[] warnings = [.. SourceSilences.Warnings(node.Pipeline, silences), .. freshness.Warnings];
+        return (fleet, FleetJson.Summary(fleet, warnings));
     }
 }

@@ -1,8 +1,8 @@
-using System.Globalization;
 using System.Text;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Texts;
+using static Analytics.Actors.Node.Texts.CsvCells;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
@@ -10,7 +10,8 @@ namespace Analytics.Actors.Node.Http.Fleet;
 internal static class FleetCsv
 {
     private const string Header =
-        "station,charger,gun,state,since,down_since,error_codes,uptime,mostly_unknown,outage_minutes,attempts,failed_attempts";
+        "station,charger,gun,state,since,down_since,error_codes,uptime,mostly_unknown,outage_minutes,attempts,failed_attempts,"
+        + "site,in_service,adjusted_uptime,excluded_minutes";
 
     public static byte[] Write(IEnumerable<FleetStation> stations)
     {
@@ -28,18 +29,18 @@ internal static class FleetCsv
     [
         Text(station), Text(gun.Charger), Text(gun.Name), gun.Current is null ? null : ReliabilityJson.NameOf(gun.Current.State),
         Time(gun.Current?.StartMs), Time(gun.DownSinceMs), Text(string.Join(';', gun.Current?.ErrorCodes ?? [])),
-        Number(gun.Figures.Uptime is { } uptime ? Math.Round((decimal)uptime, 6, MidpointRounding.ToZero) : null),
-        gun.Figures.IsMostlyUnknown ? "true" : "false",
-        Number(gun.Current is null ? null : Math.Round((decimal)gun.Figures.DownMs / Milliseconds.MinuteMs, 2)),
+        Uptime(gun.Figures.Uptime), Flag(gun.Figures.Plain.IsMostlyUnknown), Minutes(gun, gun.Figures.Plain.DownMs),
         Number(gun.Figures.Attempts), Number(gun.Figures.Failed),
+        Text(gun.Site ?? ""), Flag(gun.IsInService), Uptime(gun.PortTime.Uptime), Minutes(gun, gun.PortTime.ExcludedMs),
     ];
+
+    private static string Flag(bool isSet) => isSet ? "true" : "false";
+
+    private static string Uptime(double? uptime) => Number(uptime is { } known ? Math.Round((decimal)known, 6, MidpointRounding.ToZero) : null);
+
+    private static string? Minutes(FleetGun gun, long ms) =>
+        gun is { Current: null, Figures.Plain.ObservedMs: 0 } ? null : Number(Math.Round((decimal)ms / Milliseconds.MinuteMs, 2));
 
     private static string Text(string text) =>
         text.Length == 0 ? "" : $"\"{SpreadsheetText.AsText(text).Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
-
-    private static string? Number(decimal? number) => number?.ToString("0.######", CultureInfo.InvariantCulture);
-
-    private static string? Time(long? timeMs) => timeMs is { } ms
-        ? DateTimeOffset.FromUnixTimeMilliseconds(ms).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture)
-        : null;
 }

@@ -1,9 +1,9 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
-using Analytics.Actors.Core.Charging;
+using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Http.Peers;
 using Microsoft.AspNetCore.Http;
+using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
@@ -11,43 +11,66 @@ namespace Analytics.Actors.Node.Http.Fleet;
 /// Describes whether the stored states of guns still hold. Only a shard that keeps up with its source can confirm that they do.
 /// </summary>
 /// <param name="Silences">The silent sources of all shards.</param>
-/// <param name="Delays">The warnings about shards that do not keep up.</param>
-/// <param name="UnreachableNodes">The nodes that did not respond.</param>
-internal sealed record FleetFreshness(
-    IReadOnlyList<(string Topic, long SinceMs)> Silences, IReadOnlyList<string> Delays, IReadOnlyList<string> UnreachableNodes)
+/// <param name="Sources">The progress of all shards in the sources that the states come from.</param>
+internal sealed record FleetFreshness(long AtMs, IReadOnlyList<ShardSilence> Silences, IReadOnlyList<SourceFreshness> Sources)
 {
+    private const string Outdated = "so states may be outdated.";
+
     // The dashboard's overview highlights lag above the same number.
     private const long BacklogRecords = 1_000;
+    private const long DelayMaxMs = 30_000;
+
+    /// <summary>The nodes that did not respond.</summary>
+    public IReadOnlyList<string> UnreachableNodes { get; private init; } = [];
+
+    /// <summary>The reasons why the states may be old.</summary>
+    public IEnumerable<string> Warnings => Failures.Concat(Backlogs(importAgeMs: 10 * MinuteMs));
+
+    /// <summary>The reasons to pause notifications. Timestamps in a wrong time zone must not pause them forever.</summary>
+    public IEnumerable<string> Delays => Failures.Concat(Backlogs(importAgeMs: DayMs));
+
+    private IReadOnlyList<string> Failures { get; init; } = [];
 
     /// <param name="peers">Null to include only the shards of this node.</param>
     /// <param name="shardCount">The number of shards that should be running.</param>
     public static async Task<FleetFreshness> ReadAsync(
-        IShardAccess node, INodeStatus status, NodePeers? peers, int shardCount, CancellationToken cancellation)
+        IShardAccess node, INodeStatus status, NodePeers? peers, IReadOnlyList<SourceViews> views, int shardCount, CancellationToken cancellation)
     {
-        List<JsonObject> shards = [.. (await NodeApi.ShardsAsync(node)).OfType<JsonObject>()];
+        var shards = await NodeApi.ShardsAsync(node);
         var (responses, silent) = peers is null
             ? ([], [])
             : await peers.AskAllAsync("/api/v1/shards", response => response.Status == StatusCodes.Status200OK, cancellation);
-        shards.AddRange(responses.SelectMany(ClusterMerge.Take));
-        var silences = shards.SelectMany(shard => shard["silent_sources"] as JsonArray ?? [])
-            .Select(source => ((string)source!["topic"]!, (long)ClusterMerge.Number(source["since"])));
-        return new FleetFreshness([.. silences], [.. DelaysOf(status, shardCount, shards)], [.. silent.Select(row => row.Entry.Node)]);
+        shards.AddRange(ApiJson.ReadAll<ShardView>(responses.SelectMany(ClusterMerge.Take)));
+        List<string> topics = [.. views.Select(view => view.Source)];
+        var silences = shards.SelectMany(shard => shard.SilentSources ?? [], (shard, source) => new ShardSilence(shard.Shard, source.Topic, source.Since));
+        var sources = shards.SelectMany(shard => SourceFreshness.Read(shard, topics));
+        return new FleetFreshness(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), [.. silences], [.. sources])
+        {
+            Failures = [.. FailuresOf(status, topics, shardCount, shards)], UnreachableNodes = [.. silent.Select(row => row.Entry.Node)],
+        };
     }
 
-    private static IEnumerable<string> DelaysOf(INodeStatus node, int shardCount, List<JsonObject> shards)
+    private static IEnumerable<string> FailuresOf(INodeStatus node, List<string> topics, int shardCount, List<ShardView> shards)
     {
-        const string Outdated = "so states may be outdated.";
-        var running = shards.Where(shard => (string?)shard["phase"] == "running")
-            .DistinctBy(shard => ClusterMerge.Number(shard["shard"])).Count();
+        var running = shards.Where(shard => shard.IsRunning).DistinctBy(shard => shard.Shard).Count();
         if (running < shardCount)
             yield return $"Only {running} of {shardCount} shards are known to be running, {Outdated} Run: analytics cluster status";
         if (node.ReadConditions().BrokersAwayFor is not null)
             yield return $"Kafka is unreachable, {Outdated} Run: analytics cluster status";
-        var sources = node.Pipeline.DeviceWindows.Values.Where(protocol => protocol.HasReliability).Select(protocol => protocol.SourceName);
-        foreach (var topic in sources.Intersect(node.Observer.Metrics.StoppedPartitions.Keys.Select(partition => partition.Topic)))
+        foreach (var topic in topics.Intersect(node.Observer.Metrics.StoppedPartitions.Keys.Select(partition => partition.Topic)))
             yield return $"A partition of topic {topic} is not being consumed, {Outdated} Run: analytics sources";
-        if (shards.Select(shard => ClusterMerge.Number(shard["lag"])).DefaultIfEmpty().Max() is > BacklogRecords and var lag)
-            yield return string.Create(
-                CultureInfo.InvariantCulture, $"A shard has a lag of {lag:N0} records, {Outdated} Run: analytics sources");
+    }
+
+    private IEnumerable<string> Backlogs(long importAgeMs)
+    {
+        if (Sources.MaxBy(source => source.Lag) is { Lag: > BacklogRecords } lagging)
+            yield return FormattableString.Invariant($"A shard has a lag of {lagging.Lag:N0} records, {Outdated} Run: analytics sources");
+        else if (Sources.MaxBy(source => source.DelayMs) is { DelayMs: > DelayMaxMs } delayed)
+            yield return $"Records of topic {delayed.Topic} are waiting to be processed or stored, {Outdated} Run: analytics cluster status";
+        else if (Sources.FirstOrDefault(source => source.IsReplaying && AtMs - source.NewestMs > importAgeMs) is { } old)
+            yield return $"Topic {old.Topic} is receiving old records, so far up to {RecordTimestamp.Format(old.NewestMs)}, {Outdated}";
     }
 }
+
+/// <summary>A source in which a shard has seen no message of a charger since a time.</summary>
+internal sealed record ShardSilence(int Shard, string Topic, long SinceMs);

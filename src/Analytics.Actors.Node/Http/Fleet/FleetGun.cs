@@ -1,73 +1,48 @@
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
-/// <summary>The sums over a period, for one gun or for many.</summary>
-/// <param name="Attempts">Null without the view <c>attempts</c>, like <paramref name="Failed"/>.</param>
-internal readonly record struct FleetFigures(long UpMs, long DownMs, long? Attempts, long? Failed, long UnknownMs = 0)
-{
-    /// <summary>Null if the state was never known.</summary>
-    public double? Uptime => UpMs + DownMs == 0 ? null : (double)UpMs / (UpMs + DownMs);
-
-    public bool IsMostlyUnknown => UptimeDoubts.IsMostlyUnknown(UpMs + DownMs, UnknownMs);
-
-    public static FleetFigures Sum(IEnumerable<FleetFigures> parts) => parts.Aggregate(default(FleetFigures), (sum, part) =>
-        new FleetFigures(sum.UpMs + part.UpMs, sum.DownMs + part.DownMs, Add(sum.Attempts, part.Attempts), Add(sum.Failed, part.Failed),
-            sum.UnknownMs + part.UnknownMs));
-
-    public FleetFigures Plus(Availability state, long ms) => state.IsDown() ? this with { DownMs = DownMs + ms }
-        : state == Availability.Unknown ? this with { UnknownMs = UnknownMs + ms }
-        : this with { UpMs = UpMs + ms };
-
-    private static long? Add(long? sum, long? part) => part is null ? sum : (sum ?? 0) + part;
-}
-
 /// <summary>The current state of a gun, and its figures over a period.</summary>
-/// <param name="Current">Null if the gun has attempts but no timeline.</param>
+/// <param name="Current">Null if the gun has attempts but no timeline, or is out of service.</param>
 /// <param name="DownSinceMs">The start of the <see cref="Outage"/> that has not ended, or null.</param>
 internal sealed record FleetGun(string Name, string Charger, GunInterval? Current, long? DownSinceMs, FleetFigures Figures)
 {
     /// <inheritdoc cref="RecencyOf"/>
-    public (long OnlineUntilMs, long ChangedMs) Recency { get; private init; } = (long.MinValue, long.MinValue);
+    public (long OnlineUntilMs, long ChangedMs) Recency { get; init; } = (long.MinValue, long.MinValue);
 
     /// <inheritdoc cref="SourceViews.Source"/>
-    public string Source { get; private init; } = "";
+    public string Source { get; init; } = "";
 
-    /// <summary>The intervals that the figures come from. Empty in a snapshot.</summary>
-    public IReadOnlyList<GunInterval> Timeline { get; init; } = [];
+    /// <summary>The site in the table of chargers, or else the station of a lookup.</summary>
+    public string? Site { get; init; }
+
+    public bool IsInService { get; init; } = true;
+
+    /// <summary>True while an excluded period applies to the gun.</summary>
+    public bool IsExcluded { get; init; }
+
+    /// <summary>The adjusted time of the gun's port.</summary>
+    public UptimeDurations PortTime { get; init; }
+
+    /// <summary>What the two times of the figures come from. Empty in a snapshot.</summary>
+    public (PortTime? Plain, PortTime? Adjusted) Times { get; init; }
+
+    public string Connector => new GunPlace("", Charger, Name).Connector;
 
     /// <summary>Identifies the gun in all sources.</summary>
     public (string Charger, string Name) Key => (Charger, Name);
 
-    /// <summary>Joins the two views of a station. The last interval of a gun lasts until the end of the period.</summary>
-    public static IEnumerable<FleetGun> Of(
-        SourceViews views, FleetPeriod period, IReadOnlyList<GunAvailability> timelines, IReadOnlyList<GunAttempts> attempts)
-    {
-        var unmatched = attempts.ToDictionary(gun => gun.Gun, StringComparer.Ordinal);
-        var timed = timelines.Where(timeline => timeline.Intervals.Count > 0).ToList();
-        // A gun that is named late is unknown since its charger's first message.
-        var firstMs = timed.GroupBy(timeline => timeline.Charger, timeline => timeline.Intervals[0].StartMs, StringComparer.Ordinal)
-            .ToDictionary(starts => starts.Key, starts => Math.Max(period.FromMs, starts.Min()), StringComparer.Ordinal);
-        foreach (var timeline in timed)
+    /// <summary>Adds up the figures of each gun over all ids that its charger has had. The state is that of the id in service.</summary>
+    /// <param name="isOwnStation">False in a site, where the name of a gun contains its charger.</param>
+    public static IEnumerable<FleetGun> Join(IEnumerable<FleetGun> guns, string currentId, bool isOwnStation) =>
+        guns.GroupBy(gun => gun.Connector).Select(same => same.MaxBy(gun => (gun.IsInService, gun.Recency))! with
         {
-            unmatched.Remove(timeline.Gun, out var counts);
-            var figures = FleetFigures.Sum(
-                [TimesOf(timeline.Intervals, period, firstMs[timeline.Charger]), views.Attempts is null ? default : CountsOf(counts, period)]);
-            yield return new FleetGun(timeline.Gun, timeline.Charger, timeline.Intervals[^1], Outage.OpenSince(timeline.Intervals), figures)
-            {
-                Recency = RecencyOf(timeline.Intervals), Source = views.Source, Timeline = timeline.Intervals,
-            };
-        }
-
-        foreach (var counts in attempts.Where(counts => unmatched.ContainsKey(counts.Gun)))
-        {
-            // The view attempts keeps the gun 0 that stood for a charger before a message named its connectors.
-            var figures = CountsOf(counts, period);
-            if (figures.Attempts > 0 || !IsPlaceholder(counts, attempts))
-                yield return new FleetGun(counts.Gun, counts.Charger, null, null, figures) { Source = views.Source };
-        }
-    }
+            Name = isOwnStation ? same.Key : $"{currentId}/{same.Key}", Charger = currentId,
+            Figures = FleetFigures.Sum(same.Select(gun => gun.Figures)),
+            PortTime = same.Aggregate(default(UptimeDurations), (sum, gun) => sum.Plus(gun.PortTime)),
+        });
 
     /// <summary>Returns the parts of a timeline that lie within a period.</summary>
     public static IEnumerable<(GunInterval Interval, long FromMs, long UntilMs)> Within(
@@ -101,24 +76,6 @@ internal sealed record FleetGun(string Name, string Charger, GunInterval? Curren
             .TakeWhile(interval => interval.State == Availability.Offline || Outage.IsSourceSilent(interval.State, interval.IsOnline));
         return (silence.LastOrDefault()?.StartMs ?? long.MaxValue, timeline[^1].StartMs);
     }
-
-    private static bool IsPlaceholder(GunAttempts gun, IReadOnlyList<GunAttempts> all) =>
-        (gun.Gun == ChargerIds.WholeCharger || gun.Gun == $"{gun.Charger}/{ChargerIds.WholeCharger}")
-        && all.Count(other => other.Charger == gun.Charger) > 1;
-
-    private static FleetFigures TimesOf(IReadOnlyList<GunInterval> timeline, FleetPeriod period, long observedFromMs)
-    {
-        var figures = new FleetFigures(0, 0, null, null, Math.Max(0, Math.Min(timeline[0].StartMs, period.UntilMs) - observedFromMs));
-        foreach (var (interval, fromMs, untilMs) in Within(timeline, period)) figures = figures.Plus(interval.State, untilMs - fromMs);
-        return figures;
-    }
-
-    private static FleetFigures CountsOf(GunAttempts? gun, FleetPeriod period)
-    {
-        if (gun is null) return new FleetFigures(0, 0, 0, 0);
-        var earlierDays = period.FirstDay - gun.FirstDay;
-        return new FleetFigures(0, 0, gun.Attempts.Skip(earlierDays).Sum(), gun.Failed.Skip(earlierDays).Sum());
-    }
 }
 
 /// <summary>The guns of a station, with their sums.</summary>
@@ -142,4 +99,8 @@ internal sealed class FleetStation(string id, int shard, IReadOnlyList<FleetGun>
     /// <summary>Null if no gun has a timeline.</summary>
     public Availability? State { get; } = States.Select(state => (Availability?)state)
         .FirstOrDefault(state => guns.Any(gun => gun.Current?.State == state));
+
+    /// <summary>Omits the guns that are out of service and have no figures in the period.</summary>
+    public FleetStation WithoutAbsentGuns() => guns.All(gun => gun.IsInService) ? this
+        : new FleetStation(id, shard, [.. guns.Where(gun => gun.IsInService || gun.Figures.Plain.ObservedMs > 0 || gun.Figures.Attempts > 0)]);
 }

@@ -1,5 +1,4 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Node.Notifications;
@@ -17,6 +16,7 @@ internal sealed class FleetNotifier : IAsyncDisposable
     private readonly NodeFacade node;
     private readonly NodePeers peers;
     private readonly FleetReader reader;
+    private readonly SilenceClassifier classifier = new();
     private readonly CancellationTokenSource stopping = new();
     private readonly Task running;
 
@@ -49,25 +49,21 @@ internal sealed class FleetNotifier : IAsyncDisposable
         if (views.Count == 0)
             return new FleetObservation.Unreliable(
                 "The pipeline has no states of connectors. Declare a topic with \"ocpp\": \"availability\".");
-        var freshness = await FleetFreshness.ReadAsync(node, node, peers, node.Options.Shards, cancellation).WaitAsync(cancellation)
+        var freshness = await FleetFreshness.ReadAsync(node, node, peers, views, node.Options.Shards, cancellation).WaitAsync(cancellation)
             .ConfigureAwait(false);
-        if (freshness.Delays is [var delay, ..]) return new FleetObservation.Unreliable(delay);
+        if (freshness.Delays.FirstOrDefault() is { } delay) return new FleetObservation.Unreliable(delay);
 
-        var fleet = await reader.ReadAsync(views, FleetReader.AllShards(node)).WaitAsync(cancellation).ConfigureAwait(false);
+        var fleet = await reader.ReadAsync(FleetRequest.Of(node, views)).WaitAsync(cancellation).ConfigureAwait(false);
+        var (silences, partitions) = classifier.Classify(freshness, topic => node.Pipeline.FindKafkaTopic(topic) is { Keyed: true });
         var connectors =
             from station in fleet.Stations
             from gun in station.Guns
             where gun.Current is not null
-            select new ConnectorState(
-                new ConnectorId(station.Id, gun.Charger, gun.Name), ReliabilityJson.NameOf(gun.Current!.State), gun.DownSinceMs,
-                gun.Current.ErrorCodes);
-        var silences = freshness.Silences.GroupBy(silence => silence.Topic, silence => silence.SinceMs)
-            .ToDictionary(topic => topic.Key, topic => topic.Max());
+            let isPartitionSilent = partitions.Contains((gun.Source, node.Options.ShardOf(gun.Charger).Value))
+            let connector = ConnectorState.Of(new ConnectorId(station.Id, gun.Charger, gun.Name), gun.Current!, gun.DownSinceMs, isPartitionSilent)
+            select connector with { Site = gun.Site, IsHidden = connector.IsHidden || gun.IsExcluded };
         var own = peers.Rows.FirstOrDefault(row => row.Entry.Node == node.Options.NodeId)?.Entry.Address;
         return new FleetObservation.Current(
-            fleet.AtMs, [.. connectors], silences, node.Options.Roles.Api && own is { Length: > 0 } ? new Uri(own) : null)
-        {
-            KeyedSources = [.. silences.Keys.Where(topic => node.Pipeline.FindKafkaTopic(topic) is { Keyed: true })],
-        };
+            fleet.AtMs, [.. connectors], silences, node.Options.Roles.Api && own is { Length: > 0 } ? new Uri(own) : null);
     }
 }

@@ -18,6 +18,20 @@ internal sealed record FleetQuery(
 
     public static readonly IReadOnlyList<string> StateNames = [Down, .. FleetStation.States.Select(state => ReliabilityJson.NameOf(state))];
 
+    /// <summary>A station matches if one of its guns has this site. Null for all stations.</summary>
+    public string? Site { get; private init; }
+
+    /// <exception cref="RequestRefusedException">The parameter is invalid, or names a month that the views do not hold.</exception>
+    public static PeriodChoice PeriodOf(HttpRequest request, IReadOnlyList<SourceViews> views)
+    {
+        var given = request.Query["period"].ToString();
+        var choice = PeriodChoice.Parse(given) ?? throw Invalid("period", given, PeriodChoice.Form);
+        var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        if (views.Count == 0 || choice.IsAvailable(views.Main().Clock, nowMs)) return choice;
+        var months = PeriodChoice.MonthsAt(views.Main().Clock, nowMs).ToList();
+        throw Invalid("period", given, $"a month from {months[^1]} to {months[0]}. For an earlier month, run: analytics report");
+    }
+
     /// <exception cref="RequestRefusedException">A parameter is invalid, or needs a view that the pipeline lacks.</exception>
     public static FleetQuery Of(INodeInfo node, HttpRequest request, IReadOnlyList<SourceViews> views)
     {
@@ -26,7 +40,10 @@ internal sealed record FleetQuery(
             node.StationIdOf(request.Query["prefix"].ToString()), Integer(request, "shard", node.Options.Shards - 1), StatesOf(request),
             Fraction(request, "uptime_below"), Integer(request, "min_failed", int.MaxValue), sort ?? Sorts[0],
             Choice(request, "reverse", ["true", "false"]) == "true", Integer(request, "offset", int.MaxValue) ?? 0,
-            JsonResponses.Limit(request, 50));
+            JsonResponses.Limit(request, 50))
+        {
+            Site = request.Query["site"].ToString() is { Length: > 0 } site ? site : null,
+        };
         if ((query.States.Count > 0 || query.UptimeBelow is not null || sort is "state" or "uptime")
             && views.All(source => source.Availability is null))
             throw MissingView("state or uptime", "availability");
@@ -47,13 +64,14 @@ internal sealed record FleetQuery(
     private bool Matches(FleetStation station) =>
         station.Id.StartsWith(Prefix, StringComparison.Ordinal)
         && (Shard ?? station.Shard) == station.Shard
+        && (Site is null || station.Guns.Any(gun => gun.Site == Site))
         && (States.Count == 0 || station.Guns.Any(gun => gun.Current is { } current && States.Contains(current.State)))
-        && (UptimeBelow is null || station.Figures.Uptime < UptimeBelow)
+        && (UptimeBelow is null || station.Figures.Adjusted.Uptime < UptimeBelow)
         && (MinFailed is null || station.Figures.Failed >= MinFailed);
 
     private double? RankOf(FleetStation station) => Sort switch
     {
-        "uptime" => station.Figures.Uptime,
+        "uptime" => station.Figures.Adjusted.Uptime,
         "failed" => -station.Figures.Failed,
         // An outage ranks by its start, and before the other states.
         _ => station.DownSinceMs ?? station.State switch

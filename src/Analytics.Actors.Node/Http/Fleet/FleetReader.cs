@@ -1,19 +1,40 @@
 using Analytics.Actors.Core;
-using Analytics.Actors.Core.Checkpoints;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Administration;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
-/// <summary>The stations of some shards, as their last checkpoints describe them.</summary>
-/// <param name="AtMs">The time at which the figures end.</param>
-/// <param name="Stations">Sorted by id.</param>
-internal sealed record FleetSnapshot(
-    IReadOnlyList<SourceViews> Views, IReadOnlyList<ShardId> Shards, long AtMs, IReadOnlyList<FleetStation> Stations)
+/// <summary>Says which stations to read, and how to calculate their figures.</summary>
+/// <param name="IsWholeFleet">True if <paramref name="Shards"/> has all shards.</param>
+internal sealed record FleetRequest(
+    IReadOnlyList<SourceViews> Views, UptimePolicy Policy, IReadOnlyList<ShardId> Shards, bool IsWholeFleet, PeriodChoice Period = default)
 {
-    /// <summary>The times of all guns on each day of the period, oldest first.</summary>
+    /// <summary>True to calculate <see cref="FleetSnapshot.Days"/>, which notifications and metrics do not need.</summary>
+    public bool HasTrend { get; init; }
+
+    /// <param name="shards">Null for all shards.</param>
+    public static FleetRequest Of(INodeInfo node, IReadOnlyList<SourceViews> views, IReadOnlyList<ShardId>? shards = null)
+    {
+        shards ??= [.. Enumerable.Range(0, node.Options.Shards).Select(number => new ShardId(number))];
+        return new FleetRequest(views, FleetPolicies.Of(node.Pipeline), shards, shards.Count == node.Options.Shards);
+    }
+
+    public bool Resembles(FleetRequest other) =>
+        Policy == other.Policy && Period == other.Period && HasTrend == other.HasTrend
+        && Views.SequenceEqual(other.Views) && Shards.SequenceEqual(other.Shards);
+}
+
+/// <summary>The stations of some shards, as their last checkpoints describe them.</summary>
+/// <param name="AtMs">The time of the current states.</param>
+/// <param name="Stations">Sorted by id.</param>
+internal sealed record FleetSnapshot(FleetRequest Request, long AtMs, IReadOnlyList<FleetStation> Stations)
+{
+    /// <summary>The times of all guns on each day of the period, oldest first. Empty unless the request has a trend.</summary>
     public IReadOnlyList<FleetFigures> Days { get; init; } = [];
+
+    /// <summary>The rows of the tables that match no charger, in sentences.</summary>
+    public IReadOnlyList<string> TableWarnings { get; init; } = [];
 }
 
 /// <summary>
@@ -30,78 +51,53 @@ internal sealed class FleetReader(StoredRows stored, TimeProvider time, int paus
     private static readonly TimeSpan MinAge = TimeSpan.FromSeconds(1);
 
     private readonly Lock gate = new();
-    private (IReadOnlyList<SourceViews> Views, IReadOnlyList<ShardId> Shards, Task<FleetSnapshot> Snapshot)? latest;
-    private long finishedAt;
-    private TimeSpan lifetime;
+    private readonly List<(FleetRequest Request, Task<FleetSnapshot> Snapshot)> recent = [];
+    private readonly Dictionary<FleetSnapshot, (long FinishedAt, TimeSpan Lifetime)> lifetimes = new(ReferenceEqualityComparer.Instance);
+    private Task previous = Task.CompletedTask;
     private volatile FleetSnapshot? lastCompleted;
 
-    /// <summary>The result of the last successful read, of any age, views and shards. Null before the first one.</summary>
+    /// <summary>The result of the last successful read, of any age and request. Null before the first one.</summary>
     public FleetSnapshot? LastCompleted => lastCompleted;
 
-    public static IReadOnlyList<ShardId> AllShards(INodeInfo node) =>
-        [.. Enumerable.Range(0, node.Options.Shards).Select(number => new ShardId(number))];
-
-    public Task<FleetSnapshot> ReadAsync(IReadOnlyList<SourceViews> views, IReadOnlyList<ShardId> shards)
+    public Task<FleetSnapshot> ReadAsync(FleetRequest request)
     {
         lock (gate)
         {
-            if (latest is not { } known || !known.Views.SequenceEqual(views) || !known.Shards.SequenceEqual(shards)
-                || IsOutdated(known.Snapshot))
-                latest = (views, shards, Task.Run(() => ReadStoreAsync(views, shards)));
-            return latest.Value.Snapshot;
+            recent.RemoveAll(known => HasExpired(known.Snapshot));
+            if (recent.Find(known => known.Request.Resembles(request)).Snapshot is { } shared) return shared;
+            var earlier = previous;
+            var snapshot = Task.Run(() => ReadStoreAsync(request, earlier));
+            previous = snapshot;
+            recent.Add((request, snapshot));
+            return snapshot;
         }
     }
 
-    private bool IsOutdated(Task<FleetSnapshot> snapshot) =>
-        snapshot.IsCompleted && (!snapshot.IsCompletedSuccessfully || time.GetElapsedTime(finishedAt) >= lifetime);
-
-    private async Task<FleetSnapshot> ReadStoreAsync(IReadOnlyList<SourceViews> views, IReadOnlyList<ShardId> shards)
+    private bool HasExpired(Task<FleetSnapshot> read)
     {
+        if (!read.IsCompletedSuccessfully) return read.IsCompleted;
+        var (finishedAt, lifetime) = lifetimes[read.Result];
+        return time.GetElapsedTime(finishedAt) >= lifetime && lifetimes.Remove(read.Result);
+    }
+
+    /// <param name="earlier">The read of another period. Reads take turns, so that the load on the store has the same limit.</param>
+    private async Task<FleetSnapshot> ReadStoreAsync(FleetRequest request, Task earlier)
+    {
+        await earlier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var startedAt = time.GetTimestamp();
-        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        List<string> topics = [.. views.SelectMany(source => source.Names)];
-        List<(SourceViews Views, FleetPeriod Period)> sources = [.. views.Select(source => (source, source.PeriodAt(nowMs)))];
-        var stations = new List<FleetStation>[topics.Count == 0 ? 0 : shards.Count];
-        var days = new FleetFigures[stations.Length][];
-        await Parallel.ForAsync(0, stations.Length, new ParallelOptions { MaxDegreeOfParallelism = ShardsAtOnce }, async (index, _) =>
-        {
-            var rows = await stored.WindowsOfTopicsAsync(shards[index], topics).ConfigureAwait(false);
-            var trend = new FleetTrend(views.Main(), nowMs);
-            stations[index] = StationsOf(shards[index], rows, sources, trend);
-            days[index] = trend.Days;
-        }).ConfigureAwait(false);
-        var snapshot = new FleetSnapshot(
-            views, shards, nowMs, [.. stations.SelectMany(shard => shard).OrderBy(station => station.Id, StringComparer.Ordinal)])
-        {
-            Days = [.. Enumerable.Range(0, FleetPeriod.Days).Select(day => FleetFigures.Sum(days.Select(shard => shard[day])))],
-        };
+        var assembler = new FleetAssembler(request, time.GetUtcNow().ToUnixTimeMilliseconds());
+        List<string> topics = [.. request.Views.SelectMany(source => source.Names)];
+        await Parallel.ForEachAsync(
+            topics.Count == 0 ? [] : request.Shards, new ParallelOptions { MaxDegreeOfParallelism = ShardsAtOnce },
+            async (shard, _) => assembler.Add(shard, await stored.WindowsOfTopicsAsync(shard, topics).ConfigureAwait(false))).ConfigureAwait(false);
+        var snapshot = assembler.Finish();
+        var lifetime = TimeSpan.FromTicks(Math.Clamp(time.GetElapsedTime(startedAt).Ticks * pauseFactor, MinAge.Ticks, maxAge.Ticks));
         lock (gate)
         {
             lastCompleted = snapshot;
-            finishedAt = time.GetTimestamp();
-            lifetime = TimeSpan.FromTicks(Math.Clamp(time.GetElapsedTime(startedAt).Ticks * pauseFactor, MinAge.Ticks, maxAge.Ticks));
+            lifetimes[snapshot] = (time.GetTimestamp(), lifetime);
         }
 
         return snapshot;
-    }
-
-    private static List<FleetStation> StationsOf(
-        ShardId shard, IReadOnlyList<EntityState> rows, List<(SourceViews Views, FleetPeriod Period)> sources, FleetTrend trend) =>
-    [
-        .. rows.GroupBy(row => StationRows.StationOf(row.Key), StringComparer.Ordinal)
-            .Select(own => new FleetStation(own.Key, shard.Value, GunsOf(own, sources).ConvertAll(trend.Take)))
-            .Where(station => station.Guns.Count > 0),
-    ];
-
-    private static List<FleetGun> GunsOf(IEnumerable<EntityState> rows, List<(SourceViews Views, FleetPeriod Period)> sources) =>
-        [.. sources.SelectMany(source => GunsOf(rows, source.Views, source.Period)).GroupBy(gun => gun.Key).Select(same => FleetGun.Merge([.. same]))];
-
-    private static IEnumerable<FleetGun> GunsOf(IEnumerable<EntityState> rows, SourceViews views, FleetPeriod period)
-    {
-        var timelines = StoredGuns.ReadTimelines(RowOf(views.Availability), period);
-        return FleetGun.Of(views, period, timelines, StoredGuns.ReadAttempts(RowOf(views.Attempts), period));
-
-        byte[] RowOf(string? topic) =>
-            rows.FirstOrDefault(row => topic is not null && StationRows.NameOf(row.Key).SequenceEqual(topic))?.State ?? [];
     }
 }

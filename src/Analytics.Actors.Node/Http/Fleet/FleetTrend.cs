@@ -1,37 +1,25 @@
+using Analytics.Actors.Core.Charging.Uptime;
+using Analytics.Actors.Core.Times;
 using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
-/// <summary>Divides the time of guns between the local days of the period.</summary>
-internal sealed class FleetTrend
+/// <summary>Divides the time of guns between the local days of a period.</summary>
+internal sealed class FleetTrend(LocalClock clock, FleetPeriod period)
 {
-    private readonly FleetPeriod period;
-    private readonly long[] endsMs;
+    private readonly long[] boundsMs =
+        [.. Enumerable.Range(period.FirstDay, period.Days).Select(day => clock.ToUtcMs(day * DayMs)), period.UntilMs];
 
-    /// <param name="source">Supplies the time zone.</param>
-    public FleetTrend(SourceViews source, long nowMs)
-    {
-        period = source.PeriodAt(nowMs);
-        endsMs = [.. Enumerable.Range(period.FirstDay + 1, FleetPeriod.Days).Select(day => source.Clock.ToUtcMs(day * DayMs))];
-        endsMs[^1] = long.MaxValue;
-    }
+    private readonly UptimeDurations[] plain = new UptimeDurations[period.Days], adjusted = new UptimeDurations[period.Days];
 
     /// <summary>The times of each day, oldest first.</summary>
-    public FleetFigures[] Days { get; } = new FleetFigures[FleetPeriod.Days];
+    public IEnumerable<FleetFigures> Days => plain.Zip(adjusted, (first, second) => new FleetFigures(first, second, null, null));
 
-    /// <summary>Adds the timeline of a gun. Returns the gun without it, because a snapshot stays in memory.</summary>
-    public FleetGun Take(FleetGun gun)
+    /// <summary>Adds the times of a gun. Returns the gun without them, because a snapshot stays in memory.</summary>
+    public FleetGun Add(FleetGun gun)
     {
-        var day = 0;
-        foreach (var (interval, fromMs, untilMs) in FleetGun.Within(gun.Timeline, period))
-        {
-            for (var atMs = fromMs; atMs < untilMs; atMs = endsMs[day])
-            {
-                while (endsMs[day] <= atMs) day++;
-                Days[day] = Days[day].Plus(interval.State, Math.Min(untilMs, endsMs[day]) - atMs);
-            }
-        }
-
-        return gun with { Timeline = [] };
+        gun.Times.Plain?.AddTo(boundsMs, plain);
+        gun.Times.Adjusted?.AddTo(boundsMs, adjusted);
+        return gun with { Times = default };
     }
 }

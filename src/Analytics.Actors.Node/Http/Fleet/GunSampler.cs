@@ -21,13 +21,13 @@ internal sealed class GunSampler(IShardAccess node)
         }
 
         // A read can outlast the scrape that started it. Its result then stands until the next read completes.
-        if (fleet.LastCompleted is { } earlier && earlier.Views.SequenceEqual(views)) Publish(earlier);
-        Publish(await fleet.ReadAsync(views, shards).WaitAsync(ending).ConfigureAwait(false));
+        if (fleet.LastCompleted is { } earlier && earlier.Request.Views.SequenceEqual(views)) Publish(earlier);
+        Publish(await fleet.ReadAsync(FleetRequest.Of(node, views, shards)).WaitAsync(ending).ConfigureAwait(false));
 
         void Publish(FleetSnapshot snapshot)
         {
             var stations = snapshot.Stations.ToLookup(station => station.Shard);
-            foreach (var shard in snapshot.Shards.Where(owned.Contains)) metrics.Set(shard, FleetJson.CountByState(stations[shard.Value]));
+            foreach (var shard in snapshot.Request.Shards.Where(owned.Contains)) metrics.Set(shard, FleetJson.CountByState(stations[shard.Value]));
         }
     }
 }

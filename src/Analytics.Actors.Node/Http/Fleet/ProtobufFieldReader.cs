@@ -4,7 +4,7 @@ using Google.Protobuf;
 namespace Analytics.Actors.Node.Http.Fleet;
 
 /// <summary>
-/// Iterates over the fields of a Protobuf message without copying. The library's public reader is several times slower for small messages.
+/// Iterates over the fields of a Protobuf message without copying. <see cref="StoredGuns"/> compares its cost with the generated parser.
 /// </summary>
 internal ref struct ProtobufFieldReader(ReadOnlySpan<byte> message)
 {

@@ -2,7 +2,6 @@ using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
-using static Analytics.Actors.Core.Times.Milliseconds;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
@@ -13,21 +12,6 @@ internal sealed record SourceViews(string? Availability, string? Attempts, Local
     public string Source { get; init; } = "";
 
     public IEnumerable<string> Names => new[] { Availability, Attempts }.OfType<string>();
-
-    /// <summary>
-    /// Returns the period of the figures: today and the preceding local days, because attempts are counted per local day.
-    /// </summary>
-    public FleetPeriod PeriodAt(long nowMs)
-    {
-        var firstDay = (int)(Clock.ToLocalMs(nowMs) / DayMs) + 1 - FleetPeriod.Days;
-        return new FleetPeriod(Clock.ToUtcMs(firstDay * DayMs), nowMs, firstDay);
-    }
-}
-
-/// <param name="FirstDay">The first local day, in days since 1970-01-01.</param>
-internal readonly record struct FleetPeriod(long FromMs, long UntilMs, int FirstDay)
-{
-    public const int Days = 30;
 }
 
 /// <summary>Selects the views that the fleet's figures come from.</summary>

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Charging;
 using Analytics.Actors.Core.Charging.Reliability;
+using Analytics.Actors.Core.Charging.Uptime;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Windows;
 
@@ -28,17 +29,19 @@ internal static class StationReliability
 {
     /// <param name="windowOf">Returns the station's window of a topic.</param>
     /// <returns>Null if the station has no gun in the views.</returns>
-    public static JsonObject? Of(string id, int shard, IReadOnlyList<SourceViews> views, Func<string?, CapturedGuns> windowOf, long nowMs)
+    public static JsonObject? Of(
+        string id, int shard, IReadOnlyList<SourceViews> views, UptimePolicy policy, Func<string?, CapturedGuns> windowOf, long nowMs)
     {
+        PeriodChoice recent = default;
         List<(FleetGun Gun, SourceViews Source)> found = [];
         List<ChargeAttempt> failures = [];
         foreach (var source in views)
         {
-            var period = source.PeriodAt(nowMs);
+            var calculator = new GunCalculator(source, policy, recent, nowMs);
             var availability = windowOf(source.Availability);
             var attempts = windowOf(source.Attempts);
-            found.AddRange(FleetGun.Of(source, period, availability.Timelines, attempts.Counts).Select(gun => (gun, source)));
-            failures.AddRange(attempts.Failures.Where(attempt => attempt.StartMs >= period.FromMs));
+            found.AddRange(calculator.GunsOf(id, [.. availability.Timelines.Select(CompactTimeline.Of)], attempts.Counts).Select(gun => (gun, source)));
+            failures.AddRange(attempts.Failures.Where(attempt => attempt.StartMs >= calculator.Period.FromMs));
         }
 
         if (found.Count == 0) return null;
@@ -49,7 +52,7 @@ internal static class StationReliability
         List<(GunAvailability Timeline, long FromMs)> timelines = [];
         foreach (var (shown, (gun, source)) in json["guns"]!.AsArray().Zip(guns))
         {
-            var period = source.PeriodAt(nowMs);
+            var period = recent.At(source.Clock, nowMs);
             var own = windowOf(source.Availability).Timelines.FirstOrDefault(timeline => timeline.Gun == gun.Name);
             shown!["timeline"] = Timeline(own?.Intervals ?? [], period);
             shown["outages"] = Outages(own?.Intervals ?? [], period);
@@ -61,8 +64,8 @@ internal static class StationReliability
         json["chargers"] = new JsonArray([.. chargers.Select(entry => Charger(entry.Timeline, entry.FromMs))]);
         json["time"] = nowMs;
         json["time_zone"] = guns[0].Source.Clock.Text;
-        json["period_days"] = FleetPeriod.Days;
-        json["period_start"] = views.Min(source => source.PeriodAt(nowMs).FromMs);
+        json["period_days"] = recent.At(guns[0].Source.Clock, nowMs).Days;
+        json["period_start"] = views.Min(source => recent.At(source.Clock, nowMs).FromMs);
         json["recent_failures"] = new JsonArray([.. failures.OrderByDescending(attempt => attempt.StartMs).Select(Failure)]);
         return json;
     }

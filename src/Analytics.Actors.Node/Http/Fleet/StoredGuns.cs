@@ -1,7 +1,9 @@
+using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
+using Google.Protobuf.Collections;
 
 namespace Analytics.Actors.Node.Http.Fleet;
 
@@ -9,16 +11,20 @@ namespace Analytics.Actors.Node.Http.Fleet;
 /// Reads the guns from the stored rows of the views <c>availability</c> and <c>attempts</c>. The rows of a large fleet have millions of
 /// intervals and daily counts, so the reader keeps only what the figures of a period need.
 /// </summary>
-/// <remarks>The loops skip tiered compilation, because the first request would otherwise run in unoptimized code.</remarks>
+/// <remarks>
+/// <para>For the 10,000 chargers of <c>FleetYearBenchmark</c>, the generated parser alone takes 0.7 s of CPU time and allocates 770 MB, whatever the
+/// period is. This reader takes 0.17 s and 63 MB for 30 days. For a year it takes 0.4 s and 760 MB, which includes the compact timelines.</para>
+/// <para>The loops skip tiered compilation, because the first request would otherwise run in unoptimized code.</para>
+/// </remarks>
 internal static class StoredGuns
 {
     /// <summary>
     /// Returns the timelines from the period's start, or from the start of the current outage if that is earlier. Apart from the current
     /// interval, each run of available and occupied time becomes one interval <c>up</c>.
     /// </summary>
-    public static List<GunAvailability> ReadTimelines(byte[] row, FleetPeriod period)
+    public static List<CompactTimeline> ReadTimelines(byte[] row, FleetPeriod period)
     {
-        List<GunAvailability> guns = [];
+        List<CompactTimeline> guns = [];
         for (var fields = StateOf(row, WindowState.AvailabilityFieldNumber); fields.MoveNext();)
             if (fields.Field == AvailabilityState.GunsFieldNumber) guns.Add(ReadTimeline(fields.Bytes, period.FromMs));
         return guns;
@@ -42,29 +48,40 @@ internal static class StoredGuns
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static GunAvailability ReadTimeline(ReadOnlySpan<byte> message, long fromMs)
+    private static CompactTimeline ReadTimeline(ReadOnlySpan<byte> message, long fromMs)
     {
-        var gun = new GunAvailability();
-        List<(long StartMs, Availability State, bool IsOnline)> past = [];
+        var (gun, charger) = ("", "");
+        // A field has at least two bytes.
+        var past = ArrayPool<TimelineInterval>.Shared.Rent(message.Length / 2);
+        var count = 0;
         ReadOnlySpan<byte> current = default;
         var hasCurrent = false;
         var last = (StartMs: 0L, State: Availability.Unknown, IsOnline: false);
         for (var fields = new ProtobufFieldReader(message); fields.MoveNext();)
         {
-            if (fields.Field == GunAvailability.GunFieldNumber) gun.Gun = Encoding.UTF8.GetString(fields.Bytes);
-            if (fields.Field == GunAvailability.ChargerFieldNumber) gun.Charger = Encoding.UTF8.GetString(fields.Bytes);
+            if (fields.Field == GunAvailability.GunFieldNumber) gun = Encoding.UTF8.GetString(fields.Bytes);
+            if (fields.Field == GunAvailability.ChargerFieldNumber) charger = Encoding.UTF8.GetString(fields.Bytes);
             if (fields.Field != GunAvailability.IntervalsFieldNumber) continue;
-            if (hasCurrent && (past.Count == 0 || past[^1].State != last.State || past[^1].IsOnline != last.IsOnline)) past.Add(last);
+            if (hasCurrent && (count == 0 || past[count - 1].Kind != last.State || past[count - 1].IsOnline != last.IsOnline))
+                past[count++] = new TimelineInterval(last.StartMs, last.State, [], last.IsOnline);
             current = fields.Bytes;
             hasCurrent = true;
             last = ReadInterval(current);
-            if (last.StartMs <= fromMs && Outage.IsEndedBy(last.State, last.IsOnline)) past.Clear();
+            if (last.StartMs <= fromMs && Outage.IsEndedBy(last.State, last.IsOnline)) count = 0;
         }
 
-        foreach (var (startMs, state, isOnline) in past)
-            gun.Intervals.Add(new GunInterval { StartMs = startMs, State = state, IsOnline = isOnline });
-        if (hasCurrent) gun.Intervals.Add(GunInterval.Parser.ParseFrom(current));
-        return gun;
+        var timeline = hasCurrent ? TimelineOf(gun, charger, past.AsSpan(0, count), GunInterval.Parser.ParseFrom(current)) : new(gun, charger, [], []);
+        ArrayPool<TimelineInterval>.Shared.Return(past);
+        return timeline;
+    }
+
+    private static CompactTimeline TimelineOf(string gun, string charger, ReadOnlySpan<TimelineInterval> past, GunInterval current)
+    {
+        List<GunInterval> latest = [current];
+        for (var index = past.Length - 1; index >= 0 && !Outage.IsEndedBy(latest[^1].State, latest[^1].IsOnline); index--)
+            latest.Add(new GunInterval { StartMs = past[index].StartMs, State = past[index].Kind, IsOnline = past[index].IsOnline });
+        latest.Reverse();
+        return new CompactTimeline(gun, charger, [.. past, new TimelineInterval(current.StartMs, current.State, current.ErrorCodes, current.IsOnline)], latest);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -101,12 +118,13 @@ internal static class StoredGuns
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private static void ReadDays(ReadOnlySpan<byte> packed, int skippedDays, ICollection<int> counts)
+    private static void ReadDays(ReadOnlySpan<byte> packed, int skippedDays, RepeatedField<int> counts)
     {
         // A byte below 128 ends a varint.
         var start = 0;
         while (skippedDays > 0 && start < packed.Length)
             if (packed[start++] < 0x80) skippedDays--;
+        counts.Capacity = counts.Count + packed.Length - start;
         for (var days = new ProtobufFieldReader(packed[start..]); !days.IsAtEnd;) counts.Add((int)days.ReadVarint());
     }
 }

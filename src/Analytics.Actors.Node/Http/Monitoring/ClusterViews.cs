@@ -3,7 +3,9 @@ using Analytics.Actors.Core;
 using Analytics.Actors.Core.Cluster;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Hosting.Consuming;
 using Analytics.Actors.Node.Hosting.Loop;
+using Analytics.Actors.Node.Http.Fleet;
 using Analytics.Actors.Node.Http.Peers;
 
 namespace Analytics.Actors.Node.Http.Monitoring;
@@ -62,7 +64,7 @@ internal static class ClusterViews
             var owner = owners.FirstOrDefault(row => row.Shard.Value == number);
             var isOwned = owner.Owner is { Length: > 0 } && !owner.IsReleased;
             lines.Add(ClusterMerge.Stale(
-                new JsonObject { ["shard"] = number, ["phase"] = isOwned ? "unknown" : "unowned", ["epoch"] = owner.Epoch.Value },
+                ApiJson.ToObject(new StoredShardView(number, isOwned ? "unknown" : "unowned", owner.Epoch.Value))!,
                 isOwned ? owner.Owner : null, isOwned && ages.TryGetValue(owner.Owner, out var age) ? age : null));
         }
 
@@ -71,37 +73,26 @@ internal static class ClusterViews
 
     /// <summary>Describes the shards of one executor. Runs on that executor's thread.</summary>
     /// <param name="lags">The number of unread records of each shard.</param>
-    public static List<(ShardId Shard, JsonNode Json)> Shards(NodeCore core, IReadOnlyDictionary<ShardId, long> lags)
+    public static List<ShardView> Shards(NodeCore core, ILookup<ShardId, (string Topic, long Records)> lags, WaitingRecords waiting)
     {
-        List<(ShardId, JsonNode)> shards = [];
-        foreach (var (id, phase) in core.Phases)
+        return [.. core.Phases.Select(slot =>
         {
+            var (id, phase) = slot;
             var shard = core.Find(id);
-            var line = new JsonObject
-            {
-                ["shard"] = id.Value,
-                ["phase"] = NodeHealth.Name(phase),
-                ["epoch"] = shard?.Epoch.Value,
-                ["checkpoint"] = shard?.CheckpointNumber,
-                ["stations"] = shard?.StationCount,
-                ["stations_in_memory"] = shard?.Stations.Count,
-                ["lag"] = lags.TryGetValue(id, out var lag) ? lag : null,
-                ["waiting_records"] = shard?.ArrivalCount,
-                ["batches"] = shard?.Batches.Batches.Count,
-                ["outbox"] = shard?.Outputs.Outbox.Count,
-                ["outbox_bytes"] = shard?.Outputs.Outbox.Bytes,
-                ["running_calls"] = shard?.Calls.RunningCount,
-                ["full"] = shard is null ? null : shard.IsFull || core.HasWaitingRuns(id),
-                ["missing_records"] = shard?.MissingRecords,
-                ["repeated_parts"] = shard?.DuplicateEvents,
-                ["late_answers"] = shard?.Batches.LateOutcomes,
-            };
-            if (shard?.SilentSources.ToList() is { Count: > 0 } silent)
-                line["silent_sources"] = new JsonArray([.. silent.Select(source => new JsonObject { ["topic"] = source.Topic, ["since"] = source.SinceMs })]);
-            shards.Add((id, line));
-        }
+            var waits = TopicWait.Capture(core, id);
+            return new ShardView(
+                id.Value, NodeHealth.Name(phase), shard?.Epoch.Value, shard?.CheckpointNumber,
+                Stations: shard?.StationCount, StationsInMemory: shard?.Stations.Count,
+                Lag: lags.Contains(id) ? lags[id].Sum(lag => lag.Records) : null, WaitingRecords: shard?.ArrivalCount,
+                Batches: shard?.Batches.Batches.Count, Outbox: shard?.Outputs.Outbox.Count, OutboxBytes: shard?.Outputs.Outbox.Bytes,
+                RunningCalls: shard?.Calls.RunningCount, Full: shard is null ? null : shard.IsFull || core.HasWaitingRuns(id),
+                MissingRecords: shard?.MissingRecords, RepeatedParts: shard?.DuplicateEvents, LateOutcomes: shard?.Batches.LateOutcomes,
+                SilentSources: NullIfEmpty(shard?.SilentSources.Select(source => new SilentSourceView(source.Topic, source.SinceMs))),
+                Waits: NullIfEmpty(waits.Select(wait => wait.ToView())),
+                OcppSources: shard is null ? null : NullIfEmpty(SourceFreshness.Describe(shard, lags[id], waiting, waits)));
+        })];
 
-        return shards;
+        static List<T>? NullIfEmpty<T>(IEnumerable<T>? items) => items?.ToList() is { Count: > 0 } list ? list : null;
     }
 
     /// <summary>Merges the executors' lines in shard order.</summary>

@@ -1,5 +1,8 @@
+using System.Runtime.InteropServices;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Windows;
 using Analytics.Actors.Node.Hosting;
 using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Fleet;
@@ -53,7 +56,7 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
     private async Task SampleShardsAsync(ShardRouter shards, CancellationToken ending)
     {
         var counts = await shards.AppliedByTopicAsync().WaitAsync(ending).ConfigureAwait(false);
-        var running = await shards.SelectAsync(shard => (shard.Id, shard.Epoch)).WaitAsync(ending).ConfigureAwait(false);
+        var running = await shards.SelectAsync(shard => (shard.Id, shard.Epoch, shard.Calls.InputBytes)).WaitAsync(ending).ConfigureAwait(false);
         foreach (var (topic, count) in counts)
         {
             metrics.RecordsApplied(topic, count - applied.GetValueOrDefault(topic));
@@ -62,21 +65,30 @@ internal sealed class MetricsSampler(IShardAccess node) : IDisposable
 
         var pending = await node.PendingCallsAsync().WaitAsync(ending).ConfigureAwait(false);
         metrics.PendingCalls(pending.Count, pending.OldestSeconds ?? 0);
+        metrics.PendingInputs(running.Sum(shard => shard.InputBytes));
         var now = running.Select(shard => shard.Id).ToHashSet();
         foreach (var lost in owned.Except(now)) metrics.ShardLost(lost);
         owned = now;
-        foreach (var (id, epoch) in running)
+        foreach (var (id, epoch, _) in running)
         {
             metrics.ShardOwned(id, epoch);
-            var (stations, bytes) = await shards.AskShard(id, shard => shard is not null
-                ? ((int)shard.StationCount, shard.Stations.Values.SelectMany(station => station.Windows.All.Values)
-                    .Concat(shard.Globals.Values)
-                    .GroupBy(window => window.Topic.Name)
-                    .ToDictionary(topic => topic.Key, topic => topic.Sum(window => window.SizeBytes), StringComparer.Ordinal))
-                : (0, [])).WaitAsync(ending).ConfigureAwait(false);
+            var (stations, bytes) = await shards.AskShard(id, shard => shard is null ? (0, []) : ((int)shard.StationCount, WindowBytesOf(shard)))
+                .WaitAsync(ending).ConfigureAwait(false);
             metrics.Stations(id, stations);
             foreach (var topic in node.Pipeline.Topics.Keys) metrics.WindowCache(id, topic, bytes.GetValueOrDefault(topic));
         }
+    }
+
+    // This runs on the executor for every resident station, so it allocates nothing per window.
+    private static Dictionary<string, long> WindowBytesOf(Shard shard)
+    {
+        Dictionary<string, long> bytes = new(StringComparer.Ordinal);
+        foreach (var station in shard.Stations.Values)
+            foreach (var window in station.Windows.All.All) Add(window);
+        foreach (var window in shard.Globals.Values) Add(window);
+        return bytes;
+
+        void Add(TopicWindow window) => CollectionsMarshal.GetValueRefOrAddDefault(bytes, window.Topic.Name, out _) += window.SizeBytes;
     }
 
     private async Task SampleLagsAsync(CancellationToken ending)

@@ -32,7 +32,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
 
     /// <summary>A snapshot of the executors' state for the health report.</summary>
     private sealed record LoopView(
-        IReadOnlyList<ShardStatus> Shards, int Stations, long LastDeadLetterMs, IReadOnlyList<(string Topic, long SinceMs)> Silences);
+        IReadOnlyList<ShardStatus> Shards, int Stations, long LastDeadLetterMs, IReadOnlyList<(string Topic, long SinceMs)> Silences,
+        IReadOnlyList<TopicWait> Waits);
 
     private const string Failing = "failing";
 
@@ -56,6 +57,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         var producer = Producer(conditions, waitsFor is not null, critical, minor);
         var stuck = modules.Pool?.Stuck ?? [];
         minor.AddRange(StuckCalls(stuck));
+        if (WaitViews.Stalled(view.Waits) is { } stalled) minor.Add($"{stalled} {WaitViews.StalledAdvice}");
         List<string> notes =
             [.. conditions.ModulesWithoutCode.Select(module => $"Module {module} has no code and produces no results ({CallOutcome.NoCode}).")];
         if (conditions.MissingSources is { Count: > 0 } missing)
@@ -94,6 +96,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (!isStarting) minor.AddRange(IdleShards(isExplained ? [] : view.Shards));
         if (!isStarting && !node.IsStopping && !isExplained && conditions.MembershipProblem is { } membership)
             minor.Add($"The node is not a cluster member: {membership}");
+        if (conditions.StandbyReason is { } standby) minor.Add(standby);
         if (!isExplained && conditions.ConfigurationProblem is { } configuration) minor.Add(configuration);
         if (!isExplained && !node.IsStopping) minor.AddRange([.. conditions.HistoryProblems, .. node.Observer.Metrics.Notifications.Problems]);
         var status = critical.Count > 0 ? "unhealthy"
@@ -136,6 +139,8 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             ["problems"] = new JsonArray([.. critical.Concat(minor).Select(text => (JsonNode)text)]),
             ["notes"] = new JsonArray([.. notes.Select(text => (JsonNode)text)]),
         };
+        var versions = node.Pipeline.Modules.Keys.Select(module => KeyValuePair.Create(module, (JsonNode?)modules.Modules.VersionOf(module)));
+        if (new JsonObject(versions.Where(version => version.Value is not null)) is { Count: > 0 } loaded) health["module_versions"] = loaded;
         if (node.Observer.Metrics.History.Lag() is { Count: > 0 } lags)
         {
             health["history"] = new JsonObject
@@ -175,6 +180,7 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             }
         }
 
+        foreach (var difference in DifferentVersions(responses.Received.Select(response => (response.Node, response.Body)))) notes.Add(difference);
         foreach (var silent in responses.Silent)
         {
             nodes.Add(ClusterMerge.Stale(new JsonObject { ["status"] = "unreachable", ["shards"] = new JsonArray() }, silent.Entry.Node,
@@ -186,6 +192,11 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         if (responses.Silent.Count > 0 && health["status"]!.ToString() == "healthy") health["status"] = "degraded";
         return health;
     }
+
+    public static string DescribeVersions(string module, ILookup<string, string> nodesByVersion) =>
+        $"The nodes run different code for module {module}: "
+        + string.Join("; ", nodesByVersion.Select(nodes => $"version {nodes.Key} on {string.Join(", ", nodes)}"))
+        + $". Copy the same files to all nodes, and run: analytics modules reload {module}";
 
     /// <summary>Converts a health report to a response, with status 503 if the node cannot work.</summary>
     public static IResult Respond(JsonObject health) =>
@@ -214,12 +225,21 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
         _ => throw new ArgumentOutOfRangeException(nameof(phase), phase, "Unknown shard phase."),
     };
 
+    /// <param name="reports">The health report or the status of each node.</param>
+    public static IEnumerable<string> DifferentVersions(IEnumerable<(string Node, JsonNode Body)> reports) =>
+        from response in reports
+        from module in response.Body["module_versions"] as JsonObject ?? []
+        group (Version: $"{module.Value}", response.Node) by module.Key into module
+        let nodesByVersion = module.ToLookup(loaded => loaded.Version, loaded => loaded.Node)
+        where nodesByVersion.Count > 1
+        select DescribeVersions(module.Key, nodesByVersion);
+
     private static IResult Status(bool good, string name) =>
         JsonResponses.Json(new JsonObject { [name] = good }, good ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
 
     private async Task<(LoopView View, string State)> AskLoopAsync(List<string> critical)
     {
-        var nothing = new LoopView([], 0, 0, []);
+        var nothing = new LoopView([], 0, 0, [], []);
         if (node.Observer.Failure is { } failure)
         {
             critical.Add($"A processing loop has failed: {failure.Split('\n')[0]}");
@@ -233,11 +253,13 @@ internal sealed class NodeHealth(INodeStatus node, IShardAccess shards, IModuleA
             var phases = router.PhasesAsync();
             var running = router.SelectAsync(
                 shard => (shard.StationCount, shard.Outputs.DeadLetters.LastTimeMs, Silences: shard.SilentSources.ToList()));
-            await Task.WhenAll(phases, running).WaitAsync(limit).ConfigureAwait(false);
+            var waits = WaitViews.CaptureAsync(router);
+            await Task.WhenAll(phases, running, waits).WaitAsync(limit).ConfigureAwait(false);
             var counts = await running.ConfigureAwait(false);
             var view = new LoopView(
                 await phases.ConfigureAwait(false), (int)counts.Sum(shard => shard.StationCount),
-                counts.Select(shard => shard.LastTimeMs).DefaultIfEmpty().Max(), [.. counts.SelectMany(shard => shard.Silences)]);
+                counts.Select(shard => shard.LastTimeMs).DefaultIfEmpty().Max(), [.. counts.SelectMany(shard => shard.Silences)],
+                await waits.ConfigureAwait(false));
             return (view, "running");
         }
         catch (TimeoutException)

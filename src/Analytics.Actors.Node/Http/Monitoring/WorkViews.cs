@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Forecasts;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
@@ -12,7 +13,7 @@ using Analytics.Actors.Node.Workers;
 namespace Analytics.Actors.Node.Http.Monitoring;
 
 /// <summary>A line of the batch list, with the keys by which the lines of several executors are merged.</summary>
-internal sealed record BatchLine((int Section, long Time) Rank, string BatchId, int Shard, JsonNode Json);
+internal sealed record BatchLine((int Section, long Time) Rank, string SortId, BatchView View);
 
 /// <summary>Builds the JSON responses about batches, modules, counters and problems.</summary>
 internal static class WorkViews
@@ -23,58 +24,35 @@ internal static class WorkViews
     /// Returns the pending handler calls and the open batches, each oldest first. Then come the batches that have outcomes but no manifest
     /// yet, and the finished batches that are retained for late outcomes, newest first.
     /// </summary>
-    public static JsonArray Batches(IEnumerable<List<BatchLine>> executors, int limit) =>
-        new([.. First(executors.SelectMany(lines => lines), limit).Select(line => line.Json)]);
+    public static JsonArray Batches(IEnumerable<List<BatchLine>> executors, int limit) => ApiJson.ToArray(executors.SelectMany(lines => lines)
+        .OrderBy(line => line.Rank).ThenBy(line => line.SortId, StringComparer.Ordinal).ThenBy(line => line.View.Shard).Take(limit).Select(line => line.View));
 
     /// <summary>Returns the first lines of one executor for <see cref="Batches"/>. Runs on that executor's thread.</summary>
     public static List<BatchLine> BatchLines(NodeCore core, int limit) => [.. HandlerCalls(core).Concat(BatchesOf(core)).Take(limit)];
-
-    private static IEnumerable<BatchLine> First(IEnumerable<BatchLine> lines, int limit) =>
-        lines.OrderBy(line => line.Rank).ThenBy(line => line.BatchId, StringComparer.Ordinal).ThenBy(line => line.Shard).Take(limit);
 
     private static IEnumerable<BatchLine> HandlerCalls(NodeCore core) =>
         from shard in core.Running
         from queue in shard.Handlers.Queues
         from call in queue.Calls
         orderby call.State.CreatedMs
-        select new BatchLine((0, call.State.CreatedMs), "", shard.Id.Value, new JsonObject
-        {
-            ["batch_id"] = call.BatchId,
-            ["module"] = queue.Name,
-            ["shard"] = shard.Id.Value,
-            ["open"] = true,
-            ["expected"] = call.State.ExpectedCount,
-            ["answered"] = call.State.ReportedCount,
-            ["opened"] = call.State.CreatedMs,
-            ["deadline"] = null,
-            ["ended"] = null,
-            ["retained_until"] = null,
-            ["revision"] = call.State.Revision,
-            ["waits_for"] = new JsonArray(),
-            ["handler"] = queue.StateOf(call),
-        });
+        select new BatchLine((0, call.State.CreatedMs), "", new BatchView(
+            call.BatchId, queue.Name, shard.Id.Value, Open: true, Expected: call.State.ExpectedCount, Reported: call.State.ReportedCount,
+            Opened: call.State.CreatedMs, Deadline: null, Ended: null, RetainedUntil: null, call.State.Revision, WaitsFor: [], queue.StateOf(call)));
 
     private static IEnumerable<BatchLine> BatchesOf(NodeCore core) =>
         core.Running.SelectMany(shard => shard.Batches.Batches.Values
             .Select(batch => (Shard: shard, Batch: batch, Rank: (1, batch.IsOpen ? batch.OpenedMs : long.MaxValue)))
             .Concat(shard.Batches.Finished.Values.Select(batch => (Shard: shard, Batch: batch, Rank: (2, -batch.EndedMs)))))
             .OrderBy(found => found.Rank).ThenBy(found => found.Batch.Key.BatchId, StringComparer.Ordinal)
-            .Select(found => new BatchLine(found.Rank, found.Batch.Key.BatchId, found.Shard.Id.Value, new JsonObject
-            {
-                ["batch_id"] = found.Batch.Key.BatchId,
-                ["module"] = found.Batch.Key.Module,
-                ["shard"] = found.Shard.Id.Value,
-                ["open"] = found.Batch.IsOpen,
-                ["expected"] = found.Batch.ExpectedCount,
-                ["answered"] = found.Batch.ReportedCount,
-                ["opened"] = found.Batch.IsOpen || found.Batch.IsFinished ? found.Batch.OpenedMs : null,
-                ["deadline"] = found.Batch.IsOpen ? found.Batch.DeadlineMs : null,
-                ["ended"] = found.Batch.IsFinished ? found.Batch.EndedMs : null,
-                ["retained_until"] = found.Batch is { IsFinished: true, HasAllOutcomes: true } ? found.Batch.RetainedUntilMs : null,
-                ["revision"] = found.Batch.Revision,
-                ["waits_for"] = new JsonArray(
-                    [.. found.Batch.Expected.Where(expected => expected.IsAwaited).Take(10).Select(expected => (JsonNode)expected.Station)]),
-            }));
+            .Select(found => new BatchLine(found.Rank, found.Batch.Key.BatchId, ViewOf(found.Shard, found.Batch)));
+
+    private static BatchView ViewOf(Shard shard, Batch batch) => new(
+        batch.Key.BatchId, batch.Key.Module, shard.Id.Value, batch.IsOpen, Expected: batch.ExpectedCount, Reported: batch.ReportedCount,
+        Opened: batch.IsOpen || batch.IsFinished ? batch.OpenedMs : null,
+        Deadline: batch.IsOpen ? batch.DeadlineMs : null,
+        Ended: batch.IsFinished ? batch.EndedMs : null,
+        RetainedUntil: batch is { IsFinished: true, HasAllOutcomes: true } ? batch.RetainedUntilMs : null,
+        batch.Revision, WaitsFor: [.. batch.Expected.Where(expected => expected.IsAwaited).Take(10).Select(expected => expected.Station)]);
 
     /// <summary>
     /// Counts a shard's open batches by module, and its pending calls by handler. Runs on the thread of the shard's executor.

@@ -45,6 +45,14 @@ internal sealed class ClusterRoutes(IEndpointRouteBuilder routes, IShardAccess n
         return new ClusterResponses([new NodeResponse(node.Options.NodeId, StatusCodes.Status200OK, own), .. responses], silent);
     }
 
+    /// <summary>Sends a further request to the other nodes that have responded, and returns the bodies of the successful responses.</summary>
+    public async Task<IEnumerable<JsonNode>> FollowUpAsync(ClusterResponses responses, string path, CancellationToken cancellation)
+    {
+        var requests = responses.Received.Skip(1).Select(peer => peers.SendAsync(peer.Node, HttpMethod.Get, path, null, peers.Limit, cancellation));
+        return (await Task.WhenAll(requests).ConfigureAwait(false)).OfType<NodeResponse>()
+            .Where(response => response.Status == StatusCodes.Status200OK).Select(response => response.Body);
+    }
+
     /// <summary>
     /// Executes a shard command on the node that runs the shard. A forwarded command includes the caller's name. The route must require write access,
     /// because only then can the request body be read twice.

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Configuration;
+using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
@@ -37,6 +38,9 @@ internal sealed record StationFacts(
 
     /// <summary>The stopped source partitions that the station's shard reads, each with the reason.</summary>
     public IReadOnlyList<KeyValuePair<TopicPartition, string>> Stopped { get; init; } = [];
+
+    /// <summary>What the topics of the station's shard wait for.</summary>
+    public IReadOnlyList<TopicWait> Waits { get; init; } = [];
 
     /// <summary>The arrival time of the first record if the station is one of a few new stations; otherwise null.</summary>
     public DateTimeOffset? NewAt { get; init; }
@@ -137,7 +141,8 @@ internal sealed class StationDiagnosis
 
     private JsonObject Diagnose(string node)
     {
-        List<Finding> found = IsDeviceOnly ? [.. OfEntries(), .. OfDevice(), .. OfCharger(), .. OfStation(), .. OfLag()] : IsUnknown ? [OfUnknown()] :
+        List<Finding> found = IsDeviceOnly ? [.. OfEntries(), .. OfDevice(), .. OfCharger(), .. OfStation(), .. OfLag()]
+            : IsUnknown ? [OfUnknown(), .. OfWaits()] :
         [
             .. OfStation(), .. OfGuns(), .. OfEntries(), .. OfOpenPeriods(), .. OfNew(),
             .. OfRecords(isLost: true), .. OfModules(isProblem: true), .. OfStuckCalls(), .. OfRecords(isLost: false), .. OfCharger(),
@@ -181,6 +186,7 @@ internal sealed class StationDiagnosis
             ["dead_letters"] = facts.DeadLetters.Count,
             ["lag"] = facts.Lag,
         };
+        if (facts.Waits.Count > 0) diagnosis["waits"] = TopicWait.ToJson(facts.Waits);
         if (IsDeviceOnly) diagnosis["device"] = DeviceViews.ToJson(entries);
         return diagnosis;
     }
@@ -189,7 +195,7 @@ internal sealed class StationDiagnosis
     {
         if (IsDeviceOnly) return entries.Count > 0
             ? string.Join(' ', entries.Select(entry => DeviceViews.Describe(station.Id, entry))) : findings[0].What;
-        if (IsUnknown) return NotFound(station.Id) + SimilarHint(facts.Near);
+        if (IsUnknown) return NotFound(station.Id) + (facts.Waits.Count > 0 ? " Its first record may still be waiting." : "") + SimilarHint(facts.Near);
         var bad = statuses.Values.Where(status => status.State is Dead or Skipped).OrderByDescending(status => status.CameMs).ToList();
         if (bad.Count > 0 && !station.Windows.Any(window => !window.IsEmpty))
         {
@@ -210,7 +216,7 @@ internal sealed class StationDiagnosis
     }
 
     private Finding OfUnknown() => new(
-        "No record or dead letter contains this station id.", "",
+        $"No {(facts.Waits.Count > 0 ? "processed " : "")}record or dead letter contains this station id.", "",
         facts.Near is { } near ? $"analytics station {CommandText.Quote(near)} why" : "analytics stations");
 
     private IEnumerable<Finding> OfStation()
@@ -247,7 +253,8 @@ internal sealed class StationDiagnosis
     }
 
     private IEnumerable<Finding> OfGuns() =>
-        GunOutages.Describe(pipeline, station.GunsOf).Select(outage => new Finding(outage.What, outage.Detail, ""));
+        GunOutages.Describe(pipeline, station.GunsOf, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
+            .Select(outage => new Finding(outage.What, outage.Detail, ""));
 
     // An old warning stays visible as a note, because the energy that it concerns is still in the views.
     private IEnumerable<Finding> OfCharger() =>
@@ -307,6 +314,7 @@ internal sealed class StationDiagnosis
         foreach (var (partition, reason) in facts.Stopped.Take(ProblemGroups.MaxListed))
             yield return new Finding(
                 $"Partition {partition.Partition} of {partition.Topic} is not being read: {reason}", "", "analytics sources");
+        foreach (var wait in OfWaits()) yield return wait;
         if (facts.Lag is not (> 0 and var lag)) yield break;
         var records = lag == 1 ? "1 record" : $"{lag} records";
         var what = facts.LagAge >= StuckAfter
@@ -316,6 +324,15 @@ internal sealed class StationDiagnosis
         yield return new Finding(
             what, "Newer records of this station may be among the unread records.", "analytics sources",
             facts.LagAge >= StuckAfter || lag > BacklogRecords);
+    }
+
+    private IEnumerable<Finding> OfWaits()
+    {
+        if (WaitViews.Stalled(facts.Waits) is { } stalled) yield return new Finding(stalled, WaitViews.StalledAdvice, "analytics sources");
+        var nowMs = now.ToUnixTimeMilliseconds();
+        foreach (var wait in facts.Waits.Where(wait => wait.Reason != WaitReason.None))
+            yield return new Finding(
+                WaitViews.Cause(wait), WaitViews.Detail(wait, nowMs), WaitViews.NextCommand(wait), nowMs - wait.SinceMs >= StuckAfter.TotalMilliseconds);
     }
 
     // An earlier result does not excuse a stuck call. A call may run for its whole timeout, so it is not stuck before that.

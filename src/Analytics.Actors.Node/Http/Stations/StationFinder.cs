@@ -33,7 +33,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
             .ConfigureAwait(false);
         if (response is not null) return (response, "");
         if (await StoredAsync(id, shard, owner).ConfigureAwait(false) is not { IsDeviceOnly: false } stored) return (null, silent);
-        // While the owner is alive, the store lags behind it by up to one checkpoint interval.
+        // While the owner is alive, the store lags behind it by its unsaved changes.
         var age = peers.Rows.FirstOrDefault(row => row.Entry.Node == owner.Name)?.AgeMs / 1000.0;
         var shown = StationViews.Station(node, stored.WithCurrentScores(modules), null, module);
         return (ClusterMerge.Stale(shown, owner.Name.Length == 0 ? null : owner.Name, age), silent);
@@ -48,7 +48,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         if (isForNode) return (await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false), "");
         var path = $"{Path}/why?id={Uri.EscapeDataString(id)}";
         var (shown, silent) = await ExplainAsync(id, path, cancellation).ConfigureAwait(false);
-        if (shown["near"] is not null || !StationDiagnosis.IsUnknownStation(shown)) return (shown, silent);
+        if (shown["near"] is not null || shown["waits"] is not null || !StationDiagnosis.IsUnknownStation(shown)) return (shown, silent);
         // Each node knows only the ids of its own stations, so ask all nodes for a similar id.
         var own = await ExplainHereAsync(id, null, "", cancellation).ConfigureAwait(false);
         if (own["near"] is not null) return (own, silent);
@@ -113,6 +113,7 @@ internal sealed class StationFinder(IShardAccess node, IModuleAccess modules, IA
         {
             LagAge = node.Progress.Waiting.AgeOf(shard),
             Stopped = [.. node.Observer.Metrics.StoppedPartitions.Where(stopped => (node.ShardSettings?.ReaderOf(stopped.Key) ?? shard) == shard)],
+            Waits = [.. (await NodeApi.AskAsync(node, WaitViews.CaptureAsync)).Where(wait => wait.Shards.Contains(shard.Value))],
             NewAt = appeared?.At,
             NewLookalike = twins.FirstOrDefault(station => station.Lookalike == id)?.Id,
             OldLookalike = twins.FirstOrDefault(station => station.Id == id)?.Lookalike,

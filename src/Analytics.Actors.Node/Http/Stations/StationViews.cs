@@ -88,6 +88,9 @@ internal sealed record CapturedStation(
     /// <summary>The station's own time zone, or null if the pipeline's time zone applies.</summary>
     public LocalClock? Clock { get; init; }
 
+    /// <summary>For a passivated station, returns the time that the group clock of a window has not passed. Null if the shard runs elsewhere.</summary>
+    public Func<PipelineConfiguration, TopicConfiguration, long>? ClockLimitOf { get; init; }
+
     /// <summary>True if the id belongs to a device and not to a station.</summary>
     public bool IsDeviceOnly { get; init; }
 
@@ -174,6 +177,9 @@ internal static class StationViews
     /// <summary>Captures what only the shard knows about a passivated station. Runs on the thread of the shard's executor.</summary>
     public static CapturedStation? ShardContext(Shard? shard, string id) => shard is not null
         ? new CapturedStation(id, shard.Id, shard.Epoch, false, false, [], shard.Outputs.Recent.Of(id, OutcomesShown), [], Globals(shard))
+        {
+            ClockLimitOf = CaptureLimits(shard.Outputs.Clocks),
+        }
         : null;
 
     /// <summary>Restores the snapshot of a passivated station from its stored rows. Returns null if there are no rows.</summary>
@@ -181,9 +187,10 @@ internal static class StationViews
     {
         // Pending calls are not restored here, because the shard loads stations with pending calls soon after a takeover.
         if (rows.Count == 0) return null;
-        var windows = StationRows.LoadWindows(rows, node.Pipeline).ToList();
+        var pipeline = node.Pipeline;
+        var windows = StationRows.LoadWindows(rows, pipeline).ToList();
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        foreach (var window in windows) window.Expire(nowMs);
+        foreach (var window in windows) window.Expire(Math.Min(nowMs, context.ClockLimitOf?.Invoke(pipeline, window.Topic) ?? nowMs));
         var isPaused = rows.Any(row => row.Kind == EntityKind.Station && StationRows.IsPaused(row));
         var areOfDevice = rows.Where(row => row.Kind == EntityKind.Window).Select(row => StationRows.IsDeviceRow(node.Pipeline, row));
         return context with
@@ -204,7 +211,8 @@ internal static class StationViews
         var shown = Station(node, station, lag);
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         if (StationReliability.Of(
-            station.Id, station.Shard.Value, ReliabilityViews.Of(node.Pipeline), station.GunsOf, nowMs) is { } reliability)
+            station.Id, station.Shard.Value, ReliabilityViews.Of(node.Pipeline), FleetPolicies.Of(node.Pipeline), station.GunsOf, nowMs)
+            is { } reliability)
             shown["reliability"] = reliability;
 
         if (inputOf.Length == 0) return shown;
@@ -234,6 +242,13 @@ internal static class StationViews
                 .Select(window => KeyValuePair.Create(window.Topic, window.Fragment!.FilledPeriods!.Value))],
             Overwritten = ModuleInput.FindOverwritten(fragments),
         }) { State = station.StateOf(module.Name) };
+    }
+
+    // The groups are immutable, so the function can run on any thread. During a reconfiguration, the slowest clock applies.
+    private static Func<PipelineConfiguration, TopicConfiguration, long> CaptureLimits(GroupClocks clocks)
+    {
+        var limits = Array.ConvertAll(clocks.All, clock => clock.LimitMs);
+        return (pipeline, window) => clocks.Groups?.BelongTo(pipeline) == true ? limits[clocks.Of(window).Index] : limits.Min();
     }
 
     private static JsonObject Station(INodeInfo node, CapturedStation station, long? lag)

@@ -146,7 +146,8 @@ internal sealed class ClusterCommands(CliContext context)
             ["reasons"] = new JsonArray([.. reasons.Select(reason => (JsonNode)reason)]),
             ["notes"] = new JsonArray(
                 [.. GroupByCause(lines.SelectMany(line => (line!["notes"] as JsonArray ?? []).Select(note => (Node: Text(line["node"]), Text: Text(note)))))
-                    .Select(note => (JsonNode)note.Text)]),
+                    .Select(note => note.Text).Concat(NodeHealth.DifferentVersions(lines.Select(line => (Text(line!["node"]), line))))
+                    .Select(note => (JsonNode)note)]),
             ["nodes"] = new JsonObject(nodes.CountBy(node => Text(node!["state"])).Select(state => KeyValuePair.Create(state.Key, (JsonNode?)state.Value))),
             ["members"] = new JsonObject(
                 nodes.Where(node => node!["member"] is not null).CountBy(node => Text(node!["member"]))

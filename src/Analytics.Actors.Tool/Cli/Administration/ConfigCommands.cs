@@ -87,7 +87,11 @@ internal sealed class ConfigCommands(CliContext context)
     public Command Show()
     {
         var version = new Argument<long?>(
-            "VERSION") { Description = "Version number. [default: the current version]", Arity = ArgumentArity.ZeroOrOne };
+            "VERSION")
+        {
+            Description = "The version whose pipeline to print. [default: the current version, or none in a terminal]",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var text = new Option<bool>("--text") { Description = "Print only the pipeline file, exactly as it was applied." };
         var command = new Command("show", "Show the cluster's pipeline versions and the version that each node runs.") { version, text };
         var view = new ApiView(context, command, isWatched: false);
@@ -95,8 +99,9 @@ internal sealed class ConfigCommands(CliContext context)
             parse, (node, stop) =>
             node.GetAsync(
                 parse.GetValue(version) is { } number ? $"{Root}?version={number.ToString(CultureInfo.InvariantCulture)}" : Root, stop),
-            response => parse.GetValue(text) ? response["text"]!.GetValue<string>().TrimEnd('\n') : History(response), cancellation,
-            isVerbatim: true));
+            response => parse.GetValue(text) ? response["text"]!.GetValue<string>().TrimEnd('\n')
+                : History(response, hasText: !context.IsRedrawn || parse.GetValue(version) is not null),
+            cancellation, isVerbatim: true));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics config show
@@ -162,10 +167,8 @@ internal sealed class ConfigCommands(CliContext context)
         return string.Join('\n', lines);
     }
 
-    private static string History(JsonNode response) => string.Join('\n',
+    private static string History(JsonNode response, bool hasText) => string.Join('\n',
     [
-        response["text"]!.GetValue<string>().TrimEnd('\n'),
-        "",
         Render([">version", "applied", "by", "comment"],
             response["history"]!.AsArray()
                 .Select(line =>
@@ -173,5 +176,6 @@ internal sealed class ConfigCommands(CliContext context)
         "",
         Render(["node", ">version"],
             response["nodes"]!.AsArray().Select(line => (IReadOnlyList<string>)[Text(line!["node"]), $"{line["version"]}"])),
+        .. hasText ? (string[])["", response["text"]!.GetValue<string>().TrimEnd('\n')] : [],
     ]);
 }

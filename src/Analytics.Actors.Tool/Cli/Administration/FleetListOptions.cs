@@ -13,15 +13,22 @@ internal sealed class FleetListOptions
         Description = "List only stations with a connector in this state. \"down\" means faulted, offline or unavailable.",
     };
 
+    private readonly Option<string?> period = new("--period")
+    {
+        Description = $"Period of the uptime and the attempts: {PeriodChoice.Form}. [default: 30d]", HelpName = "PERIOD",
+    };
+
+    private readonly Option<string?> site = new("--site") { Description = "List only stations with a charger at this site.", HelpName = "SITE" };
+
     private readonly Option<string?> uptimeBelow = new("--uptime-below")
     {
-        Description = $"List only stations whose uptime in the last {FleetPeriod.Days} days is below this percentage, such as 97.",
+        Description = "List only stations whose adjusted uptime in the period is below this percentage, such as 97.",
         HelpName = "PERCENT",
     };
 
     private readonly Option<int?> minFailed = new("--min-failed")
     {
-        Description = $"List only stations with at least this many failed attempts in the last {FleetPeriod.Days} days.",
+        Description = "List only stations with at least this many failed attempts in the period.",
         HelpName = "COUNT",
     };
 
@@ -37,7 +44,7 @@ internal sealed class FleetListOptions
     {
         state.AcceptOnlyFromAmong([.. FleetQuery.StateNames]);
         sort.AcceptOnlyFromAmong([.. FleetQuery.Sorts]);
-        foreach (var option in (Option[])[state, uptimeBelow, minFailed, sort, reverse, offset]) command.Add(option);
+        foreach (var option in (Option[])[period, site, state, uptimeBelow, minFailed, sort, reverse, offset]) command.Add(option);
     }
 
     /// <summary>Returns the query parameters of the fleet's route, or an empty list if none of the options is given.</summary>
@@ -46,10 +53,12 @@ internal sealed class FleetListOptions
     {
         (string Name, string? Value)[] parameters =
         [
+            ("period", parse.GetValue(period)), ("site", parse.GetValue(site)),
             ("state", parse.GetValue(state)), ("uptime_below", Fraction(parse.GetValue(uptimeBelow))), ("min_failed", Count(parse, minFailed)),
             ("sort", parse.GetValue(sort)), ("reverse", parse.GetValue(reverse) ? "true" : null), ("offset", Count(parse, offset)),
         ];
-        return [.. parameters.Where(parameter => parameter.Value is not null).Select(parameter => $"{parameter.Name}={parameter.Value}")];
+        return [.. parameters.Where(parameter => parameter.Value is not null)
+            .Select(parameter => $"{parameter.Name}={Uri.EscapeDataString(parameter.Value!)}")];
     }
 
     private static string? Count(ParseResult parse, Option<int?> option) => parse.GetValue(option) is < 0 and var negative

@@ -38,7 +38,7 @@ internal static class FleetText
         var attempts = fleet["attempts"] is null
             ? null : $"{Count(fleet["failed_attempts"])} of {Count(fleet["attempts"])} attempts failed";
         var uptime = fleet["guns"] is null ? null : $"uptime {Uptime(fleet)}";
-        yield return $"last {fleet["period_days"]} days: {string.Join(", ", new[] { uptime, attempts }.OfType<string>())}";
+        yield return $"{Period(fleet)}: {string.Join(", ", new[] { uptime, attempts }.OfType<string>())}";
         foreach (var warning in fleet["warnings"]!.AsArray()) yield return $"warning: {Visible(Text(warning))}";
         yield return "";
     }
@@ -82,6 +82,14 @@ internal static class FleetText
             yield return ("latest failed attempts", Render(["start", "gun", "reason", ">duration", "error codes"], failures, width));
     }
 
+    // A node of release 0.6 names no period.
+    private static string Period(JsonNode fleet) => (string?)fleet["period"] switch
+    {
+        null or "30d" => $"last {fleet["period_days"]} days",
+        "12m" => "last 12 months",
+        var month => month,
+    };
+
     private static IReadOnlyList<string> Row(string gun, JsonNode interval, string field) =>
         [Time(interval["start"]), gun, Text(interval[field]), Duration(Number(interval["end"]) - Number(interval["start"])), Codes(interval)];
 
@@ -95,8 +103,15 @@ internal static class FleetText
 
     private static string Duration(double ms) => ms < 1_000 ? "<1s" : Span(ms / 1_000);
 
+    private static string Uptime(JsonNode? figures)
+    {
+        var plain = Percent(figures?["uptime"]);
+        var doubt = plain is not null && IsTrue(figures!["mostly_unknown"]) ? ReportFormat.MostlyUnknown : "";
+        var adjusted = Percent(figures?["adjusted_uptime"]) is { } percent && percent != plain ? $" (adjusted {percent})" : "";
+        return $"{plain ?? "-"}{doubt}{adjusted}";
+    }
+
     // The value is rounded down, so that an uptime just below a target is not printed as the target.
-    private static string Uptime(JsonNode? figures) => figures?["uptime"] is not { } fraction ? "-"
-        : (decimal.Floor((decimal)Number(fraction) * 10_000) / 100).ToString("0.00'%'", CultureInfo.InvariantCulture)
-            + (IsTrue(figures["mostly_unknown"]) ? ReportFormat.MostlyUnknown : "");
+    private static string? Percent(JsonNode? fraction) =>
+        fraction is null ? null : (decimal.Floor((decimal)Number(fraction) * 10_000) / 100).ToString("0.00'%'", CultureInfo.InvariantCulture);
 }

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tool.Authoring;
 using Analytics.Actors.Tool.Cli.Authoring;
 using static Analytics.Actors.Tool.Terminal.Tables;
@@ -120,13 +121,21 @@ internal sealed class ModuleCommands(CliContext context)
             parse, (node, stop) =>
             node.PostAsync(
                 $"{Root}/modules/reload", new JsonObject { ["module"] = parse.GetValue(name), ["by"] = parse.GetValue(by) }, stop),
-            response => string.Join('\n',
-                response["nodes"]!.AsArray()
-                    .Select(node => Visible(
-                        $"{node!["node"]}: {(node["problem"] is { } problem ? $"kept the previous code: {problem}" : "reloaded")}"))),
-            cancellation,
-            response => response["nodes"]!.AsArray().All(node => node!["problem"] is null) ? CommandRoot.Done : CommandRoot.Failed));
+            DescribeReload, cancellation, response => HasReloadedAlike(response["nodes"]!.AsArray()) ? CommandRoot.Done : CommandRoot.Failed));
         return command;
+    }
+
+    private static bool HasReloadedAlike(JsonArray nodes) => nodes.All(node => node!["problem"] is null) && NodesByVersion(nodes).Count <= 1;
+
+    private static ILookup<string, string> NodesByVersion(JsonArray nodes) =>
+        nodes.Where(node => node!["version"] is not null).ToLookup(node => $"{node!["version"]}", node => $"{node!["node"]}");
+
+    private static string DescribeReload(JsonNode response)
+    {
+        var nodes = response["nodes"]!.AsArray();
+        var lines = nodes.Select(node => $"{node!["node"]}: {(node["problem"] is { } problem ? $"kept the previous code: {problem}" : "reloaded")}");
+        if (NodesByVersion(nodes) is { Count: > 1 } versions) lines = lines.Append(NodeHealth.DescribeVersions($"{response["module"]}", versions));
+        return string.Join('\n', lines.Select(line => Visible(line)));
     }
 
     private static Command New()

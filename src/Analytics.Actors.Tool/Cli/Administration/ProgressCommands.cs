@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Monitoring;
 using static Analytics.Actors.Tool.Terminal.Tables;
 
 namespace Analytics.Actors.Tool.Cli.Administration;
@@ -13,22 +15,7 @@ internal sealed class ProgressCommands(CliContext context)
     {
         var command = new Command("shards", "List all shards with their owner, phase, stations, lag and pending work.");
         var view = new ApiView(context, command);
-        command.SetAction((parse, cancellation) => view.ShowAsync(parse, GetShardsAsync, shards => Render(
-            [
-                ">shard", "node…", "phase", "?>epoch", ">stations", "?>in memory", ">lag", ">waiting", ">calls", "?>batches", "?>outbox",
-                "?>checkpoint",
-                "state",
-            ],
-            ((JsonArray)shards).Select(shard => (IReadOnlyList<string>)
-            [
-                Text(shard!["shard"]), Text(shard["node"]), Text(shard["phase"]), Text(shard["epoch"]), Count(shard["stations"]),
-                Count(shard["stations_in_memory"]), Count(shard["lag"]),
-                Count(shard["waiting_records"]), Count(shard["running_calls"]), Count(shard["batches"]), Count(shard["outbox"]),
-                Text(shard["checkpoint"]),
-                IsTrue(shard["full"]) ? "full (backpressure)" : Number(shard["missing_records"]) > 0
-                    ? $"{shard["missing_records"]} records missing"
-                    : Stale(shard),
-            ])), cancellation));
+        command.SetAction((parse, cancellation) => view.ShowAsync(parse, GetShardsAsync, ShardTable, cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics shards
@@ -54,28 +41,13 @@ internal sealed class ProgressCommands(CliContext context)
         {
             var most = parse.GetValue(limit);
             OptionRange.Require("--limit", most, 10_000);
-            var isAll = parse.GetValue(module) is null && !parse.GetValue(open);
-            return view.ShowAsync(parse, async (node, stop) =>
-            {
-                var found = await node.GetAsync($"{Root}/batches?limit={(isAll ? most : 10_000)}", stop).ConfigureAwait(false) as JsonArray;
-                return found is null
-                    ? null
-                    : new JsonArray(
-                        [.. found.Where(batch => (parse.GetValue(module) is not { } name || Text(batch!["module"]) == name
-                                || Text(batch["module"]) == $"{name}.handler")
-                            && (!parse.GetValue(open) || batch!["ended"] is null))
-                    .Take(most).Select(batch => batch!.DeepClone())]);
-            }, batches => ((JsonArray)batches).Count == 0 ? "No batches." : Render(
-                ["batch", "module…", "?node…", "?>shard", "state", ">outcomes", ">expected", ">age", ">deadline", "?>revision", "waiting for…"],
-                ((JsonArray)batches).Select(batch => (IReadOnlyList<string>)
-                [
-                    Text(batch!["batch_id"]), Text(batch["module"]), Text(batch["node"]), Text(batch["shard"]),
-                    batch["handler"] is { } state ? Text(state) : batch["ended"] is not null ? "closed" : IsTrue(batch["open"])
-                        ? "open" : "not announced",
-                    Text(batch["answered"]), Text(batch["expected"]), Ago(batch["opened"], view.Now),
-                    Until(batch["deadline"], view.Now),
-                    Text(batch["revision"]), string.Join(' ', batch["waits_for"]!.AsArray().Select(Text)),
-                ])), cancellation);
+            var name = parse.GetValue(module);
+            var isOpenOnly = parse.GetValue(open);
+            bool IsWanted(BatchView batch) => (name is null || batch.BelongsTo(name)) && !(isOpenOnly && batch.IsClosed);
+            var path = $"{Root}/batches?limit={(name is null && !isOpenOnly ? most : 10_000)}";
+            return view.ShowAsync(parse, async (node, stop) => await node.GetAsync(path, stop).ConfigureAwait(false) is JsonArray found
+                ? new JsonArray([.. found.Where(line => IsWanted(ApiJson.Read<BatchView>(line))).Take(most).Select(line => line!.DeepClone())])
+                : null, batches => BatchTable(batches, view.Now), cancellation);
         });
         HelpWithExamples.AddTo(command, """
             Examples:
@@ -90,17 +62,8 @@ internal sealed class ProgressCommands(CliContext context)
         var command = new Command(
             "sources", "List all source partitions with their node, position, end offset, lag, last record and rate.");
         var view = new ApiView(context, command);
-        command.SetAction((parse, cancellation) => view.ShowAsync(parse, (node, stop) => node.GetAsync($"{Root}/sources", stop), sources => Render(
-            ["topic…", ">partition", "node…", ">position", "?>end", ">lag", "?last record", ">age", ">records/s", "state"],
-            ((JsonArray)sources).Select(source => (IReadOnlyList<string>)
-            [
-                Text(source!["topic"]), Text(source["partition"]), Text(source["node"]), Text(source["position"]), Text(source["end"]),
-                Count(source["lag"]),
-                Time(source["last_record"]), AgeOf(source["last_record"], view.Now), Count(source["records_per_second"]),
-                source["stopped"] is { } stopped ? $"STOPPED: {stopped}"
-                    : Number(source["warm"]) > 0 ? $"warming: {Count(source["warm"])} records left"
-                    : source["gap"] is { } gap ? $"gap at {Time(gap["at"])}: {gap["reason"]}" : Stale(source),
-            ])), cancellation));
+        command.SetAction((parse, cancellation) => view.ShowAsync(
+            parse, (node, stop) => node.GetAsync($"{Root}/sources", stop), sources => SourceTable(sources, view.Now), cancellation));
         HelpWithExamples.AddTo(command, """
             Examples:
               analytics sources --watch
@@ -108,31 +71,68 @@ internal sealed class ProgressCommands(CliContext context)
 
             The "last record" column is the timestamp of the newest record that the node has read since it started. Use "positions show" to see gaps.
             While a partition is warming, the live records of all topics that feed the same modules wait.
+            Below the table, "Waiting" says what related topics wait for, and "Skipped" names the partitions and shards that have stalled.
             """);
         return command;
     }
 
+    private static string ShardTable(JsonNode response) => Render(
+        [">shard", "node…", "phase", "?>epoch", ">stations", "?>in memory", ">lag", ">waiting", ">calls", "?>batches", "?>outbox", "?>checkpoint", "state"],
+        ApiJson.ReadAll<ShardView>(response.AsArray()).Select(shard => (IReadOnlyList<string>)
+        [
+            Text(shard.Shard), Text(shard.Node), Text(shard.Phase), Text(shard.Epoch), Count(shard.Stations), Count(shard.StationsInMemory),
+            Count(shard.Lag), Count(shard.WaitingRecords), Count(shard.RunningCalls), Count(shard.Batches), Count(shard.Outbox),
+            Text(shard.Checkpoint), StateOf(shard),
+        ]));
+
+    private static string BatchTable(JsonNode response, DateTimeOffset now) => response.AsArray().Count == 0 ? "No batches." : Render(
+        ["batch", "module…", "?node…", "?>shard", "state", ">outcomes", ">expected", ">age", ">deadline", "?>revision", "waiting for…"],
+        ApiJson.ReadAll<BatchView>(response.AsArray()).Select(batch => (IReadOnlyList<string>)
+        [
+            Text(batch.BatchId), Text(batch.Module), Text(batch.Node), Text(batch.Shard), batch.StateText, Text(batch.Reported), Text(batch.Expected),
+            Ago(batch.Opened, now), Until(batch.Deadline, now), Text(batch.Revision), string.Join(' ', batch.WaitsFor.Select(station => Text(station))),
+        ]));
+
+    private static string SourceTable(JsonNode response, DateTimeOffset now)
+    {
+        var sources = ApiJson.ReadAll<SourceView>(response.AsArray());
+        return Render(
+            ["topic…", ">partition", "node…", ">position", "?>end", ">lag", "?last record", ">age", ">records/s", "state"],
+            sources.Select(source => (IReadOnlyList<string>)
+            [
+                Text(source.Topic), Text(source.Partition), Text(source.Node), Text(source.Position), Text(source.End), Count(source.Lag),
+                Time(source.LastRecord), AgeOf(source.LastRecord, now), Count(source.RecordsPerSecond), StateOf(source),
+            ])) + WaitText.Of(sources, now);
+    }
+
+    private static string StateOf(ShardView shard) => shard switch
+    {
+        { Full: true } => "full (backpressure)",
+        { MissingRecords: > 0 } => $"{shard.MissingRecords} records missing",
+        _ => Staleness(shard),
+    };
+
+    private static string StateOf(SourceView source) => source switch
+    {
+        { Stopped: { } reason } => $"STOPPED: {reason}",
+        { Warm: > 0 } => $"warming: {Count(source.Warm)} records left",
+        { Gap: { } gap } => $"gap at {Time(gap.At)}: {gap.Reason}",
+        _ => Staleness(source),
+    };
+
     // An invalid or future timestamp has no age.
-    private static string AgeOf(JsonNode? ms, DateTimeOffset now) =>
-        Number(ms) >= 0 && Number(ms) <= now.ToUnixTimeMilliseconds() ? Ago(ms, now) : "-";
+    private static string AgeOf(long? ms, DateTimeOffset now) => ms >= 0 && ms <= now.ToUnixTimeMilliseconds() ? Ago(ms, now) : "-";
 
     // For a node that does not respond, the database supplies its last known values.
-    private static string Stale(JsonNode line) =>
-        IsTrue(line["stale"]) ? line["age_seconds"] is { } age ? $"as of {Span(Number(age))} ago" : "from the database" : "";
+    private static string Staleness(NodeItem item) => !item.Stale ? "" : item.AgeSeconds is { } age ? $"as of {Span(age)} ago" : "from the database";
 
     // Also lists the shards that no node reports.
     private static async Task<JsonNode?> GetShardsAsync(NodeClient node, CancellationToken cancellation)
     {
         if (await node.GetAsync($"{Root}/shards", cancellation).ConfigureAwait(false) is not JsonArray shards
             || await node.GetAsync($"{Root}/cluster", cancellation).ConfigureAwait(false) is not JsonObject cluster) return null;
-        var known = shards.Select(shard => (int)Number(shard!["shard"])).ToHashSet();
-        for (var shard = 0; shard < (int)Number(cluster["shard_count"]); shard++)
-        {
-            if (!known.Contains(shard)) shards.Add(new JsonObject { ["shard"] = shard, ["node"] = null, ["phase"] = "no owner" });
-        }
-
-        var ordered = shards.OrderBy(shard => Number(shard!["shard"])).ToList();
-        shards.Clear();
-        return new JsonArray([.. ordered]);
+        var unreported = Enumerable.Range(0, (int)Number(cluster["shard_count"])).Except(ApiJson.ReadAll<ShardView>(shards).Select(shard => shard.Shard));
+        foreach (var shard in unreported) shards.Add(new JsonObject { ["shard"] = shard, ["node"] = null, ["phase"] = "no owner" });
+        return new JsonArray([.. shards.OrderBy(line => ApiJson.Read<ShardView>(line).Shard).Select(line => line!.DeepClone())]);
     }
 }

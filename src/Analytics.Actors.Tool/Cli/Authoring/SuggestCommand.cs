@@ -39,6 +39,10 @@ internal sealed class SuggestCommand
         Description = "Add the declaration to this pipeline file, and print only a summary. The file is created if it does not exist.",
         HelpName = "FILE",
     };
+    private readonly Option<string?> sites = new("--sites")
+    {
+        Description = "Table of chargers and their sites. --write adds it to the pipeline as fleet.chargers.", HelpName = "FILE",
+    };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
     private readonly SessionOptions columns = new();
 
@@ -46,7 +50,7 @@ internal sealed class SuggestCommand
     {
         var command = new Command("suggest", "Generate a topic declaration from sample records, and preview the windows of three stations.")
         {
-            source, topic, limit.Current, limit.Released, write, encoding,
+            source, topic, limit.Current, limit.Released, write, sites, encoding,
         };
         columns.AddTo(command);
         var kafka = new KafkaTargetOptions(command);
@@ -58,7 +62,8 @@ internal sealed class SuggestCommand
             limit.Require(parse, int.MaxValue);
             var given = parse.GetValue(source)!;
             var zone = TableOptions.ReadZone(parse);
-            var target = parse.GetValue(write) is { } file ? new SuggestedPipeline(file) : null;
+            var target = parse.GetValue(write) is { } file ? new SuggestedPipeline(file) { ChargersFile = parse.GetValue(sites) } : null;
+            if (parse.GetValue(sites) is { } table) FleetKey.Check(table);
             var isFile = given == "-" || File.Exists(given) || IsFolderOfRecords(given);
             var sampled = isFile
                 ? OfFile(parse, kafka.PipelineFile(parse), given, target)
@@ -82,6 +87,8 @@ internal sealed class SuggestCommand
                     .ConfigureAwait(false);
             var report = target?.Write(name, suggested, zone, found)
                 ?? DescribeUnwritten(suggested, zone ?? pipeline.TimeZone, zone is not null, found, ownZone);
+            if (target is null && parse.GetValue(sites) is { } chargers)
+                report += $"\nFor the sites, add this key. Its path is relative to the pipeline file.\n  {FleetKey.Entry(chargers)}";
             if (sampled.Sessions is not null && TableOptions.Given(parse).ToList() is [_, ..] needed)
                 report += $"\nThe pipeline does not store how a file is read. Pass {string.Join(" and ", needed)} to each command that reads this file.";
             if (parse.GetValue(write) is { } written)
@@ -185,8 +192,7 @@ internal sealed class SuggestCommand
         if (FileRecords.FramesOf(opened, format, settings with { Error = TextWriter.Null }) is not null)
         {
             using var log = FrameRecords.Read(undeclared, paths, settings.Topic ?? DefaultOcppTopic, settings, opened);
-            var local = log.Zone is { IsFromLog: true, Zone: var zone } && zone != LocalClock.Utc
-                ? new PipelineZone(zone, "the zone of the log") : null;
+            var local = PipelineZone.OfLogs([log.Zone], [log]);
             return new Sampled(pipeline, log.Topic, [.. log.Records().TakeLast(SampleSize(parse))], local)
             {
                 Log = new LogReading(

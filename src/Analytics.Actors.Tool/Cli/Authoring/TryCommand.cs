@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Configuration.PipelineTables;
 using Analytics.Actors.Node.Http.Stations;
 using Analytics.Actors.Node.Modules;
 using Analytics.Actors.Node.Offline;
@@ -114,7 +115,7 @@ internal sealed class TryCommand
     {
         var options = Read(parse);
         var text = ConfigurationFile.ReadJson(options.Pipeline, new ConfigurationProblems(options.Pipeline));
-        var lookupFiles = LookupFiles.PathsIn(text ?? "", options.Pipeline);
+        var lookupFiles = LookupFiles.PathsIn(text ?? "", options.Pipeline).Concat(FleetFiles.PathsIn(text ?? "", options.Pipeline));
         var recordFiles = (parse.GetValue(records) ?? []).Select(entry => RecordInput.Split(entry).Path);
         var saved = new FilePoller(options.Code.Folders, [options.Pipeline, parse.GetValue(config), .. recordFiles, .. lookupFiles]);
         var error = parse.InvocationConfiguration.Error;

@@ -37,11 +37,12 @@ internal sealed class ReportCommand
             Examples:
               analytics report --sample
               analytics report --records steve.log --sites sites.csv --out report.html
+              analytics report --records a.log --sites sites.csv --excluded excluded.csv
               analytics report --records sessions.xlsx
               analytics report --since 30d --out reports/
 
             A file needs no Kafka, no node and no pipeline. The report ends at the last record. A table of sessions gives only the
-            sessions, the energy and the revenue.
+            sessions, the energy and the revenue. A history of statuses gives only the uptime, the utilization and the outages.
             """);
         return command;
     }

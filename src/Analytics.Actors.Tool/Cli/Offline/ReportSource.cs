@@ -13,6 +13,8 @@ using Analytics.Actors.Tool.Cli.Topics;
 using Analytics.Actors.Tool.Offline;
 using Analytics.Actors.Tool.RecordFiles;
 using Analytics.Actors.Tool.Reporting;
+using Analytics.Actors.Tool.Reporting.Fleet;
+using Analytics.Actors.Tool.Reporting.Statuses;
 using Analytics.Actors.Tool.Suggest;
 using Analytics.Actors.Tool.Suggest.Sessions;
 using Analytics.Actors.Tool.Topics;
@@ -25,8 +27,8 @@ internal sealed class ReportSource
 {
     private readonly Option<string[]> records = new("--records")
     {
-        Description = "Read this file instead of Kafka: an OCPP log, a table of frames or of sessions, or JSON records. Use - for standard input. "
-            + "Several files, or a folder of logs, are merged by time.",
+        Description = "Read this file instead of Kafka: an OCPP log, a table of frames, sessions or statuses, or JSON records. "
+            + "Use - for standard input. Several files, or a folder of logs, are merged by time.",
         HelpName = "FILE",
         AllowMultipleArgumentsPerToken = true,
     };
@@ -47,14 +49,9 @@ internal sealed class ReportSource
         HelpName = "TIME",
         CustomParser = argument => CommandRoot.Duration(argument),
     };
-    private readonly Option<string?> sites = new("--sites")
-    {
-        Description = "Table with the columns charger and site, as CSV, Excel or Parquet. [default: the lookup of the pipeline's OCPP views]",
-        HelpName = "FILE",
-    };
     private readonly Option<double?> uptimeTarget = new("--target")
     {
-        Description = "Uptime that each connector should reach, in percent. [default: 99 if the pipeline has the rule uk, else 97]",
+        Description = "Adjusted uptime that each connector should reach, in percent. [default: 99 if the pipeline has the rule uk, else 97]",
         HelpName = "PERCENT",
         CustomParser = ParseTarget,
     };
@@ -65,15 +62,18 @@ internal sealed class ReportSource
     };
     private readonly Option<string?> encoding = CommandRoot.EncodingOption();
     private readonly TimeRangeOptions times = new("Report what happened");
+    private readonly FleetTableOptions fleetOptions = new();
     private readonly SessionOptions columns = new();
+    private readonly StatusOptions statuses = new();
     private readonly KafkaTargetOptions kafka;
 
     public ReportSource(Command command)
     {
-        foreach (var option in (Option[])[records, sample, times.Since, times.Until, sites, uptimeTarget, offlineAfter, topic, pipeline, encoding])
-            command.Add(option);
+        Option[] options = [records, sample, times.Since, times.Until, .. fleetOptions.All, uptimeTarget, offlineAfter, topic, pipeline, encoding];
+        foreach (var option in options) command.Add(option);
         columns.AddTo(command);
         command.Add(cost);
+        statuses.AddTo(command);
         TableOptions.AddTo(command, "Time zone of the report's days and hours, and of a file's times unless the backend's results show it. "
             + "[default: the pipeline's timeZone, else detected, else UTC]");
         kafka = new KafkaTargetOptions(command);
@@ -83,7 +83,7 @@ internal sealed class ReportSource
 
     /// <summary>Returns the paths of the input files.</summary>
     public IEnumerable<string> Files(ParseResult parse) =>
-        Entries(parse).Select(entry => RecordInput.Split(entry).Path).Append(parse.GetValue(sites) ?? "");
+        Entries(parse).Select(entry => RecordInput.Split(entry).Path).Concat(fleetOptions.Files(parse));
 
     /// <summary>Opens the records, and builds the report.</summary>
     /// <param name="tables">Receives each session and each attempt of the report.</param>
@@ -91,9 +91,8 @@ internal sealed class ReportSource
     public async Task<FleetReport> ReadAsync(ParseResult parse, ReportCsv? tables, List<string> notes, CancellationToken cancellation)
     {
         // An invalid option must fail before a long file is read.
-        times.Read(parse, TableOptions.ReadZone(parse) ?? LocalClock.Utc, NowMs);
-        var siteTable = parse.GetValue(sites) is { } path ? SiteTable.Read(path, parse.InvocationConfiguration.Error, cancellation) : null;
-        var request = new Request(parse, tables, notes, siteTable, cancellation);
+        RangeOf(parse, TableOptions.ReadZone(parse) ?? LocalClock.Utc, NowMs);
+        var request = new Request(parse, tables, notes, fleetOptions.Read(parse, cancellation), cancellation);
         if (Entries(parse) is [_, ..] files) return ReadFiles(request, files);
         if (parse.GetValue(times.Since) is null)
         {
@@ -103,7 +102,7 @@ internal sealed class ReportSource
 
         if (parse.GetValue(encoding) is not null)
             throw new BadArgumentsException("--encoding applies only to a file. Remove it, or add --records FILE.");
-        if (NamesColumns(parse))
+        if (NamesColumns(parse) || statuses.AreGiven(parse))
             throw new BadArgumentsException("The options that name columns apply only to a file. Add --records FILE.");
         return await ReadKafkaAsync(request).ConfigureAwait(false);
     }
@@ -118,6 +117,8 @@ internal sealed class ReportSource
         argument.AddError($"--target {text}: The value must be a percentage above 1 and up to 100, such as 97 or 99.5.");
         return null;
     }
+
+    private bool NamesPipeline(ParseResult parse) => parse.GetValue(pipeline) is not null || parse.GetValue<string?>("--config") is not null;
 
     private bool NamesColumns(ParseResult parse) => columns.Read(parse).AreSessions || parse.GetValue(cost) is not null;
 
@@ -136,12 +137,13 @@ internal sealed class ReportSource
             cancellation) with { SortsByTime = true };
         string[] paths = [.. RecordInput.Expand(files, settings).Select(file => file.Path)];
         using var first = InputFile.Open(paths[0], settings.Encoding);
+        if (statuses.Find(parse, columns.Read(parse), parse.GetValue(cost), first, settings) is { } layout)
+            return TableWarnings.Collect(settings, collecting => ReadStatuses(request, layout, first, collecting, paths[1..]));
         var views = NamesColumns(parse) ? null
-            : parse.GetValue(pipeline) is null && parse.GetValue<string?>("--config") is null ? FileRecognition.Recognize(first, settings)
+            : !NamesPipeline(parse) ? FileRecognition.Recognize(first, settings)
             : ReportViews.Of(kafka.LocalFiles(parse).Pipeline, settings.Topic) ?? throw NoViews(settings.Topic);
         if (views is null)
             return TableWarnings.Collect(settings, collecting => ReadSessions(request, first, collecting, paths[1..]));
-        var chargerSites = request.Sites(views);
         var reading = views.Pipeline(settings.TimeZone ?? views.Zone?.Zone ?? LocalClock.Utc, null);
         // The declarations of the user's pipeline are not part of the report's pipeline, so the files get the name of the topic itself.
         using var input = RecordInput.Open(reading, paths, settings with { Topic = views.Topic }, first);
@@ -150,31 +152,40 @@ internal sealed class ReportSource
         foreach (var log in input.Logs.Where(log => log.Skipped > 0))
             warnings.Add(
                 "skipped-lines", () => Invariant($"Lines without an OCPP frame were skipped: {input.Logs.Sum(each => each.Skipped):N0}."));
-        foreach (var (kind, text) in input.Logs.SelectMany(log => log.Notes.Warnings)) warnings.Add(kind, () => text);
-        if (input.HasUntimedRecords)
-            warnings.Add("no-timestamps",
-                () => "The records have no timestamps, so the times in the frames are used. The offline times are not reliable.");
+        foreach (var (kind, text) in input.Notes.SelectMany(notes => notes.Warnings)) warnings.Add(kind, () => text);
 
-        var local = input.Logs.Select(log => log.Zone).FirstOrDefault(zone => zone is { IsFromLog: true } && zone.Zone != LocalClock.Utc);
-        var zone = ZoneOf(parse, views.Zone ?? (local is null ? null : new PipelineZone(local.Zone, "the zone of the log")));
-        var range = times.Read(parse, zone.Zone, NowMs);
+        var zone = ZoneOf(parse, views.Zone ?? PipelineZone.OfLogs(input.Zones, input.Logs));
+        var range = RangeOf(parse, zone.Zone, NowMs);
         var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
-        var past = new PastRecords(configured, new CodeOptions(), input.Lines) { File = input.Name, Progress = input.Progress };
+        var past = new PastRecords(configured, new CodeOptions(), input.Lines) { File = input.Name, IsFromFiles = true, Progress = input.Progress };
         Describe(request, views, zone, configured);
+        var fleet = request.Fleet(views, zone.Zone);
         var reportInput = new ReportInput(input.Name ?? "The input", past, zone.Zone, range.SinceMs, warnings)
         {
-            UntilMs = range.UntilMs, Lookup = chargerSites?.Lookup,
+            UntilMs = range.UntilMs, Lookup = fleet.Lookup, Chargers = fleet.Chargers,
         };
-        var report = Complete(request, ReportCollector.Run(reportInput, request.Tables, settings.Error, cancellation), views, chargerSites);
+        if (input.HasUntimedMessages) reportInput = UntimedMessages.Restrict(reportInput);
+        var report = Complete(request, ReportCollector.Run(reportInput, request.Tables, settings.Error, cancellation), fleet);
         // The reader of a log has already printed its notes.
-        return report with { Assumptions = [.. input.Logs.SelectMany(log => log.Notes.Lines), .. report.Assumptions] };
+        return report with { Assumptions = [.. input.Notes.SelectMany(notes => notes.Lines), .. report.Assumptions] };
+    }
+
+    private FleetReport ReadStatuses(Request request, StatusLayout layout, InputFile first, FileSettings settings, string[] others)
+    {
+        var views = NamesPipeline(request.Parse) ? ReportViews.Of(kafka.LocalFiles(request.Parse).Pipeline, null) : null;
+        var zone = ZoneOf(request.Parse, views?.Zone ?? layout.Zone);
+        var range = RangeOf(request.Parse, zone.Zone, NowMs);
+        var fleet = request.Fleet(views, zone.Zone);
+        var report = new StatusReport(layout, zone.Zone, range.SinceMs, range.UntilMs, fleet.Chargers)
+            .Read(first, others, settings, NowMs, request.Notes);
+        request.Notes.Add(ZoneNote(zone));
+        return Complete(request, report, fleet);
     }
 
     // All files are read with the columns of the first file, so that their stations agree.
     private FleetReport ReadSessions(Request request, InputFile first, FileSettings settings, string[] others)
     {
         var parse = request.Parse;
-        var chargerSites = request.Sites(null);
         if (parse.GetValue(uptimeTarget) is not null)
             throw new BadArgumentsException($"--target does not apply to {first.Name}, because a table of sessions shows no uptime. Remove it.");
         var format = first.Format(settings.Separator);
@@ -188,7 +199,8 @@ internal sealed class ReportSource
         request.Notes.AddRange(found.Layout.Describe());
         var costs = SessionCosts.Find(found.Layout, parse.GetValue(cost));
         request.Notes.Add($"  --cost     {costs?.Column.Label ?? SessionChoices.None}");
-        request.Notes.Add($"Days and hours are in {zone.Zone.Text}, {zone.Origin}.");
+        request.Notes.Add(ZoneNote(zone));
+        var fleet = request.Fleet(null, zone.Zone);
         var report = new SessionReport(found.Layout, zone.Zone, found.Layout.NamedZone?.Zone ?? zone.Zone, costs);
         report.Add(rows, settings.Cancellation);
         foreach (var path in others)
@@ -198,8 +210,8 @@ internal sealed class ReportSource
             report.Add(more, settings.Cancellation);
         }
 
-        var range = times.Read(parse, zone.Zone, NowMs);
-        return Complete(request, report.Finish(range.SinceMs, range.UntilMs, settings.Warnings ?? [], request.Tables), null, chargerSites);
+        var range = RangeOf(parse, zone.Zone, NowMs);
+        return Complete(request, report.Finish(range.SinceMs, range.UntilMs, settings.Warnings ?? [], request.Tables), fleet);
     }
 
     private async Task<FleetReport> ReadKafkaAsync(Request request)
@@ -213,12 +225,13 @@ internal sealed class ReportSource
         if (views is null && parse.GetValue(pipeline) is not null) throw NoViews(named);
         views ??= await RecognizeAsync(target, named, error, cancellation).ConfigureAwait(false);
         var zone = ZoneOf(parse, views.Zone);
-        var range = times.Read(parse, zone.Zone, nowMs);
+        var range = RangeOf(parse, zone.Zone, nowMs);
         var configured = views.Pipeline(zone.Zone, OfflineAfterMs(parse));
         var source = new KafkaRecordSource(target, nowMs, error);
-        var (past, keptFromMs) = await source.OpenTopicAsync(configured, views.Topic, range.UntilMs, cancellation).ConfigureAwait(false);
-        var chargerSites = request.Sites(views);
-        if (chargerSites?.Lookup is { } lookup)
+        var (past, keptFromMs) = await source.OpenTopicAsync(configured, views.Topic, range.UntilMs + ReportCollector.LookAheadMs, cancellation)
+            .ConfigureAwait(false);
+        var fleet = request.Fleet(views, zone.Zone);
+        if (fleet.Lookup is { } lookup)
         {
             foreach (var line in await source.ReadEntriesAsync(lookup.Pipeline, lookup.Topic, cancellation).ConfigureAwait(false))
                 lookup.Add(line);
@@ -232,16 +245,24 @@ internal sealed class ReportSource
         Describe(request, views, zone, configured);
         var input = new ReportInput($"The topic {views.Topic}", past, zone.Zone, range.SinceMs, warnings)
         {
-            ExpectedUntilMs = Math.Min(range.UntilMs ?? nowMs, nowMs),
+            UntilMs = range.UntilMs, ExpectedUntilMs = Math.Min(range.UntilMs ?? nowMs, nowMs), Chargers = fleet.Chargers,
         };
-        return Complete(request, ReportCollector.Run(input, request.Tables, error, cancellation), views, chargerSites);
+        return Complete(request, ReportCollector.Run(input, request.Tables, error, cancellation), fleet);
     }
 
-    private FleetReport Complete(Request request, FleetReport report, ReportViews? views, ChargerSites? chargerSites)
+    private static string ZoneNote(PipelineZone zone) => $"Days and hours are in {zone.Zone.Text}, {zone.Origin}.";
+
+    // Energy is known per minute.
+    private TimeRange RangeOf(ParseResult parse, LocalClock zone, long nowMs)
     {
-        if (chargerSites is not null) request.Notes.Add(request.SiteTable?.Note ?? $"The sites are those of {chargerSites.Origin}.");
-        report = report with { Target = request.Parse.GetValue(uptimeTarget) ?? views?.Target ?? report.Target, Assumptions = request.Notes };
-        return chargerSites?.AddTo(report) ?? report;
+        var range = times.Read(parse, zone, nowMs);
+        return new TimeRange(range.SinceMs - range.SinceMs % Milliseconds.MinuteMs, range.UntilMs - range.UntilMs % Milliseconds.MinuteMs);
+    }
+
+    private FleetReport Complete(Request request, FleetReport report, ReportFleet fleet)
+    {
+        request.Notes.AddRange(fleet.Describe());
+        return fleet.AddTo(report with { GivenTarget = request.Parse.GetValue(uptimeTarget), Assumptions = request.Notes });
     }
 
     private static async Task<ReportViews> RecognizeAsync(
@@ -278,16 +299,22 @@ internal sealed class ReportSource
         var silence = configured.Topics.Values.Max(view => view.OfflineAfterMs) is { } limitMs
             ? $"A charger is offline after a silence of more than {DurationText.Of(limitMs)}."
             : "A charger is offline after two missed heartbeats, or after two days if it shows no heartbeat interval. Pass --offline-after to set a time.";
-        request.Notes.AddRange([.. views.Evidence, $"Days and hours are in {zone.Zone.Text}, {zone.Origin}.", silence]);
+        request.Notes.AddRange([.. views.Evidence, ZoneNote(zone), silence]);
     }
 
     private static BadArgumentsException NoViews(string? topic) => new(
         $"The pipeline has no OCPP view{(topic is null ? "" : $" of {topic}")}. Remove --pipeline and --config to detect the format, or declare a view.");
 
     private sealed record Request(
-        ParseResult Parse, ReportCsv? Tables, List<string> Notes, SiteTable? SiteTable, CancellationToken Cancellation)
+        ParseResult Parse, ReportCsv? Tables, List<string> Notes, Func<ReportViews?, LocalClock, ReportFleet> FleetOf,
+        CancellationToken Cancellation)
     {
         /// <param name="views">Null for a table of sessions.</param>
-        public ChargerSites? Sites(ReportViews? views) => SiteTable?.Index(views?.IdCase ?? default) ?? views?.Sites();
+        public ReportFleet Fleet(ReportViews? views, LocalClock zone)
+        {
+            var fleet = FleetOf(views, zone);
+            Tables?.CurrentIdOf = fleet.Chargers.CurrentIdOf;
+            return fleet;
+        }
     }
 }

@@ -42,6 +42,12 @@ internal static class NotifyCommand
     private static NotificationOptions Find(NodeOptionsResult reading, string name)
     {
         var targets = reading.Require().Notifications;
+        if (targets.Count == 0 && Path.GetFullPath(reading.File).StartsWith(AppContext.BaseDirectory, StringComparison.Ordinal))
+        {
+            throw new BadArgumentsException("The default configuration has no notification target. Create your own with \"analytics config init\", "
+                + "and add a target to its section \"notifications\".");
+        }
+
         return targets.FirstOrDefault(target => target.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             ?? throw new BadArgumentsException(targets.Count == 0
                 ? $"{reading.File} has no notification target. Add one to the section \"notifications\", or choose another file with --config."

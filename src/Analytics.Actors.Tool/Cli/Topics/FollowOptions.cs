@@ -1,9 +1,8 @@
 using System.CommandLine;
-using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tool.Cli.Topics.Following;
 using Analytics.Actors.Tool.RecordFiles;
-using Analytics.Actors.Tool.RecordFiles.Logs;
 using Analytics.Actors.Tool.RecordFiles.Logs.Following;
 using Analytics.Actors.Tool.Topics;
 
@@ -12,8 +11,6 @@ namespace Analytics.Actors.Tool.Cli.Topics;
 /// <summary>The options with which <c>send</c> follows a growing file.</summary>
 internal sealed class FollowOptions
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
-
     public Option<bool> Follow { get; } = new("--follow")
     {
         Description = "Keep sending the lines that are appended to the file, also after a rotation. A restart resumes where it stopped.",
@@ -25,21 +22,33 @@ internal sealed class FollowOptions
         HelpName = "FILE",
     };
 
+    public Option<bool> WarmStart { get; } = new("--warm-start")
+    {
+        Description = "With --follow, send the lines that exist at the first start as history, for which nodes call no module.",
+    };
+
+    public Option<string?> BeginWith { get; } = new("--begin-with")
+    {
+        Description = "With --follow, the oldest rotated file to send at the first start. [default: none]", HelpName = "FILE",
+    };
+
     /// <summary>Refuses the input and the options that cannot be followed.</summary>
     public void Check(ParseResult parse, SendRequest request, FileSettings settings)
     {
         if (!parse.GetValue(Follow))
         {
-            if (parse.GetValue(Position) is not null)
-                throw new BadArgumentsException("--position applies only to --follow. Add that option.");
+            if (Array.Find<Option>([Position, WarmStart, BeginWith], option => parse.GetResult(option) is { Implicit: false }) is { } given)
+                throw new BadArgumentsException($"{given.Name} applies only to --follow. Add that option.");
             return;
         }
 
-        if (!File.Exists(request.File))
+        if (request.IsWarm) settings.Error.WriteLine("With --warm, new lines call no module either. Use --warm-start for only the existing lines.");
+        var newest = NewestOf(request.File);
+        if (!File.Exists(newest))
             throw new BadArgumentsException($"--follow {request.Name}: Specify one file. Its rotated files are found by their names.");
         if (request.Form is RecordedForm.Values or RecordedForm.Records || settings.Encoding is not null)
             throw new BadArgumentsException("--follow reads lines in UTF-8. Remove --encoding and --as, or pass --as lines.");
-        using var file = InputFile.Open(request.File, null);
+        using var file = InputFile.Open(newest, null);
         if (!file.CanGrowByLines())
         {
             throw new BadArgumentsException(
@@ -47,67 +56,19 @@ internal sealed class FollowOptions
         }
     }
 
+    /// <inheritdoc cref="LogFolder.Newest"/>
+    public static string NewestOf(string path) => path.Length == 0 ? path : new LogFolder(path, TextWriter.Null).Newest();
+
     /// <summary>
     /// Sends the file until the command is interrupted. The position is stored only after the brokers have confirmed its records.
     /// </summary>
     public async Task<int> RunAsync(ParseResult parse, KafkaTarget target, SendRequest request, FileSettings settings)
     {
         var topic = FileRecords.TopicOfLogs(target.Pipeline, request.File, settings);
-        var views = target.Pipeline.Sources.GetValueOrDefault(topic)?.Readers.Where(reader => reader.Views.Count > 0).ToList() ?? [];
-        var mayBeLog = request.Form == RecordedForm.ByForm && (views.Count > 0 || target.Pipeline.FindKafkaTopic(topic) is null);
-        var positionFile = parse.GetValue(Position) ?? FollowPosition.DefaultFile(request.File, topic, target.Kafka.BootstrapServers);
+        var positionFile = parse.GetValue(Position) ?? SenderState.DefaultFile(request.File, topic, target.Kafka.BootstrapServers);
         using var session = new SendSession(target, request, parse.InvocationConfiguration.Output, settings.Error);
-        return await session.RunAsync([topic], Records, settings.Cancellation).ConfigureAwait(false);
-
-        IEnumerable<RecordedLine> Records()
-        {
-            // The embedded broker loses its records when it stops.
-            var saved = FollowPosition.Load(positionFile) is { } stored && stored.TopicEnd <= session.EndOf(topic) ? stored : null;
-            settings.Error.WriteLine(FormattableString.Invariant(
-                $"Following {request.File} from line {saved?.Line ?? 1:N0}. The position is stored in {positionFile}. Press Ctrl-C to stop."));
-            using var file = new FollowedFile(request.File, saved, mayBeLog, settings.Error);
-            if (saved is null) file.Position.Save(positionFile);
-            var log = new FollowedLog(request.File, new FrameConverter(target.Pipeline, topic, settings), settings);
-            bool? isLog = null;
-            var hasCaughtUp = false;
-            if (file.ReadBefore() is { } earlier) Convert(earlier, out _);
-            while (true)
-            {
-                if (file.Read() is not { } block)
-                {
-                    if (!hasCaughtUp) session.Announce($"All lines of {request.File} were sent. Waiting for new lines.");
-                    hasCaughtUp = true;
-                    settings.Cancellation.WaitHandle.WaitOne(PollInterval);
-                    settings.Cancellation.ThrowIfCancellationRequested();
-                    continue;
-                }
-
-                var records = Convert(block, out var unfinishedLine);
-                foreach (var record in records) yield return record;
-                session.Confirm(topic, settings.Cancellation);
-                file.Advance(block, unfinishedLine);
-                if (file.Position.Offset > 0) (file.Position with { TopicEnd = session.EndOf(topic) }).Save(positionFile);
-            }
-
-            List<RecordedLine> Convert(LineBlock block, out long? unfinishedLine)
-            {
-                unfinishedLine = null;
-                if (block.Lines.Count == 0) return [];
-                if (isLog is null)
-                {
-                    isLog = mayBeLog && IsLog(file.Current!, views, settings);
-                    if (isLog == false) settings.Error.WriteLine("Each line is sent as one record, with the current time.");
-                }
-
-                if (isLog == true && request.Key is not null) throw request.KeyOfLog();
-                return isLog == true
-                    ? log.Read(block, out unfinishedLine) : block.Lines.ConvertAll(line => new RecordedLine(line.Line, topic, line.Bytes));
-            }
-        }
+        var follower = new LogFollower(target, request, settings, session, topic) { BeginWith = parse.GetValue(BeginWith) };
+        return await session.RunAsync([topic], () => follower.Records(positionFile, parse.GetValue(WarmStart)), settings.Cancellation)
+            .ConfigureAwait(false);
     }
-
-    // Views that read no text can use only the frames of a text file, although it may have none so far.
-    private static bool IsLog(InputFile file, List<TopicConfiguration> views, FileSettings settings) =>
-        settings.NamesChargers || views.Exists(reader => reader.Entries is not null) || file.Format() == FileFormat.OcppLog
-        || (views.Count > 0 && !views.Exists(reader => reader.ReadsText) && file.IsPlainText());
 }

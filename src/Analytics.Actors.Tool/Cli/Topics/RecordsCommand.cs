@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -49,7 +50,7 @@ internal sealed class RecordsCommand
             using var found = await kafka.FindAsync(parse, "analytics-records", cancellation).ConfigureAwait(false);
             var sinceMs = TimeRangeOptions.Time(
                 since.Name, parse.GetValue(since), found.Pipeline.TimeZone, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-            var most = limit.Read(parse) ?? (sinceMs is null ? DefaultLimit : LimitMax);
+            var most = limit.Read(parse) ?? (sinceMs is null ? DefaultLimit : (int?)null);
             return await WriteAsync(parse, found, most, sinceMs, cancellation).ConfigureAwait(false);
         });
         HelpWithExamples.AddTo(command, """
@@ -72,15 +73,11 @@ internal sealed class RecordsCommand
         KafkaTarget target, string topic, int most, long? sinceMs, Func<LogRecord, LogRecord?> take, TextWriter error,
         CancellationToken cancellation)
     {
-        await using var tail = new TopicTail<RecordLine>(target.Kafka, target.Group, "records", topic, (record, headers) =>
-            take(record with { Headers = RecordHeader.AsText(headers) }) is { } wanted ? RecordLine.Of(wanted, headers) : null);
+        await using var tail = TailOf(target, topic, take);
         var newest = await tail.NewestAsync(most, cancellation, sinceMs).ConfigureAwait(false) ?? throw target.NoTopic(topic, tail.Topics);
-        if (newest.Count == 0)
-        {
-            var span = sinceMs is null ? "" : $" since {RecordTimestamp.Format(sinceMs.Value)}";
-            await error.WriteLineAsync(tail.IsEmpty ? $"Topic {topic} has no records{span}."
-                : $"None of the {(tail.IsTruncated ? "latest " : "")}records of {topic}{span} match the filter.").ConfigureAwait(false);
-        }
+        if (newest.Count == 0) await error.WriteLineAsync(ExplainEmpty(tail, topic, sinceMs, tail.IsTruncated)).ConfigureAwait(false);
+        else if (newest.Count < most && tail.HasOlder)
+            await error.WriteLineAsync($"Only the latest records of {topic} were searched. Older ones may match too.").ConfigureAwait(false);
 
         // Records of one partition stay in log order, regardless of their timestamps.
         List<(long NewestMs, RecordLine Record)> ordered = [];
@@ -94,7 +91,36 @@ internal sealed class RecordsCommand
         return [.. ordered.OrderBy(entry => entry.Record.Place with { TimeMs = entry.NewestMs }).TakeLast(most).Select(entry => entry.Record)];
     }
 
-    private async Task<int> WriteAsync(ParseResult parse, KafkaTarget target, int most, long? sinceMs, CancellationToken cancellation)
+    private static async IAsyncEnumerable<RecordLine> ReadAllAsync(
+        KafkaTarget target, string topic, long? sinceMs, Func<LogRecord, LogRecord?> take, TextWriter error,
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await using var tail = TailOf(target, topic, take);
+        if (!await tail.OpenAsync(sinceMs, null, cancellation).ConfigureAwait(false)) throw target.NoTopic(topic, tail.Topics);
+        var isEmpty = true;
+        await foreach (var record in tail.ReadAllAsync(cancellation).ConfigureAwait(false))
+        {
+            isEmpty = false;
+            yield return record;
+        }
+
+        if (tail.WasTrimmed) throw new TopicException($"Records are missing, because retention removed some of {topic} while it was read.");
+        if (isEmpty) await error.WriteLineAsync(ExplainEmpty(tail, topic, sinceMs, isTruncated: false)).ConfigureAwait(false);
+    }
+
+    private static TopicTail<RecordLine> TailOf(KafkaTarget target, string topic, Func<LogRecord, LogRecord?> take) =>
+        new(target.Kafka, target.Group, "records", topic, (record, headers) =>
+            take(record with { Headers = RecordHeader.AsText(headers) }) is { } wanted ? RecordLine.Of(wanted, headers) : null);
+
+    private static string ExplainEmpty(TopicTail<RecordLine> tail, string topic, long? sinceMs, bool isTruncated)
+    {
+        var span = sinceMs is null ? "" : $" since {RecordTimestamp.Format(sinceMs.Value)}";
+        return tail.IsEmpty ? $"Topic {topic} has no records{span}."
+            : $"None of the {(isTruncated ? "latest " : "")}records of {topic}{span} match the filter.";
+    }
+
+    /// <param name="most">Null for all records.</param>
+    private async Task<int> WriteAsync(ParseResult parse, KafkaTarget target, int? most, long? sinceMs, CancellationToken cancellation)
     {
         var name = parse.GetValue(topic)!;
         Func<LogRecord, LogRecord?> take = parse.GetValue(station) is { } id
@@ -103,19 +129,27 @@ internal sealed class RecordsCommand
                 : new StationFilter(target.Pipeline.FindKafkaTopic(name), id).Take
             : record => record;
         var output = parse.InvocationConfiguration.Output;
-        var records = await ReadAsync(target, name, most, sinceMs, take, parse.InvocationConfiguration.Error, cancellation)
-            .ConfigureAwait(false);
-        if (records.Count == 0 && parse.GetValue(station) is not null
+        var error = parse.InvocationConfiguration.Error;
+        var records = most is { } count
+            ? (await ReadAsync(target, name, count, sinceMs, take, error, cancellation).ConfigureAwait(false)).ToAsyncEnumerable()
+            : ReadAllAsync(target, name, sinceMs, take, error, cancellation);
+        var isEmpty = true;
+        await foreach (var record in records.ConfigureAwait(false))
+        {
+            isEmpty = false;
+            await output.WriteLineAsync(record.Line).ConfigureAwait(false);
+        }
+
+        if (isEmpty && parse.GetValue(station) is not null
             && target.Pipeline.Topics.Values.FirstOrDefault(
                 declared => declared.SourceName == name && declared.Lookup is { Entries: null }) is { } byLookup)
         {
-            await parse.InvocationConfiguration.Error.WriteLineAsync(
+            await error.WriteLineAsync(
                 $"The records of {name} name devices, and only the cluster has the entries of lookup \"{byLookup.Lookup!.Name}\". "
                 + "Pass a device id to --station.")
                 .ConfigureAwait(false);
         }
 
-        foreach (var record in records) await output.WriteLineAsync(record.Line).ConfigureAwait(false);
         await output.FlushAsync(cancellation).ConfigureAwait(false);
         return CommandRoot.Done;
     }

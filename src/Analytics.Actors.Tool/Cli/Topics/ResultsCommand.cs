@@ -248,7 +248,9 @@ internal sealed class ResultsCommand
         }
 
         var count = upload.Expected is { } expected ? $"{upload.Given} of {expected} stations" : $"{upload.Given} stations";
-        var source = (upload.Version is null ? "" : $", version {upload.Version}") + (upload.IsRecomputed ? ", recomputed" : "");
+        var versions = (upload.OtherVersions?.Select(other => $"{other.Value}") ?? []).Prepend(upload.Version).OfType<string>().Distinct().ToList();
+        var version = versions switch { [] => "", [var only] => $", version {only}", _ => $", versions {string.Join(" and ", versions)}" };
+        var source = version + (upload.IsRecomputed ? ", recomputed" : "");
         yield return Visible(
             $"{time}  {upload.Batch}: {count}{revision}{source}{Named("failed", upload.Failed)}{Named("missing", upload.Missing)}");
         foreach (var (station, result) in upload.Results) yield return Screen.Truncate(Visible($"  {station}  {Brief(result)}"), width);

@@ -42,7 +42,7 @@ internal sealed class SendCommand
     {
         var command = new Command("send", "Send records from a file or a pipe to Kafka.")
         {
-            arguments, form, encoding, key, create, now, warm, following.Follow, following.Position,
+            arguments, form, encoding, key, create, now, warm, following.Follow, following.Position, following.WarmStart, following.BeginWith,
         };
         TableOptions.AddTo(command);
         var kafka = new KafkaTargetOptions(command);
@@ -78,7 +78,8 @@ internal sealed class SendCommand
         var given = parse.GetValue(arguments)!;
         var topic = given.Length > 1 ? given[0] : null;
         var files = given.Length > 1 ? given[1..] : given;
-        if (Array.Find(files, file => file != "-" && !Path.Exists(file)) is { } missing)
+        var isFollowing = parse.GetValue(following.Follow);
+        if (Array.Find(files, file => file != "-" && !Path.Exists(isFollowing ? FollowOptions.NewestOf(file) : file)) is { } missing)
         {
             throw new BadArgumentsException(
                 $"File {missing} was not found.{(topic is null ? " After a topic, specify a file, or - for standard input." : "")}");
@@ -91,7 +92,7 @@ internal sealed class SendCommand
             parse.GetValue(warm));
         var settings = TableOptions.Read(parse, parse.GetValue(encoding), topic, cancellation);
         following.Check(parse, request, settings);
-        if (parse.GetValue(following.Follow))
+        if (isFollowing)
         {
             using var target = await FindAsync().ConfigureAwait(false);
             return await following.RunAsync(parse, target, request, settings).ConfigureAwait(false);

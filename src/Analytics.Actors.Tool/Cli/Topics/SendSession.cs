@@ -9,6 +9,8 @@ using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Node.Configuration;
+using Analytics.Actors.Node.Http;
+using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Node.Tracing;
 using Analytics.Actors.Tool.Demo.Fleet;
 using Analytics.Actors.Tool.Terminal;
@@ -31,7 +33,7 @@ internal sealed record SendRequest(string? Topic, string File, RecordedForm Form
 /// <summary>One execution of the <c>send</c> command: produces the records and tracks the outcome of each.</summary>
 internal sealed class SendSession : IDisposable
 {
-    private const int InFlightMax = 10_000, NamedMax = 10, UnreadBytesMax = 2 * 1024 * 1024;
+    private const int InFlightMax = 10_000, NamedMax = 10, RecordOverheadBytes = 64;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30), MetadataTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WaitStep = TimeSpan.FromMilliseconds(500);
 
@@ -48,8 +50,7 @@ internal sealed class SendSession : IDisposable
     private readonly StickyPartitioner unkeyed = new();
     private readonly SplitRecord split = new();
     private SourceItems? derived;
-    private bool? isEmbedded;
-    private long unreadBytes;
+    private readonly Dictionary<int, long> unconfirmedBytes = [];
     private readonly Dictionary<string, int> partitions = new(StringComparer.Ordinal);
     private readonly Lock gate = new();
 
@@ -67,6 +68,7 @@ internal sealed class SendSession : IDisposable
         this.request = request;
         this.output = output;
         this.error = error;
+        IsWarm = request.IsWarm;
         progress = ProgressLine.ForStderr(error);
         // Allow one request at a time, so that a retry cannot reorder records.
         var kafka = target.Kafka with
@@ -77,6 +79,9 @@ internal sealed class SendSession : IDisposable
         producer = new PartitionProducer(kafka);
         lookup = new PositionLookup(kafka, "none");
     }
+
+    /// <summary>True if the next records are history.</summary>
+    public bool IsWarm { get; set; }
 
     /// <param name="topics">The topics that are known in advance. Other topics are looked up when their first record appears.</param>
     public async Task<int> RunAsync(
@@ -112,14 +117,13 @@ internal sealed class SendSession : IDisposable
         error.WriteLine(line);
     }
 
-    /// <summary>Returns the sum of the topic's end offsets.</summary>
-    public long EndOf(string topic) =>
-        lookup.EndsAsync([.. Enumerable.Range(0, partitions[topic]).Select(number => new TopicPartition(topic, number))])
-            .GetAwaiter().GetResult().Values.Sum();
+    public List<TopicPartition> PartitionsOf(string topic) =>
+        [.. Enumerable.Range(0, partitions[topic]).Select(number => new TopicPartition(topic, number))];
 
     /// <summary>Blocks until the brokers have stored or rejected every record. Call it from the enumeration of the records.</summary>
     /// <exception cref="BrokerUnavailableException">The outcome of a record is unknown.</exception>
-    public void Confirm(string topic, CancellationToken cancellation)
+    /// <returns>The most bytes that one partition has received since the previous call.</returns>
+    public long Confirm(CancellationToken cancellation)
     {
         for (var waited = TimeSpan.Zero; !producer.Flush(WaitStep) || !SendSingly(); waited += WaitStep)
         {
@@ -138,8 +142,9 @@ internal sealed class SendSession : IDisposable
             refusedCount = 0;
         }
 
-        if (target.Node is { } node && (isEmbedded ??= lookup.IsEmbeddedAsync().GetAwaiter().GetResult()))
-            AwaitNodes(node, topic, cancellation);
+        var bytes = unconfirmedBytes.Values.DefaultIfEmpty().Max();
+        unconfirmedBytes.Clear();
+        return bytes;
     }
 
     public void Dispose()
@@ -147,25 +152,6 @@ internal sealed class SendSession : IDisposable
         producer.Dispose();
         lookup.Dispose();
         capacity.Dispose();
-    }
-
-    // The embedded broker keeps only a few MB of each partition, so a long log must not run ahead of the nodes.
-    private void AwaitNodes(HttpClient node, string topic, CancellationToken cancellation)
-    {
-        if (unreadBytes < UnreadBytesMax) return;
-        var end = EndOf(topic);
-        var waited = TimeSpan.Zero;
-        while (KafkaTargetOptions.AskAsync(node, "sources", cancellation).GetAwaiter().GetResult() is JsonArray sources
-            && sources.Where(source => source?["topic"]?.ToString() == topic).ToList() is [_, ..] read
-            && read.Sum(source => (long)source!["position"]!) < end)
-        {
-            if ((waited += WaitStep / 5) == Limit)
-                error.WriteLine($"Waiting for the node to read {topic}. See \"analytics cluster status\".");
-            cancellation.WaitHandle.WaitOne(WaitStep / 5);
-            cancellation.ThrowIfCancellationRequested();
-        }
-
-        unreadBytes = 0;
     }
 
     private async Task SendAllAsync(IEnumerable<RecordedLine> records, CancellationToken cancellation)
@@ -210,7 +196,6 @@ internal sealed class SendSession : IDisposable
             throw new BadArgumentsException(
                 $"{request.Name}:{record.Line}: Partition {record.Partition} does not exist. Topic {topic} has {count} partitions, numbered from 0.");
         await capacity.WaitAsync(cancellation).ConfigureAwait(false);
-        unreadBytes += record.Value?.Length ?? 0;
         Send(record, topic, count);
     }
 
@@ -219,11 +204,12 @@ internal sealed class SendSession : IDisposable
         var key = record.Key ?? ((request.Key ?? StationOf(record, topic)) is { } named ? Encoding.UTF8.GetBytes(named) : null);
         var partition = record.Partition
             ?? (key is null ? unkeyed.Next(topic, count, record.Value?.Length ?? 0) : Murmur2.Partition(key, count));
+        unconfirmedBytes[partition] = unconfirmedBytes.GetValueOrDefault(partition) + RecordOverheadBytes + (record.Value?.Length ?? 0);
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         var timestampMs = request.IsNow ? nowMs : record.TimestampMs ?? nowMs - (record.AgoMs ?? 0);
         Send(new ReadyRecord(record.Line, new TopicPartition(topic, partition), key,
             record.Value is null ? default(ReadOnlyMemory<byte>?) : record.Value,
-            request.IsWarm ? [.. record.Headers.Where(header => header.Name != Header.Warm), WarmHeader] : record.Headers, timestampMs),
+            IsWarm ? [.. record.Headers.Where(header => header.Name != Header.Warm), WarmHeader] : record.Headers, timestampMs),
             isAlone: false);
     }
 
@@ -311,7 +297,7 @@ internal sealed class SendSession : IDisposable
         {
             if (await KafkaTargetOptions.AskAsync(target.Node, "sources", cancellation)
                 .ConfigureAwait(false) is JsonArray sources
-                && sources.Any(source => source?["topic"]?.ToString() == topic)) return;
+                && ApiJson.ReadAll<SourceView>(sources).Exists(source => source.Topic == topic)) return;
             await Task.Delay(TimeSpan.FromSeconds(1), cancellation).ConfigureAwait(false);
         }
 

@@ -71,7 +71,7 @@ internal sealed class BadRecords(PayloadWriter payloads, FleetOptions options)
     {
         payloads.BeginList(field);
         write(first, nowMs);
-        payloads.Json.WriteRawValue(Encoding.UTF8.GetBytes(badItem));
+        payloads.Json.WriteRawValue(Encoding.UTF8.GetBytes(badItem), skipInputValidation: true);
         write(second, nowMs);
         payloads.EndList(field);
         return new DemoRecord(topic, null, nowMs, payloads.Take(), new Expectation

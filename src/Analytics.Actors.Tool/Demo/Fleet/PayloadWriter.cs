@@ -1,5 +1,8 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
+using Analytics.Actors.Core;
 
 namespace Analytics.Actors.Tool.Demo.Fleet;
 
@@ -7,7 +10,7 @@ namespace Analytics.Actors.Tool.Demo.Fleet;
 /// Writes the JSON payloads of the simulated stations in the format of real stations. All records share one buffer and one JSON writer, so
 /// only the finished bytes are allocated.
 /// </summary>
-internal sealed class PayloadWriter(int decimals = 0)
+internal sealed class PayloadWriter
 {
     // The end time of a session that is still charging, as in the orders of real platforms.
     private const string NotEnded = "2070-01-02 08:00:01";
@@ -26,13 +29,31 @@ internal sealed class PayloadWriter(int decimals = 0)
     private static readonly string[] Skies = ["sunny", "cloudy", "overcast", "rain", "storm"];
     private static readonly string[] Seasons = ["winter", "spring", "summer", "autumn"];
 
-    private readonly FastJsonWriter json = new(decimals);
+    private readonly ArrayBufferWriter<byte> buffer = new();
+    private readonly Utf8JsonWriter json;
+
+    // A sum has as many decimals as its longer operand, so adding this zero pads a number.
+    private readonly decimal zero;
+
+    /// <param name="decimals">The minimum number of decimals of floating-point numbers, which gives them a uniform size.</param>
+    public PayloadWriter(byte decimals = 0)
+    {
+        json = new Utf8JsonWriter(buffer, ReadableJson.Writer);
+        zero = new decimal(0, 0, 0, isNegative: false, decimals);
+    }
 
     /// <summary>The underlying writer, for unusual payloads. Finish the payload with <see cref="Take"/>.</summary>
-    public FastJsonWriter Json => json;
+    public Utf8JsonWriter Json => json;
 
     /// <summary>Returns the bytes written since the last call.</summary>
-    public byte[] Take() => json.Take();
+    public byte[] Take()
+    {
+        json.Flush();
+        var payload = buffer.WrittenSpan.ToArray();
+        buffer.ResetWrittenCount();
+        json.Reset();
+        return payload;
+    }
 
     public byte[] SingleItem(SimulatedStation station, long nowMs, Action<SimulatedStation, long> write)
     {
@@ -73,14 +94,14 @@ internal sealed class PayloadWriter(int decimals = 0)
     {
         BeginItem(station);
         json.WriteString("stationName"u8, "demo");
-        json.WriteNumber("stationLng"u8, station.Longitude);
-        json.WriteNumber("stationLat"u8, station.Latitude);
+        WriteFloat("stationLng"u8, station.Longitude);
+        WriteFloat("stationLat"u8, station.Latitude);
         json.WriteNumber("gunNum"u8, station.Guns.Count);
-        json.WriteNumber("gridCapacity"u8, station.GridCapacityKw);
+        WriteFloat("gridCapacity"u8, station.GridCapacityKw);
         json.WriteString("meterId"u8, station.MeterId);
         json.WriteNumber("powerNum"u8, station.Hosts.Count);
-        json.WriteNumber("normalCap"u8, 186.8);
-        json.WriteNumber("normalClap"u8, 0.5);
+        WriteFloat("normalCap"u8, 186.8);
+        WriteFloat("normalClap"u8, 0.5);
         json.WriteStartArray("hostCode"u8);
         foreach (var host in station.Hosts) json.WriteStringValue(host);
         json.WriteEndArray();
@@ -105,7 +126,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         var usual = station.TypicalLoad(hour * 3_600_000);
         BeginItem(station);
         json.WriteString("hostCode"u8, station.Hosts[0]);
-        if (sendTime is null) json.WriteTime("sendTime"u8, station.LocalTime(hour * 3_600_000));
+        if (sendTime is null) WriteTime("sendTime"u8, station.LocalTime(hour * 3_600_000));
         else json.WriteString("sendTime"u8, sendTime);
         json.WriteStartObject("gunPower"u8);
         json.WriteStartArray("gunNo"u8);
@@ -120,19 +141,19 @@ internal sealed class PayloadWriter(int decimals = 0)
             (var power, peaks[gun]) = station.HourOfGun(gun, hour, usual);
             average += power;
             peak += peaks[gun];
-            json.WriteNumberValue(power);
+            json.WriteNumberValue(Padded(power));
         }
 
         json.WriteEndArray();
         json.WriteStartArray("outputPowerPerGunMax"u8);
-        foreach (var power in peaks) json.WriteNumberValue(power);
+        foreach (var power in peaks) json.WriteNumberValue(Padded(power));
         json.WriteEndArray();
         json.WriteEndObject();
         // A few stations omit the totals. Their series must then be absent and not zero.
         if (station.Index % 10 != 4)
         {
-            json.WriteNumber("outputPowerPerStationAvg"u8, station.Rounded(average));
-            json.WriteNumber("outputPowerPerStationMax"u8, station.Rounded(peak));
+            WriteFloat("outputPowerPerStationAvg"u8, station.Rounded(average));
+            WriteFloat("outputPowerPerStationMax"u8, station.Rounded(peak));
         }
 
         json.WriteEndObject();
@@ -168,7 +189,7 @@ internal sealed class PayloadWriter(int decimals = 0)
             var last = nowMs / 3_600_000 + 24;
             Hours("directIrradiance"u8, last, hour => station.Sun(hour).Direct);
             Hours("diffuseIrradiance"u8, last, hour => station.Sun(hour).Diffuse);
-            json.WriteTime("irradianceTime"u8, station.LocalTime(last * 3_600_000));
+            WriteTime("irradianceTime"u8, station.LocalTime(last * 3_600_000));
         }
 
         json.WriteEndObject();
@@ -208,7 +229,7 @@ internal sealed class PayloadWriter(int decimals = 0)
     {
         BeginItem(station);
         json.WriteString("meterId"u8, station.MeterId);
-        json.WriteNumber(
+        WriteFloat(
             "meterPower"u8, station.Rounded(station.InstalledKw * station.TypicalLoad(nowMs) * (0.7 + 0.6 * station.Drift(nowMs, 2))));
         json.WriteNumber("rmeterLimitPower"u8, (long)station.GridCapacityKw);
         json.WriteEndObject();
@@ -217,7 +238,7 @@ internal sealed class PayloadWriter(int decimals = 0)
     public void Gun(SimulatedStation station, long nowMs)
     {
         BeginItem(station);
-        json.WriteTime("sendTime"u8, station.LocalTime(nowMs));
+        WriteTime("sendTime"u8, station.LocalTime(nowMs));
         json.WriteStartArray("gunNo"u8);
         for (var gun = 0; gun < station.Guns.Count; gun++) json.WriteStringValue(station.Guns[gun].Number);
         json.WriteEndArray();
@@ -264,7 +285,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         foreach (var power in powers) json.WriteStringValue(power > 0 ? "01" : "00");
         json.WriteEndArray();
         json.WriteStartArray("dcdcPower"u8);
-        foreach (var power in powers) json.WriteNumberValue(power);
+        foreach (var power in powers) json.WriteNumberValue(Padded(power));
         json.WriteEndArray();
         json.WriteEndObject();
     }
@@ -273,7 +294,7 @@ internal sealed class PayloadWriter(int decimals = 0)
     {
         BeginItem(station);
         json.WriteString("hostCode"u8, station.Hosts[host]);
-        json.WriteNumber("acPower"u8,
+        WriteFloat("acPower"u8,
             station.Rounded(
                 station.InstalledKw / station.Hosts.Count * station.TypicalLoad(nowMs) * (0.8 + 0.4 * station.Drift(nowMs, 80 + host))));
         json.WriteEndObject();
@@ -288,12 +309,12 @@ internal sealed class PayloadWriter(int decimals = 0)
         BeginItem(station);
         json.WriteString("storageCode"u8, station.Storages[storage]);
         json.WriteString("hostCode"u8, station.Hosts[storage % station.Hosts.Count]);
-        json.WriteNumber("batteryGroupElectric"u8, station.Rounded(power / 0.72 + station.Drift(nowMs, 60 + storage)));
+        WriteFloat("batteryGroupElectric"u8, station.Rounded(power / 0.72 + station.Drift(nowMs, 60 + storage)));
         json.WriteNumber("batteryGroupOutPower"u8, power);
         json.WriteNumber("batteryGroupSoc"u8, soc);
         json.WriteNumber("batteryGroupSoh"u8, 97 - station.Index % 9);
-        json.WriteNumber("maxTemperature"u8, station.Rounded(28 + 12 * station.Drift(nowMs, 64 + storage, 60_000)));
-        json.WriteNumber("minTemperature"u8, station.Rounded(18 + 8 * station.Drift(nowMs, 68 + storage, 60_000)));
+        WriteFloat("maxTemperature"u8, station.Rounded(28 + 12 * station.Drift(nowMs, 64 + storage, 60_000)));
+        WriteFloat("minTemperature"u8, station.Rounded(18 + 8 * station.Drift(nowMs, 68 + storage, 60_000)));
         json.WriteEndObject();
     }
 
@@ -303,7 +324,7 @@ internal sealed class PayloadWriter(int decimals = 0)
         BeginItem(station);
         json.WriteString("pvId"u8, "PV1");
         Hours("pvPreDcPower"u8, nowMs / 3_600_000, station.PvPower);
-        json.WriteTime("sendTime"u8, station.LocalTime(nowMs / 3_600_000 * 3_600_000));
+        WriteTime("sendTime"u8, station.LocalTime(nowMs / 3_600_000 * 3_600_000));
         json.WriteEndObject();
     }
 
@@ -311,7 +332,7 @@ internal sealed class PayloadWriter(int decimals = 0)
     private void Hours(ReadOnlySpan<byte> name, long last, Func<long, double> value)
     {
         json.WriteStartArray(name);
-        for (var hour = last - 167; hour <= last; hour++) json.WriteNumberValue(value(hour));
+        for (var hour = last - 167; hour <= last; hour++) json.WriteNumberValue(Padded(value(hour)));
         json.WriteEndArray();
     }
 
@@ -322,17 +343,17 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteString("dialNo"u8, "2100");
         json.WriteString("hostCode"u8, station.Hosts[0]);
         json.WriteNumber("lossRate"u8, 1);
-        json.WriteTime("sendTime"u8, station.LocalTime(nowMs));
+        WriteTime("sendTime"u8, station.LocalTime(nowMs));
         json.WriteString("startTime"u8, "00:00");
         json.WriteString("endTime"u8, "24:00");
-        json.WriteNumber("ebbElectricFee"u8, Math.Round(0.32 * level, 4));
-        json.WriteNumber("ebbServerFee"u8, 0.30);
-        json.WriteNumber("flatElectricFee"u8, Math.Round(0.66 * level, 4));
-        json.WriteNumber("flatServerFee"u8, 0.40);
-        json.WriteNumber("peakElectricFee"u8, Math.Round(1.08 * level, 4));
-        json.WriteNumber("peakServerFee"u8, 0.55);
-        json.WriteNumber("sharpElectricFee"u8, Math.Round(1.32 * level, 4));
-        json.WriteNumber("sharpServerFee"u8, 0.60);
+        WriteFloat("ebbElectricFee"u8, Math.Round(0.32 * level, 4));
+        WriteFloat("ebbServerFee"u8, 0.30);
+        WriteFloat("flatElectricFee"u8, Math.Round(0.66 * level, 4));
+        WriteFloat("flatServerFee"u8, 0.40);
+        WriteFloat("peakElectricFee"u8, Math.Round(1.08 * level, 4));
+        WriteFloat("peakServerFee"u8, 0.55);
+        WriteFloat("sharpElectricFee"u8, Math.Round(1.32 * level, 4));
+        WriteFloat("sharpServerFee"u8, 0.60);
         json.WriteNumber("otherElectricFee"u8, 0);
         json.WriteNumber("otherServerFee"u8, 0);
         for (var position = 0; position < FeeNo.Length; position++)
@@ -376,18 +397,31 @@ internal sealed class PayloadWriter(int decimals = 0)
         json.WriteString("hostCode"u8, gun.Host);
         json.WriteString("transactionSerialNo"u8, session.Serial);
         json.WriteString("gunNo"u8, gun.Number);
-        json.WriteNumber("beginSOC"u8, session.BeginSoc);
-        json.WriteNumber("soc"u8, gun.Station.Rounded(soc));
-        json.WriteNumber("outputPower"u8, power);
-        json.WriteNumber("outputVoltage"u8, voltage);
-        json.WriteNumber("outputCurrent"u8, gun.Station.Rounded(power * 1000 / voltage));
-        json.WriteNumber("batteryNominalTotalCapacity"u8, session.BatteryKwh);
-        json.WriteNumber("chargedEnergy"u8, Math.Round((soc - session.BeginSoc) / 100 * session.BatteryKwh, 2));
-        json.WriteTime("startChargeTime"u8, gun.Station.LocalTime(session.StartMs));
-        if (ended) json.WriteTime("endChargeTime"u8, gun.Station.LocalTime(nowMs));
+        WriteFloat("beginSOC"u8, session.BeginSoc);
+        WriteFloat("soc"u8, gun.Station.Rounded(soc));
+        WriteFloat("outputPower"u8, power);
+        WriteFloat("outputVoltage"u8, voltage);
+        WriteFloat("outputCurrent"u8, gun.Station.Rounded(power * 1000 / voltage));
+        WriteFloat("batteryNominalTotalCapacity"u8, session.BatteryKwh);
+        WriteFloat("chargedEnergy"u8, Math.Round((soc - session.BeginSoc) / 100 * session.BatteryKwh, 2));
+        WriteTime("startChargeTime"u8, gun.Station.LocalTime(session.StartMs));
+        if (ended) WriteTime("endChargeTime"u8, gun.Station.LocalTime(nowMs));
         else json.WriteString("endChargeTime"u8, NotEnded);
-        json.WriteTime("sendTime"u8, gun.Station.LocalTime(nowMs));
+        WriteTime("sendTime"u8, gun.Station.LocalTime(nowMs));
         json.WriteEndObject();
+    }
+
+    private void WriteFloat(ReadOnlySpan<byte> name, double value) => json.WriteNumber(name, Padded(value));
+
+    // The result has at most six decimals.
+    private decimal Padded(double value) => (long)Math.Round(value * 1_000_000) / 1_000_000m + zero;
+
+    // Stations write 2025-11-04 08:00:00, which is the format "u" without its trailing Z.
+    private void WriteTime(ReadOnlySpan<byte> name, DateTime time)
+    {
+        Span<byte> text = stackalloc byte[20];
+        time.TryFormat(text, out _, "u", CultureInfo.InvariantCulture);
+        json.WriteString(name, text[..^1]);
     }
 
     private void BeginItem(SimulatedStation station)

@@ -53,7 +53,7 @@ internal sealed class OcppDemo(DemoOptions options, PipelineConfiguration pipeli
         view.Show();
         await cluster.StartAsync(cancellation).ConfigureAwait(false);
         await using var reader = new DataConsumer(broker.Kafka, $"{broker.Group}.read-back", outputs);
-        foreach (var (partition, begin) in broker.ReadBackFrom) await reader.Assign(partition, begin).ConfigureAwait(false);
+        foreach (var partition in broker.OutputPartitions) await reader.Assign(partition, 0).ConfigureAwait(false);
         // The past days are sent so fast that one partition could be hours ahead of another, and the chargers of the other would seem
         // offline.
         using var producer = new StationProducer(broker.Kafka, topic => topic == Topic ? 1 : broker.SourcePartitions[topic]);

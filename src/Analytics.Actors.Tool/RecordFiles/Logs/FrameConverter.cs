@@ -37,6 +37,12 @@ internal sealed class FrameConverter
 
     public LogNotes Notes { get; }
 
+    /// <summary>True if no entry may end the conversion, because it would stop a followed log at every restart.</summary>
+    public bool IsFollowing { get; init; }
+
+    /// <summary>True once the options have fitted some frames of a followed log. A later contradiction is only a warning.</summary>
+    public bool AreOptionsProven { get; set; }
+
     public ChargerPattern? DeclaredPattern { get; }
 
     public LocalClock UsualZone { get; }
@@ -59,17 +65,13 @@ internal sealed class FrameConverter
     public void Describe(SurveyedLog log)
     {
         var name = log.Name;
-        if (settings.ChargerPattern is { } pattern && log.Chargers.Rule is { Ids: [] })
+        if (!AreOptionsProven && settings.ChargerPattern is { } pattern && log.Chargers.Rule is { Ids: [] })
             throw new BadArgumentsException($"--charger-pattern {pattern.Text} finds no charger id in {name}. {log.DescribeFirstEntry()}");
         if (form == FrameForm.Marked)
             Notes.Add(name, $"the transform of the OCPP views of {Topic} reads another format, so the frames bypass it.");
         if (NeedsChargers) DescribeChargers(log);
         if (!log.Clock.HasTimes) Notes.Add(name, $"the frames have no usable log time, so the chargers' clocks cannot be checked.");
-        else if (log.Clock.AssumesYear)
-            Notes.Warn(name, "assumed-year", "neither the log nor its frames have a year. The latest possible year is used.");
-        if (log.Zone is { IsDoubtful: true })
-            Notes.Warn(name, "uncertain-zone", "many log times differ from the backend's own times, so they may be wrong by hours.");
-        if (log.Zone is { } zone) Notes.Add(name, $"log times without an offset are read in {zone.Zone.Text}, {zone.Reason}");
+        else Notes.DescribeTimes(name, log.Clock, log.Zone);
     }
 
     /// <summary>Returns the records of frames in the order of time. A frame without a charger id is left out with a warning.</summary>
@@ -81,6 +83,7 @@ internal sealed class FrameConverter
         foreach (var (logged, timeMs) in frames)
         {
             var frame = logged with { Charger = ChargerOf(log, logged) ?? "" };
+            if (!HasValidId(log, frame)) continue;
             // An empty cell of a table becomes a dead letter, because its row is no repetition of another one.
             if (NeedsChargers && frame.Charger.Length == 0 && log.Chargers.Rule is { Origin: not null })
             {
@@ -91,7 +94,7 @@ internal sealed class FrameConverter
             var isGuessed = settings.Charger is null && log.Chargers.Rule?.IsCertain != true;
             // A log that names several chargers has no need for this check, and a replaced device keeps its id there.
             if (NeedsChargers && (isGuessed || settings.Charger is not null || log.Chargers.Rule!.Ids.Count == 1))
-                serials.Check(log.Name, frame, isGuessed, isGuessed && log.Chargers.Rule is null);
+                serials.Check(log.Name, frame, isGuessed && !IsFollowing, isGuessed && log.Chargers.Rule is null);
             HasZeroId |= frame.Charger == "0";
             yield return (forms.ToRecord(frame, form, timeMs), frame);
         }
@@ -107,17 +110,27 @@ internal sealed class FrameConverter
             $"frames whose entries name no charger were skipped: {unnamed.Count:N0}, first in line {unnamed.Line}. To read them, pass --charger-pattern."));
     }
 
-    private string? ChargerOf(SurveyedLog log, in LoggedFrame frame)
+    private bool HasValidId(SurveyedLog log, in LoggedFrame frame)
     {
-        var id = log.IdOf(frame);
-        if (settings.Charger is not { } given)
+        if (!frame.Charger.Contains('\uFFFD', StringComparison.Ordinal)) return true;
+        if (!IsFollowing)
         {
-            return id?.Contains('\uFFFD', StringComparison.Ordinal) != true ? id : throw new BadArgumentsException(
+            throw new BadArgumentsException(
                 $"{log.Name}:{frame.Line}: the charger id is not UTF-8. Pass the file's --encoding, such as gbk or windows-1252.");
         }
 
+        Notes.Warn(log.Name, "no-charger-id",
+            $"the charger id \"{frame.Charger}\" in line {frame.Line} is not UTF-8, so all its frames are skipped. Let the backend log in UTF-8.",
+            frame.Charger);
+        return false;
+    }
+
+    private string? ChargerOf(SurveyedLog log, in LoggedFrame frame)
+    {
+        var id = log.IdOf(frame);
+        if (settings.Charger is not { } given) return id;
         if (id is null || log.Chargers.Rule is not { } rule || (replaced ??= id) == id) return given;
-        if (rule.IsCertain)
+        if (rule.IsCertain && !AreOptionsProven)
         {
             throw new BadArgumentsException(
                 $"{log.Name}:{frame.Line}: --charger {given} would merge the chargers \"{replaced}\" and \"{id}\". "

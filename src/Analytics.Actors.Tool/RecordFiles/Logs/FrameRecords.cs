@@ -18,6 +18,7 @@ internal sealed class FrameRecords(PipelineConfiguration pipeline, string topic,
     private readonly RecordSorter sorter = new();
     private readonly List<(SurveyedLog Log, Range Place, string? Columns)> logs = [];
     private readonly List<LoggedFrame> examples = [];
+    private readonly List<(string Folder, FrameFile File)> dumped = [];
 
     public string Topic => topic;
 
@@ -27,6 +28,9 @@ internal sealed class FrameRecords(PipelineConfiguration pipeline, string topic,
 
     /// <summary>The time zone of the log times without an offset. Null if there are none.</summary>
     public ChosenZone? Zone => logs.Select(part => part.Log.Zone).FirstOrDefault(zone => zone is not null);
+
+    /// <inheritdoc cref="LogClock.Offsets"/>
+    public IEnumerable<(long UtcMs, long OffsetMs)> Offsets => logs.SelectMany(part => part.Log.Clock.Offsets);
 
     public LogNotes Notes => converter.Notes;
 
@@ -73,25 +77,15 @@ internal sealed class FrameRecords(PipelineConfiguration pipeline, string topic,
     /// <param name="name">The path, or another name for messages.</param>
     public void Add(string name, IFrameSource source)
     {
-        var log = new SurveyedLog(name, settings);
-        var place = buffer.Add(WithProgress(source.Frames(), name, "read").Select(frame =>
-        {
-            log.Observe(frame);
-            return frame;
-        }));
-        log.Clock.Settle(WithProgress(buffer.Read(place), name, "compared"));
-        log.ChooseChargers(converter.DeclaredPattern, source.Columns is not null);
-        if (examples.Count == 0 && source.Columns is null && log.Chargers.Rule is { } rule && (rule.IsCertain || rule.Ids.Count > 1))
-            examples.AddRange(log.Sample.Select(frame => frame with { Charger = rule.Read(frame) ?? "" }).TakeLast(ExamplesMax));
-        log.ForgetSample();
-        log.ChooseZone(converter.UsualZone);
-        logs.Add((log, place, source.Columns));
-        Skipped += source.Skipped;
+        // One frame shows neither the zone nor the charger, so the files of a folder are read as one log.
+        if (source is FrameFile file) dumped.Add((Path.GetDirectoryName(name) is { Length: > 0 } folder ? folder : ".", file));
+        else Survey(name, source);
     }
 
     /// <summary>Sorts the frames of all logs, and reports what was skipped and assumed.</summary>
     public void Complete()
     {
+        SurveyDumps();
         ShareEvidence();
         foreach (var (log, place, _) in logs) converter.ChooseForm(log, buffer.Read(place, log.Clock.IsNewestFirst));
         var name = logs is [var only] ? only.Log.Name : FormattableString.Invariant($"{logs.Count:N0} files");
@@ -124,6 +118,40 @@ internal sealed class FrameRecords(PipelineConfiguration pipeline, string topic,
     {
         buffer.Dispose();
         sorter.Dispose();
+    }
+
+    private SurveyedLog Survey(string name, IFrameSource source)
+    {
+        var log = new SurveyedLog(name, settings);
+        var place = buffer.Add(WithProgress(source.Frames(), name, "read").Select(frame =>
+        {
+            log.Observe(frame);
+            return frame;
+        }));
+        log.Clock.Settle(WithProgress(buffer.Read(place), name, "compared"));
+        log.ChooseChargers(converter.DeclaredPattern, source.Columns is not null);
+        if (examples.Count == 0 && source.Columns is null && log.Chargers.Rule is { } rule && (rule.IsCertain || rule.Ids.Count > 1))
+            examples.AddRange(log.Sample.Select(frame => frame with { Charger = rule.Read(frame) ?? "" }).TakeLast(ExamplesMax));
+        log.ForgetSample();
+        log.ChooseZone(converter.UsualZone);
+        logs.Add((log, place, source.Columns));
+        Skipped += source.Skipped;
+        if (source.Wrapped is ( > 0 and var count, var line))
+        {
+            Notes.Warn(name, "wrapped-lines", FormattableString.Invariant($"frames that a wrapped line has cut are lost: {count:N0}, ")
+                + FormattableString.Invariant($"first in line {line}. The figures are wrong. Pass the log file itself, not a copy from a terminal."));
+        }
+
+        return log;
+    }
+
+    private void SurveyDumps()
+    {
+        var folders = dumped.GroupBy(dump => dump.Folder, dump => dump.File).Select(files => Survey(files.Key, FrameFile.Join(files))).ToList();
+        dumped.Clear();
+        if (folders is not [{ Chargers.Rule: null } only] || settings.Charger is not null) return;
+        Notes.Warn(only.Name, "uncertain-chargers",
+            "the files name no charger. The figures are right only if the backend serves one charger. If it does, pass --charger NAME.");
     }
 
     // A short file after a rotation may show neither the zone nor that a word is a charger id.

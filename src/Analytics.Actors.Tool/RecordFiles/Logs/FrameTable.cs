@@ -24,6 +24,7 @@ internal sealed partial class FrameTable : IFrameSource
     private readonly ITable table;
     private readonly List<int> frameColumns;
     private readonly List<string[]> sample;
+    private readonly TimeColumns? times;
     private readonly int? timeColumn, dateColumn, chargerColumn, payloadColumn;
 
     private FrameTable(ITable table, List<int> frameColumns, List<string[]> sample)
@@ -31,9 +32,8 @@ internal sealed partial class FrameTable : IFrameSource
         this.table = table;
         this.frameColumns = frameColumns;
         this.sample = sample;
-        timeColumn = FindTime();
-        if (timeColumn is { } time && !TimeColumn.LooksLikeTime(sample[0][time]))
-            dateColumn = FindColumn((_, cell) => cell.AsSpan().ContainsAny("-/.") && TimeColumn.LooksLikeTime(cell));
+        times = TimeColumns.Find([.. table.Columns.Select(column => column.Name)], sample, column => !frameColumns.Contains(column), 0.5);
+        (timeColumn, dateColumn) = (times?.Time, times?.Date);
         payloadColumn = FindColumn((column, cell) => cell is ['{', ..] && ResultName().IsMatch(TopicFields.Simplify(NameOf(column))));
         // A line of a log names its charger itself, and a column beside it may name a host.
         chargerColumn = sample.Exists(cells => frameColumns.Exists(column => IsFrame(cells[column]))) ? FindCharger() : null;
@@ -85,8 +85,7 @@ internal sealed partial class FrameTable : IFrameSource
 
     private IEnumerable<LoggedFrame> FramesOf(long line, string[] cells, string cell)
     {
-        var time = timeColumn is { } column
-            ? TimeIn(dateColumn is { } date ? $"{cells[date]} {cells[column]}" : cells[column]) : null;
+        var time = times?.Read(cells);
         var charger = chargerColumn is { } named ? CsvText.WithoutFormula(cells[named]) : "";
         // An invalid frame must reach the views, which report it.
         var entries = AnyFrameStart().IsMatch(cell) ? [new LogEntry("", cell, "")] : LogEntry.Find(cell, out _);
@@ -103,8 +102,6 @@ internal sealed partial class FrameTable : IFrameSource
         .Where(cell => !frameColumns.Contains(cell.Index) && cell.Item.Length is > 0 and <= WordCharsMax)
         .Select(cell => $" {NameOf(cell.Index).Replace(' ', '_')}=\"{cell.Item}\""));
 
-    private static string? TimeIn(string cell) => TimeColumn.Parse(cell, null, out _) ? cell : LogTimes.Find(cell);
-
     // A database exports a frame that it has stored as a JSON string with these quotes. The views read such a string.
     private static bool IsFrame(string cell) => FrameStart().IsMatch(cell);
 
@@ -115,18 +112,6 @@ internal sealed partial class FrameTable : IFrameSource
 
     private int? FindColumn(Func<int, string, bool> fits) => Enumerable.Range(0, table.Columns.Count)
         .Where(column => sample.Count(cells => fits(column, cells[column])) * 4 > sample.Count).Cast<int?>().FirstOrDefault();
-
-    private int? FindTime() => Enumerable.Range(0, table.Columns.Count)
-        .Where(column => sample.Count(cells => IsTime(column, cells[column])) * 2 > sample.Count)
-        .OrderByDescending(column => TimeColumn.LooksLikeTime(sample[0][column]))
-        .ThenByDescending(column => sample[0][column].Contains(':', StringComparison.Ordinal))
-        .ThenByDescending(column => TopicFields.IsTimeName(NameOf(column)))
-        .Cast<int?>().FirstOrDefault();
-
-    // Only the name distinguishes Unix time from a numeric id. A date without a time of day is too coarse for a record timestamp.
-    private bool IsTime(int column, string cell) => cell.Contains(':', StringComparison.Ordinal)
-        ? !frameColumns.Contains(column) && cell.Length <= WordCharsMax && TimeIn(cell) is not null
-        : UnixTime().IsMatch(cell) && TimeColumn.LooksLikeTime(cell) && TimeName().IsMatch(TopicFields.Simplify(NameOf(column)));
 
     private int? FindCharger()
     {
@@ -173,10 +158,4 @@ internal sealed partial class FrameTable : IFrameSource
 
     [GeneratedRegex(@"\[[2-6], ?""")]
     private static partial Regex QuotedFrameStart();
-
-    [GeneratedRegex(@"^[0-9]{9,19}(?:\.[0-9]+)?$")]
-    private static partial Regex UnixTime();
-
-    [GeneratedRegex("TIME|DATE|EPOCH|CREATED|RECEIVED|^TS|AT$|^T$")]
-    private static partial Regex TimeName();
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Node.Configuration;
@@ -30,6 +31,9 @@ internal sealed partial class LogClock(string name, FileSettings settings)
     // Positive if the times of day without a date agree with the frames. They may also count from the start of a device.
     private long? timeOfDayBalance;
 
+    // The offset of the first time in each hour.
+    private readonly Dictionary<long, (long UtcMs, long OffsetMs)> offsets = [];
+
     private LoggedFrame? previous;
     private long? previousMs;
 
@@ -43,6 +47,11 @@ internal sealed partial class LogClock(string name, FileSettings settings)
     public long TimedCount { get; private set; }
 
     public bool HasTimes => TimedCount * 2 > Count && timeOfDayBalance is null or > 0;
+
+    public bool HasDifferentTimes { get; private set; }
+
+    /// <summary>Examples of the times that have an offset.</summary>
+    public IEnumerable<(long UtcMs, long OffsetMs)> Offsets => offsets.Values;
 
     /// <summary>True if the year is that of today's date, because neither the lines nor the frames have one.</summary>
     public bool AssumesYear { get; private set; }
@@ -81,13 +90,13 @@ internal sealed partial class LogClock(string name, FileSettings settings)
                 + "whether the day or the month comes first. Pass --date-order day-first or --date-order month-first.");
         }
 
-        foreach (var (frame, found) in Local(frames))
+        foreach (var (frame, found, wasComplete) in Local(frames))
         {
-            if (found is not { } time || TimeColumn.Parse(frame.Time, null, out _)) continue;
+            if (wasComplete || found is not { } time) continue;
             Observe(frame, time);
-            AssumesYear |= anchor is null && !Incomplete().Match(frame.Time).Groups["third"].Success;
-            if (!Incomplete().Match(frame.Time).Groups["second"].Success)
-                timeOfDayBalance = (timeOfDayBalance ?? 0) + Agreement(frame, time);
+            var parts = Incomplete().Match(frame.Time).Groups;
+            AssumesYear |= anchor is null && !parts["third"].Success;
+            if (!parts["second"].Success) timeOfDayBalance = (timeOfDayBalance ?? 0) + Agreement(frame, time);
         }
     }
 
@@ -98,7 +107,7 @@ internal sealed partial class LogClock(string name, FileSettings settings)
     /// <param name="beforeMs">The time of the frame before the first one, if it is known.</param>
     public IEnumerable<(LoggedFrame Frame, long? TimeMs)> InUtc(IEnumerable<LoggedFrame> frames, LocalClock zone, long? beforeMs)
     {
-        foreach (var (frame, found) in Local(frames))
+        foreach (var (frame, found, _) in Local(frames))
         {
             if (found is { } time) beforeMs = time.IsUtc ? time.Ms : LogZone.ToUtcMs(zone, time.Ms, frame.Json, beforeMs);
             yield return (frame, beforeMs);
@@ -113,8 +122,18 @@ internal sealed partial class LogClock(string name, FileSettings settings)
     {
         TimedCount++;
         timeBalance += Math.Sign(time.Ms - (previousMs ?? time.Ms));
+        HasDifferentTimes |= time.Ms != (previousMs ?? time.Ms);
         previousMs = time.Ms;
+        if (time.IsUtc && !offsets.ContainsKey(time.Ms / HourMs)) offsets.Add(time.Ms / HourMs, (time.Ms, OffsetOf(frame.Time)));
         if (!time.IsUtc) (Evidence ??= new LogZone()).Observe(time.Ms, frame.Json);
+    }
+
+    private static long OffsetOf(string time)
+    {
+        if (Offset().Match(time) is not { Success: true, Groups: var parts }) return 0;
+        var minutes = (60 * int.Parse(parts["hours"].ValueSpan, CultureInfo.InvariantCulture))
+            + int.Parse($"0{parts["minutes"]}", CultureInfo.InvariantCulture);
+        return (parts["sign"].Value == "-" ? -minutes : minutes) * MinuteMs;
     }
 
     private void Vote(in LoggedFrame frame)
@@ -134,15 +153,16 @@ internal sealed partial class LogClock(string name, FileSettings settings)
         }
     }
 
-    private IEnumerable<(LoggedFrame Frame, ParsedTime? Time)> Local(IEnumerable<LoggedFrame> frames)
+    private IEnumerable<(LoggedFrame Frame, ParsedTime? Time, bool WasComplete)> Local(IEnumerable<LoggedFrame> frames)
     {
         long? lastMs = null;
         foreach (var frame in frames)
         {
-            var time = TimeColumn.Parse(frame.Time, null, out var complete) ? complete
-                : frame.Time.Length == 0 ? null : Complete(frame, lastMs);
+            var wasComplete = TimeColumn.Parse(frame.Time, null, out var parsed);
+            ParsedTime? time = wasComplete ? parsed : null;
+            if (!wasComplete && frame.Time.Length > 0) time = Complete(frame, lastMs);
             lastMs = time?.Ms ?? lastMs;
-            yield return (frame, time);
+            yield return (frame, time, wasComplete);
         }
     }
 
@@ -183,4 +203,7 @@ internal sealed partial class LogClock(string name, FileSettings settings)
 
     [GeneratedRegex(@"^(?:(?:--)?(?<first>[0-9]{1,2})[-.](?<second>[0-9]{1,2})(?:[-.](?<third>[0-9]{2,4}))?\.? )?(?<time>[0-9]{1,2}:.+)$")]
     private static partial Regex Incomplete();
+
+    [GeneratedRegex(":.*(?<sign>[+-])(?<hours>0[0-9]|1[0-4]):?(?<minutes>[0-5][0-9])?$")]
+    private static partial Regex Offset();
 }

@@ -23,10 +23,20 @@ internal sealed class LogNotes(TextWriter error)
         error.WriteLine(Terminal.Tables.Visible(lines[^1]));
     }
 
-    /// <summary>Reports the first finding of each kind in a log.</summary>
-    public void Warn(string log, string kind, string sentence)
+    /// <summary>Reports what was assumed to complete the times of a log.</summary>
+    public void DescribeTimes(string log, LogClock clock, ChosenZone? zone)
     {
-        if (!printed.Add($"{log}\n{kind}")) return;
+        if (clock.AssumesYear) Warn(log, "assumed-year", "neither the log nor its frames have a year. The latest possible year is used.");
+        if (zone is { IsDoubtful: true })
+            Warn(log, "uncertain-zone", "many log times differ from the backend's own times, so they may be wrong by hours.");
+        if (zone is not null) Add(log, $"log times without an offset are read in {zone.Zone.Text}, {zone.Reason}");
+    }
+
+    /// <summary>Reports the first finding of each kind in a log.</summary>
+    /// <param name="subject">Separates findings of one kind that each need a warning.</param>
+    public void Warn(string log, string kind, string sentence, string subject = "")
+    {
+        if (!printed.Add($"{log}\n{kind}\n{subject}")) return;
         warnings.Add((kind, $"{log}: {sentence}"));
         error.WriteLine(Terminal.Tables.Visible($"{log}: {sentence}"));
     }

@@ -8,6 +8,13 @@ internal static partial class LogPaths
 {
     private const int NamedMax = 5;
 
+    /// <summary>Orders the rotations of a log from old to new. A higher number is older, and a higher date is newer.</summary>
+    public static readonly Comparer<string> RotationOrder = Comparer<string>.Create((left, right) =>
+        WithoutDate(left) == WithoutDate(right) ? string.CompareOrdinal(left, right) : string.CompareOrdinal(right, left));
+
+    /// <summary>Returns the name of a log without its folder and without what rotation adds. The file may be gone.</summary>
+    public static string NameOf(string path) => LogOf(path).Split('/')[^1];
+
     /// <summary>
     /// Returns the logs in a folder and its subfolders. Any other path, and a folder of Parquet files, is returned itself.
     /// </summary>
@@ -58,13 +65,15 @@ internal static partial class LogPaths
     /// </summary>
     public static List<string> ChargerNames(IEnumerable<string> paths)
     {
-        var all = paths.Select(path => File.Exists(path) ? LogOf(path) : "charger").ToList();
+        var all = paths.Select(path => Path.Exists(path) ? LogOf(path) : "charger").ToList();
         var known = all.ToHashSet(StringComparer.Ordinal);
         var logs = all.ConvertAll(log => (known.Contains(WithoutNumber(log)) ? WithoutNumber(log) : log).Split('/'));
         var common = Enumerable.Range(0, logs.Min(parts => parts.Length) - 1)
             .TakeWhile(level => logs.TrueForAll(parts => parts[level] == logs[0][level])).Count();
         return logs.ConvertAll(parts => string.Join('/', parts[common..]));
     }
+
+    private static string WithoutDate(string name) => Date().Replace(name, "");
 
     // The number in ocpp.1.log is that of a rotation only if ocpp.log exists too.
     private static string WithoutNumber(string log) =>

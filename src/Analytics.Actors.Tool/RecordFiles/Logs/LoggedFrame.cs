@@ -34,6 +34,9 @@ internal interface IFrameSource
     /// <summary>The columns that are read, as a phrase such as <c>from the column "frame"</c>. Null for a text log.</summary>
     string? Columns { get; }
 
+    /// <summary>After an enumeration, the number of frames that a line break has cut, and the line of the first one.</summary>
+    (long Count, long FirstLine) Wrapped => default;
+
     /// <summary>Returns the frames in the order of the file.</summary>
     IEnumerable<LoggedFrame> Frames();
 }

@@ -43,6 +43,14 @@ internal sealed class SurveyedLog(string name, FileSettings settings)
         chosenCount = sample.Frames.Count;
     }
 
+    /// <summary>Replaces the sample, and leaves the evidence for the times unchanged.</summary>
+    public void Resample(IEnumerable<LoggedFrame> frames)
+    {
+        sample = new ChargerSample();
+        chosenCount = -1;
+        foreach (var frame in frames) sample.Observe(frame);
+    }
+
     /// <summary>Frees the sample of a log that has ended.</summary>
     public void ForgetSample() => sample = new ChargerSample();
 

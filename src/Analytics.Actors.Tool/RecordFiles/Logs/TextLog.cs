@@ -20,6 +20,8 @@ internal sealed partial class TextLog(Func<IEnumerable<FileValue>> lines, bool m
 
     public string? Columns => null;
 
+    public (long Count, long FirstLine) Wrapped { get; private set; }
+
     /// <summary>
     /// After an enumeration, the first line that may belong to an entry that further lines complete. Null if there is none.
     /// </summary>
@@ -28,6 +30,7 @@ internal sealed partial class TextLog(Func<IEnumerable<FileValue>> lines, bool m
     public IEnumerable<LoggedFrame> Frames()
     {
         Skipped = 0;
+        Wrapped = default;
         recent.Clear();
         previous = null;
         OpenEntry? open = null;
@@ -39,6 +42,8 @@ internal sealed partial class TextLog(Func<IEnumerable<FileValue>> lines, bool m
             {
                 var isTaken = open.TryAppend(text);
                 if (isTaken && !open.IsClosed) continue;
+                if (!isTaken && RestOfFrame().IsMatch(text) && LogEntry.IndexOfPlainFrame(text) < 0)
+                    Wrapped = (Wrapped.Count + 1, Wrapped.Count == 0 ? open.Line : Wrapped.FirstLine);
                 foreach (var frame in FramesOf(open)) yield return frame;
                 open = null;
                 if (isTaken) continue;
@@ -96,6 +101,10 @@ internal sealed partial class TextLog(Func<IEnumerable<FileValue>> lines, bool m
     // A line that continues JSON. A new log entry may also begin with a bracket or a digit, as in "[INFO ]" and "2025-11-04".
     [GeneratedRegex("""^\s*(?:[{}\]",:]|\[\s*(?:$|[{\["\]])|(?:-?[0-9.]+|true|false|null)\s*(?:[,\]}]|$))""")]
     private static partial Regex Continuation();
+
+    // A field name or a closing bracket comes before any opening bracket.
+    [GeneratedRegex("""^[^\[{]*(?:"\s?:|[}\]])""")]
+    private static partial Regex RestOfFrame();
 
     /// <summary>Collects the lines of an entry up to the closing bracket of its frame.</summary>
     private sealed class OpenEntry

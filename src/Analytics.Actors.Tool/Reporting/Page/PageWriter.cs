@@ -15,9 +15,16 @@ internal static class PageWriter
     public static string Encode(string text) => WebUtility.HtmlEncode(Tables.Visible(text));
 
     /// <summary>Returns the uptime, highlighted if it is below the target.</summary>
-    public static PageCell UptimeCell(this FleetReport report, Totals totals) =>
-        report.IsBelowTarget(totals)
-            ? new PageCell($"<b class=\"bad\">{ReportFormat.UptimeText(totals)}</b>") : ReportFormat.UptimeText(totals);
+    public static PageCell UptimeCell(this FleetReport report, Totals totals)
+    {
+        var plain = ReportFormat.PlainUptimeText(totals);
+        var deciding = ReportFormat.IsAdjusted(totals) ? $"{ReportFormat.AdjustedUptimeText(totals)} adjusted" : plain;
+        if (report.IsBelowTarget(totals)) deciding = $"<b class=\"bad\">{deciding}</b>";
+        return new PageCell(ReportFormat.IsAdjusted(totals) ? $"{plain} <small class=\"adjusted\">{deciding}</small>" : deciding);
+    }
+
+    /// <summary>Returns the columns or cells about attempts, sessions and energy, or none if the report lacks them.</summary>
+    public static T[] IfActivity<T>(this FleetReport report, params T[] cells) => report.HasActivity ? cells : [];
 
     /// <param name="columns">A name that begins with &gt; marks a numeric column.</param>
     public static void WriteTable(this TextWriter page, string[] columns, IEnumerable<PageCell[]> rows, string ifEmpty = "")

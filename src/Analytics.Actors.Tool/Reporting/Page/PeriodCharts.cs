@@ -18,16 +18,19 @@ internal sealed class PeriodCharts(FleetReport report, TextWriter page)
         if (days.Count == 0) return;
         var halves = report.Halves();
         page.Write("<div class=\"columns trend\"><div>");
-        page.Write(SvgChart.Lines("Uptime by day (%)", [.. days.Keys], Milliseconds.DayMs, DayLabel,
+        var title = days.Values.Any(IsAdjusted) ? "Adjusted uptime by day (%)" : "Uptime by day (%)";
+        page.Write(SvgChart.Lines(title, [.. days.Keys], Milliseconds.DayMs, DayLabel,
         [
-            Series("Below the target", "bad", days, totals => report.IsBelowTarget(totals) ? 100 * Uptime(totals, 4) : null),
-            Series("Uptime", "plain", days, totals => 100 * Uptime(totals, 4)),
+            Series("Below the target", "bad", days, totals => report.IsBelowTarget(totals) ? 100 * AdjustedUptime(totals, 4) : null),
+            Series("Uptime", "plain", days, totals => 100 * AdjustedUptime(totals, 4)),
             Series("Target", "target", days, _ => 100 * report.Target),
         ], new ChartAxis(TrendHeight, IncludesZero: false)));
         WriteHalves(UptimeText);
         page.Write("</div><div>");
-        page.Write(SvgChart.Columns("Failed attempts by day (%)", [.. days.Keys], Milliseconds.DayMs, DayLabel,
-            Series("Failed attempts", "plain", days, totals => 100 * totals.FailedShare), new ChartAxis(TrendHeight)));
+        var name = report.HasActivity ? "Failed attempts" : "Utilization";
+        page.Write(SvgChart.Columns($"{name} by day (%)", [.. days.Keys], Milliseconds.DayMs, DayLabel,
+            Series(name, "plain", days, totals => 100 * (report.HasActivity ? totals.FailedShare : totals.Utilization)),
+            new ChartAxis(TrendHeight)));
         if (report.Fleet.Attempts > 0) WriteHalves(totals => Percent(totals.FailedShare));
         page.WriteLine("</div></div>");
 
@@ -40,7 +43,7 @@ internal sealed class PeriodCharts(FleetReport report, TextWriter page)
     {
         var hoursOfDay = report.ByHourOfDay();
         page.WriteLine("<div class=\"columns\">");
-        WriteUse("day", days, Milliseconds.DayMs, DayLabel);
+        if (report.HasActivity) WriteUse("day", days, Milliseconds.DayMs, DayLabel);
         WriteUse("hour of the day", hoursOfDay, Milliseconds.HourMs, localMs => Local(localMs, LocalClock.Utc, "HH:mm"));
         page.WriteLine("</div>");
         WriteNumbers("Day", days, "yyyy-MM-dd");
@@ -56,7 +59,7 @@ internal sealed class PeriodCharts(FleetReport report, TextWriter page)
     {
         if (byLocalMs.Count == 0) return;
         // A period in which nothing is known is a gap, and not 0 kWh.
-        Chart("Energy", "kWh", totals => totals is { Uptime: null, EnergyKwh: 0 } ? null : totals.EnergyKwh);
+        if (report.HasActivity) Chart("Energy", "kWh", totals => totals is { Uptime: null, EnergyKwh: 0 } ? null : totals.EnergyKwh);
         if (report.HasStatuses) Chart("Utilization", "%", totals => 100 * totals.Utilization);
 
         void Chart(string name, string unit, Func<Totals, double?> valueOf) => page.Write(
@@ -67,10 +70,10 @@ internal sealed class PeriodCharts(FleetReport report, TextWriter page)
     private void WriteNumbers(string period, SortedList<long, Totals> byLocalMs, string format)
     {
         page.WriteLine($"<details class=\"numbers\"><summary>{period} by {period.ToLowerInvariant()}, in numbers</summary>");
-        string[] ofStatuses = report.HasStatuses ? [">Utilization", ">Uptime", ">Attempts", ">Failed"] : [];
-        page.WriteTable([period, ">kWh", ">Sessions", .. ofStatuses], byLocalMs.Select(entry => (PageCell[])
+        string[] ofStatuses = report.HasStatuses ? [">Utilization", ">Uptime", .. report.IfActivity(">Attempts", ">Failed")] : [];
+        page.WriteTable([period, .. report.IfActivity(">kWh", ">Sessions"), .. ofStatuses], byLocalMs.Select(entry => (PageCell[])
         [
-            Local(entry.Key, LocalClock.Utc, format), Kwh(entry.Value.EnergyKwh), Count(entry.Value.Sessions),
+            Local(entry.Key, LocalClock.Utc, format), .. report.IfActivity(Kwh(entry.Value.EnergyKwh), Count(entry.Value.Sessions)),
             Percent(entry.Value.Utilization), report.UptimeCell(entry.Value), Count(entry.Value.Attempts),
             Count(entry.Value.FailedAttempts),
         ]), "There is no data.");

@@ -17,23 +17,28 @@ internal sealed class ReliabilityTables(FleetReport report, TextWriter page)
         [AttemptFailure.Fault] = "The connector or its charger had a fault.",
     };
 
-    public void WriteSites()
+    /// <param name="noun">What the chargers of a row have in common.</param>
+    public void WriteSites(string noun, IReadOnlyList<SiteReport> sites)
     {
         // The bars fill their column only if a site is below the target, so that small differences do not look alarming.
-        var worstShare = Math.Max(1 - report.Target, report.Sites.Max(site => 1 - site.Totals.Uptime ?? 0));
+        var worstShare = Math.Max(1 - report.Target, sites.Max(site => 1 - site.Totals.AdjustedUptime ?? 0));
         string[] columns =
-            ["Site", ">Uptime", "Time down", ">Connectors below target", ">Failed attempts", ">Chargers", ">Sessions", ">kWh"];
+        [
+            noun, ">Uptime", "Time down", ">Connectors below target", .. report.IfActivity(">Failed attempts"), ">Chargers",
+            .. report.IfActivity(">Sessions", ">kWh"),
+        ];
         page.WriteLine("<div class=\"sites\">");
-        page.WriteGroups(report.Sites, SitesPerGroup, "Sites", first => $"with an uptime from {UptimeText(first.Totals)}",
+        page.WriteGroups(sites, SitesPerGroup, PageWriter.Encode($"{noun}s"), first => $"with an uptime from {UptimeText(first.Totals)}",
             group => page.WriteTable(columns, group.Select(site => (PageCell[])
             [
                 site.Label, report.UptimeCell(site.Totals), Bar(site.Totals),
-                $"{Count(report.CountBelowTarget(site.Guns))} of {Count(site.Guns.Count(gun => gun.Totals.Uptime is not null))}",
-                Percent(site.Totals.FailedShare), Count(site.Chargers.Count), Count(site.Totals.Sessions), Kwh(site.Totals.EnergyKwh),
+                $"{Count(report.CountBelowTarget(site.Guns))} of {Count(FleetReport.CountRated(site.Guns))}",
+                .. report.IfActivity(Percent(site.Totals.FailedShare)), Count(site.Chargers.Count), Count(site.Totals.Sessions),
+                Kwh(site.Totals.EnergyKwh),
             ])));
         page.WriteLine("</div>");
 
-        PageCell Bar(Totals totals) => new(totals.Uptime is not (< 1 and var uptime) ? "" : FormattableString.Invariant(
+        PageCell Bar(Totals totals) => new(totals.AdjustedUptime is not (< 1 and var uptime) ? "" : FormattableString.Invariant(
             $"<i class=\"bar{(report.IsBelowTarget(totals) ? " bad" : "")}\" style=\"width:{100 * (1 - uptime) / worstShare:0.#}%\"></i>"));
     }
 
@@ -59,10 +64,13 @@ internal sealed class ReliabilityTables(FleetReport report, TextWriter page)
         page.WriteTable(["Reason", ">Attempts", "Meaning"],
             failures.Select(failure => (PageCell[])[ReliabilityJson.NameOf(failure), Count(fleet.CountOf(failure)), Meanings[failure]]),
             "No attempt failed.");
-        page.WriteTable(["Most frequent error codes", ">Times", ">Chargers", ">Outages", ">Failed attempts"],
-            report.Errors.Take(ErrorsMax).Select(error => (PageCell[])
-                [error.Code, Count(error.Count), Count(error.Chargers), Count(error.Outages), Count(error.FailedAttempts)]),
-            "No charger reported an error.");
+        WriteErrors();
         page.WriteLine("</div>");
     }
+
+    public void WriteErrors() =>
+        page.WriteTable(["Most frequent error codes", ">Times", ">Chargers", ">Outages", .. report.IfActivity(">Failed attempts")],
+            report.Errors.Take(ErrorsMax).Select(error => (PageCell[])
+                [error.Code, Count(error.Count), Count(error.Chargers), Count(error.Outages), Count(error.FailedAttempts)]),
+            report.HasActivity ? "No charger reported an error." : "The input has no error codes.");
 }

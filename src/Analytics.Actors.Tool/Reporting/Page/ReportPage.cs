@@ -21,10 +21,15 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         "Utilization is the time in which a connector was occupied, divided by the time in which its state was known.",
         "Downtime is added up over the connectors. The uptime of a charger or a site adds up the times of its connectors.",
         "An uptime is marked as mostly unknown if the state was known for less than half of the time.",
+        "The adjusted uptime follows the rule and the excluded periods, and decides the target. It is shown where it differs.",
+        "A charger counts only within its dates of service. This report is not a certification.",
+    ];
+
+    private static readonly string[] ActivityDefinitions =
+    [
         "A charger is offline if it is silent for longer than its limit. The limit is a setting, or follows from the heartbeat "
             + "interval that was announced or observed. The default applies if no heartbeat has shown the interval.",
         "An attempt succeeds if a transaction delivers at least 0.1 kWh and does not end in a fault.",
-        "No time is excluded, such as grid outages or maintenance. This report is not a certification.",
     ];
 
     public void Write()
@@ -56,25 +61,34 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
     {
         var reliability = new ReliabilityTables(report, page);
         var sessions = new SessionTables(report, page);
+        var column = report.GroupColumn;
         if (report.HasStatuses)
         {
-            if (report.Sites.Count > 0) yield return new("sites", "Sites", "Sites, worst first", reliability.WriteSites);
-            yield return new("chargers", "Chargers", "Chargers, worst first", new ChargerTable(report, page).Write);
+            if (column is not null)
+                yield return new("groups", Encode(column), $"By {Encode(column)}, worst first", () => reliability.WriteSites(column, report.Groups));
+            if (report.Sites.Count > 0) yield return new("sites", "Sites", "Sites, worst first", () => reliability.WriteSites("Site", report.Sites));
+            yield return new("chargers", "Chargers", "Chargers, worst first", new ChargerList(report, page).Write);
             yield return new("outages", "Outages", "Outages, longest first", reliability.WriteOutages);
-            yield return new("attempts", "Failed attempts", "Failed attempts and error codes", reliability.WriteFailures);
+            yield return report.HasActivity
+                ? new("attempts", "Failed attempts", "Failed attempts and error codes", reliability.WriteFailures)
+                : new("errors", "Error codes", "Error codes", reliability.WriteErrors);
         }
         else
         {
-            if (report.Sites.Count > 0) yield return new("sites", "Sites", "Sites, most energy first", sessions.WriteSites);
+            if (column is not null)
+                yield return new("groups", Encode(column), $"By {Encode(column)}, most energy first", () => sessions.WriteSites(column, report.Groups));
+            if (report.Sites.Count > 0) yield return new("sites", "Sites", "Sites, most energy first", () => sessions.WriteSites("Site", report.Sites));
             yield return new("stations", "Stations", "Stations, most energy first", sessions.WriteStations);
         }
 
-        yield return new(
-            "energy", "Energy", report.HasStatuses ? "Energy and utilization" : "Energy", new PeriodCharts(report, page).WriteUse);
+        yield return report.HasActivity
+            ? new("energy", "Energy", report.HasStatuses ? "Energy and utilization" : "Energy", new PeriodCharts(report, page).WriteUse)
+            : new("utilization", "Utilization", "Utilization", new PeriodCharts(report, page).WriteUse);
         yield return new(
             "warnings", "Warnings", "Warnings about the data", () => page.WriteList(report.Warnings, "There are no warnings."));
         yield return new("definitions", "Definitions", "How to read this report",
-            () => page.WriteList(report.HasStatuses ? StatusDefinitions : SessionDefinitions));
+            () => page.WriteList(
+                report.HasStatuses ? [.. StatusDefinitions, .. report.IfActivity(ActivityDefinitions)] : SessionDefinitions));
         yield return new("input", "Input", "How the input was read", () => page.WriteList(report.Assumptions));
     }
 
@@ -94,16 +108,21 @@ internal sealed class ReportPage(FleetReport report, TextWriter page)
         var fleet = report.Fleet;
         var below = report.CountBelowTarget(report.Guns);
         var downCount = report.Guns.Count(gun => gun.Outages.Any(outage => outage.EndMs is null));
-        yield return new("Uptime", UptimeText(fleet), Count(report.Chargers.Count, "charger"), report.IsBelowTarget(fleet));
+        var chargers = Count(report.Chargers.Count, "charger");
+        yield return IsAdjusted(fleet)
+            ? new("Adjusted uptime", AdjustedUptimeText(fleet), $"{PlainUptimeText(fleet)} unadjusted, {chargers}", report.IsBelowTarget(fleet))
+            : new("Uptime", UptimeText(fleet), chargers, report.IsBelowTarget(fleet));
         yield return new(
             $"Below the target of {Target(report)}", Count(below), $"of {Count(report.RatedGunCount, "connector")}", below > 0);
         yield return report.Halves() is { } halves
             ? new("Change in uptime", UptimeChange(halves), "from the first half to the second", halves.Second.Uptime < halves.First.Uptime)
             : new("Change in uptime", "-", "too little time with a known state");
-        yield return new("Failed attempts", Percent(fleet.FailedShare), $"{Count(fleet.FailedAttempts)} of {Count(fleet.Attempts)}");
+        if (report.HasActivity)
+            yield return new("Failed attempts", Percent(fleet.FailedShare), $"{Count(fleet.FailedAttempts)} of {Count(fleet.Attempts)}");
         yield return new("Outages", Count(report.Guns.Sum(gun => gun.Outages.Count())), $"{Count(downCount, "connector")} down at the end");
-        yield return new(
-            "Energy", $"{Kwh(fleet.EnergyKwh)} kWh", $"{Count(fleet.Sessions, "session")}, {Percent(fleet.Utilization)} utilization");
+        yield return report.HasActivity
+            ? new("Energy", $"{Kwh(fleet.EnergyKwh)} kWh", $"{Count(fleet.Sessions, "session")}, {Percent(fleet.Utilization)} utilization")
+            : new("Utilization", Percent(fleet.Utilization), "of the time with a known state");
     }
 
     private IEnumerable<Figure> SessionFigures()

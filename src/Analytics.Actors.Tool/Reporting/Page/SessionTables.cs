@@ -7,11 +7,10 @@ internal sealed class SessionTables(FleetReport report, TextWriter page)
 {
     private const int RowsPerGroup = 50;
 
-    private string[] Columns =>
-        [">Sessions", ">kWh", ">Hours", ">Mean duration", .. report.CostColumn is null ? [] : (string[])[">Revenue"]];
+    private string[] Columns => SessionColumns.Headings(report);
 
-    public void WriteSites() =>
-        Write("Site", ">Stations", report.Sites.Select(site => (site.Label, Count(site.Chargers.Count), site.Totals)));
+    public void WriteSites(string noun, IReadOnlyList<SiteReport> sites) =>
+        Write(noun, ">Stations", sites.Select(site => (site.Label, Count(site.Chargers.Count), site.Totals)));
 
     public void WriteStations()
     {
@@ -26,10 +25,8 @@ internal sealed class SessionTables(FleetReport report, TextWriter page)
     }
 
     private void Write(string noun, string partColumn, IEnumerable<(string Name, string Parts, Totals Totals)> rows) =>
-        page.WriteGroups(rows, RowsPerGroup, $"{noun}s", first => $"with up to {Kwh(first.Totals.EnergyKwh)} kWh",
+        page.WriteGroups(rows, RowsPerGroup, PageWriter.Encode($"{noun}s"), first => $"with up to {Kwh(first.Totals.EnergyKwh)} kWh",
             group => page.WriteTable([noun, partColumn, .. Columns], group.Select(row => Row(row.Name, row.Parts, row.Totals))));
 
-    // The table omits the cells for which it has no column.
-    private static PageCell[] Row(string name, string part, Totals totals) =>
-        [name, part, Count(totals.Sessions), Kwh(totals.EnergyKwh), Hours(totals.SessionMs), Duration(totals.MeanSessionMs), Money(totals.Revenue)];
+    private PageCell[] Row(string name, string part, Totals totals) => [name, part, .. SessionColumns.Cells(report, totals)];
 }

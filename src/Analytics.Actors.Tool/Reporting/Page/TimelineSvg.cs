@@ -37,11 +37,17 @@ internal sealed class TimelineSvg(FleetReport report)
         }
     }
 
-    public string Of(GunHistory timeline)
+    public string Of(IEnumerable<GunHistory> timelines)
     {
         var svg = new StringBuilder(
             $"<svg class=\"timeline\" viewBox=\"0 -1 {Width} 2\" preserveAspectRatio=\"none\" role=\"img\" aria-label=\"States\">");
-        Draw(svg, "available", [(timeline.ObservedFromMs, report.ToMs)]);
+        foreach (var timeline in timelines) Draw(svg, timeline);
+        return svg.Append("</svg>").ToString();
+    }
+
+    private void Draw(StringBuilder svg, GunHistory timeline)
+    {
+        Draw(svg, "available", [(timeline.ObservedFromMs, timeline.ObservedUntilMs)]);
         foreach (var level in timeline.Occupancy.Buckets.GroupBy(bucket => (int)Math.Round(bucket.Share * OccupancyLevels))
             .Where(level => level.Key > 0))
             Draw(svg, FormattableString.Invariant($"occupied o{level.Key}"), level.Select(bucket => (bucket.StartMs, bucket.EndMs)));
@@ -49,7 +55,6 @@ internal sealed class TimelineSvg(FleetReport report)
         foreach (var cause in timeline.Outages.SelectMany(outage => outage.Parts).GroupBy(part => part.State)
             .OrderByDescending(cause => cause.Key))
             Draw(svg, ReliabilityJson.NameOf(cause.Key), cause.Select(part => (part.StartMs, part.EndMs)), OutageWidthMin);
-        return svg.Append("</svg>").ToString();
     }
 
     private int X(long timeMs) => (int)Math.Round(Math.Clamp((double)(timeMs - report.FromMs) / LengthMs, 0, 1) * Width);

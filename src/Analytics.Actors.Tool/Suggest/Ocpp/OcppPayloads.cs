@@ -56,7 +56,13 @@ internal static class OcppPayloads
         string Transform(string charger)
         {
             string Call(string action) => $"{{charger: {charger}, action: {action}, payload: {payload.Expression}}}";
-            if (named is not null && !hasResponses) return $"{named.Expression} && {payload.Expression} && {Call(named.Expression)}";
+            // The payload of a heartbeat is empty or missing, and JMESPath counts both as false.
+            if (named is not null && !hasResponses)
+            {
+                return $"{named.Expression} && ({payload.Expression} || {named.Expression} == 'Heartbeat') "
+                    + $"&& {{charger: {charger}, action: {named.Expression}, payload: {payload.Expression} || `{{}}`}}";
+            }
+
             if (named is null && seen.Count == 1 && calls.Count == sample.Documents.Count) return Call($"'{seen.First()}'");
             if (messageId is null) return $"let $action = {inferred} in $action && {Call("$action")}";
 

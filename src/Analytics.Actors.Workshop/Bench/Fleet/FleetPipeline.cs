@@ -7,14 +7,15 @@ namespace Analytics.Actors.Workshop.Bench.Fleet;
 /// <summary>Adapts the shipped OCPP pipeline to a run. Only the Kafka topics, the start and the time zone change.</summary>
 internal static class FleetPipeline
 {
+    public static string ShippedPath => Path.Combine(AppContext.BaseDirectory, "cluster-config", "pipeline.ocpp.json");
+
     /// <summary>Creates all topics except <see cref="FleetTraffic.Topic"/>, and returns the pipeline.</summary>
     /// <param name="start">The start of the backlog. Earlier frames are warm history.</param>
     /// <param name="fullHour">A full minute. The time zone makes it a full hour, so that a run does not have to wait for one.</param>
     public static async Task<string> CreateAsync(
         BenchBroker broker, FleetCase fleet, DateTimeOffset start, DateTimeOffset fullHour, CancellationToken cancellation)
     {
-        var path = Path.Combine(AppContext.BaseDirectory, "cluster-config", "pipeline.ocpp.json");
-        var text = await File.ReadAllTextAsync(path, cancellation).ConfigureAwait(false);
+        var text = await File.ReadAllTextAsync(ShippedPath, cancellation).ConfigureAwait(false);
         var pipeline = JsonNode.Parse(text, documentOptions: new JsonDocumentOptions { CommentHandling = JsonCommentHandling.Skip })!;
         // The full hour is at noon, so that the work of the modules does not depend on the time of the run.
         var offset = TimeSpan.FromHours(12) - fullHour.UtcDateTime.TimeOfDay;

@@ -8,6 +8,9 @@ namespace Analytics.Actors.Workshop.Bench.Fleet;
 /// <param name="Metrics">The lines of the Prometheus text format.</param>
 internal sealed record FleetReading(DateTimeOffset Time, double NodeSeconds, double WorkerSeconds, long WalBytes, string[] Metrics)
 {
+    /// <summary>The full-page images in the WAL since the first reading of the run, or null if the server cannot report them.</summary>
+    public long? ImageBytes { get; init; }
+
     public double ProcessorSeconds => NodeSeconds + WorkerSeconds;
 
     public double Frames => Sum("fetched_records_total", FleetTraffic.Topic);

@@ -65,6 +65,7 @@ internal sealed class FleetRun
         await ProduceAsync(DateTimeOffset.UtcNow, SendAsync, cancellation).ConfigureAwait(false);
         feed.Finish();
         progress.Report(Invariant($"{fleet.Label}: produced a backlog of {frames:N0} frames"));
+        await using var retained = await RetainWalAsync(connections, cancellation).ConfigureAwait(false);
         // The node consumes before it reports that it is ready, so the backlog includes the startup.
         var start = new FleetReading(DateTimeOffset.UtcNow, 0, 0, await meter.ServerBytesAsync(cancellation).ConfigureAwait(false), []);
         FleetResult result;
@@ -96,12 +97,40 @@ internal sealed class FleetRun
             }
         }
 
+        if (retained is not null) result = await WithImagesAsync(result, retained, cancellation).ConfigureAwait(false);
         // The tables lag behind the change logs until the node has stopped.
         return result with { StateBytes = await meter.StationBytesAsync(cancellation).ConfigureAwait(false) };
     }
 
     private static Task WaitUntilAsync(DateTimeOffset time, CancellationToken cancellation) =>
         Task.Delay(TimeSpan.FromTicks(Math.Max(0, (time - DateTimeOffset.UtcNow).Ticks)), cancellation);
+
+    private static async Task<FleetResult> WithImagesAsync(FleetResult result, RetainedWal retained, CancellationToken cancellation)
+    {
+        FleetReading[] readings = [result.Start with { ImageBytes = 0 }, result.CaughtUp, result.Settled, result.BeforeHour, result.End];
+        for (var index = 1; index < readings.Length; index++)
+        {
+            var added = await retained.ImageBytesAsync(readings[index - 1].WalBytes, readings[index].WalBytes, cancellation).ConfigureAwait(false);
+            readings[index] = readings[index] with { ImageBytes = readings[index - 1].ImageBytes + added };
+        }
+
+        return result with { Start = readings[0], CaughtUp = readings[1], Settled = readings[2], BeforeHour = readings[3], End = readings[4] };
+    }
+
+    private async Task<RetainedWal?> RetainWalAsync(NpgsqlDataSource connections, CancellationToken cancellation)
+    {
+        try
+        {
+            return await RetainedWal.StartAsync(connections, cancellation).ConfigureAwait(false);
+        }
+        catch (PostgresException refusal)
+        {
+            progress.Report(
+                "Measuring the WAL only with its page images, because the extension pg_walinspect or a replication slot is not available: "
+                + refusal.MessageText);
+            return null;
+        }
+    }
 
     // Spreads the frames of each second over that second, because a burst would share one checkpoint. Past frames are sent without delay.
     private async Task ProduceAsync(DateTimeOffset until, Func<WorkloadRecord, ValueTask> send, CancellationToken cancellation)
@@ -126,10 +155,13 @@ internal sealed class FleetRun
         var caughtUp = await CatchUpAsync(node, meter, isLive: true, cancellation).ConfigureAwait(false);
         progress.Report($"{fleet.Label}: processed the backlog; measuring live traffic");
         if (fullHour - caughtUp.Time < ReliableLiveTime) progress.Report("Warning: the live traffic is too short for reliable figures. Raise --seconds.");
+        await meter.CountEntityWritesAsync(cancellation).ConfigureAwait(false);
         // Overdue timers, the compiler and the garbage collector still work on the effects of the backlog.
         var settled = await ReadAsync((fullHour - caughtUp.Time) / 3).ConfigureAwait(false);
+        var settledBytes = await meter.EntityBytesAsync(cancellation).ConfigureAwait(false);
         await WaitUntilAsync(fullHour - PollInterval, cancellation).ConfigureAwait(false);
         var beforeHour = await ReadAsync(TimeSpan.Zero).ConfigureAwait(false);
+        var entityBytes = await meter.EntityBytesAsync(cancellation).ConfigureAwait(false) - settledBytes;
         await endHour().ConfigureAwait(false);
         progress.Report($"{fleet.Label}: sent the readings of the full hour");
         var end = beforeHour;
@@ -147,6 +179,7 @@ internal sealed class FleetRun
             BacklogHours = (caughtUp.Time - backlogStart).TotalHours,
             FramesPerHour = traffic.FramesPerSecond * 3_600,
             LastUploadSeconds = (lastUpload.Time - fullHour).TotalSeconds,
+            EntityBytes = entityBytes,
             PeakBytes = node.Process.PeakResidentBytes(),
             WorkerBytes = node.Process.ChildResidentBytes(),
         };

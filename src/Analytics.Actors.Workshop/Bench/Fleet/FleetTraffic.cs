@@ -44,16 +44,20 @@ internal sealed class FleetTraffic(int chargers, long originSeconds, bool starts
             .Select(number => (1, (number * HeartbeatSeconds) + 100, (Func<Moment, string>)(at => $$"""[2,"{{at.Id}}","Heartbeat",{}]"""))),
     ];
 
-    private readonly ILookup<long, int> chargersByPhase = Enumerable.Range(0, chargers).ToLookup(charger => PhaseOf(charger, chargers));
+    // The frames by their second in a cycle that starts at the origin.
+    private readonly ILookup<long, (int Step, int Charger)> frames =
+        (from step in Enumerable.Range(0, Schedule.Length) from charger in Enumerable.Range(0, chargers) select (Step: step, Charger: charger)).ToLookup(
+            frame => (PhaseOf(frame.Charger, chargers) + Schedule[frame.Step].Second + CycleSeconds - (Schedule[frame.Step].Gun * GunOffsetSeconds))
+                % CycleSeconds);
 
     public double FramesPerSecond => (double)chargers * Schedule.Length / CycleSeconds;
 
     /// <summary>Returns the frames of one second of Unix time.</summary>
     public IEnumerable<WorkloadRecord> At(long second) =>
-        from step in Schedule
-        from charger in chargersByPhase[(ElapsedOf(step.Gun, second) - step.Second) % CycleSeconds]
+        from frame in frames[(second - originSeconds) % CycleSeconds]
+        let step = Schedule[frame.Step]
         where !startsIdle || second - step.Second >= originSeconds
-        select Record(charger, step.Gun, second, step.Frame);
+        select Record(frame.Charger, step.Gun, second, step.Frame);
 
     /// <summary>Returns a clock-aligned reading of every gun. At a full hour, these readings close the hour of all chargers at once.</summary>
     public IEnumerable<WorkloadRecord> ClockReadings(long second) =>

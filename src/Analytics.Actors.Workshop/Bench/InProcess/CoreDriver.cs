@@ -18,8 +18,14 @@ internal sealed record CoreDriverOptions
     /// <summary>The checkpoint store. If null, the shards start empty and checkpoints are discarded.</summary>
     public ICheckpointStore? Store { get; init; }
 
+    /// <summary>Responds to the effects that concern the store, if there is no <see cref="Store"/>.</summary>
+    public Func<NodeEffect, NodeMessage?> StoreEffects { get; init; } = NullStore.Respond;
+
     /// <summary>The checkpoint interval, or null to disable checkpoints.</summary>
     public long? CheckpointIntervalMs { get; init; }
+
+    /// <inheritdoc cref="NodeSettings.DeferralMaxMs"/>
+    public long DeferralMaxMs { get; init; }
 
     public Func<ShardSettings, ShardSettings> Adjust { get; init; } = settings => settings;
 
@@ -40,6 +46,7 @@ internal sealed class CoreDriver : IAsyncDisposable
     private const long Never = long.MaxValue / 4;
 
     private readonly ICheckpointStore? store;
+    private readonly Func<NodeEffect, NodeMessage?> storeEffects;
     private readonly Action<ModuleCall>? called;
     private readonly CallOutcome outcome;
     private readonly TimePassed time = new();
@@ -54,6 +61,7 @@ internal sealed class CoreDriver : IAsyncDisposable
     public CoreDriver(PipelineConfiguration pipeline, long nowMs, CoreDriverOptions options)
     {
         store = options.Store;
+        storeEffects = options.Store is { } given ? effect => CallStore(given, effect) : options.StoreEffects;
         called = options.Called;
         outcome = options.Outcome;
         var identity = store?.OpenAsync(Group, options.Shards, default).AsTask().GetAwaiter().GetResult();
@@ -68,6 +76,7 @@ internal sealed class CoreDriver : IAsyncDisposable
         {
             Shards = Settings,
             CheckpointIntervalMs = options.CheckpointIntervalMs ?? Never,
+            DeferralMaxMs = options.DeferralMaxMs,
             UrgentIntervalMs = options.CheckpointIntervalMs is null ? Never : 20,
         });
         Handle(new ShardsAssigned([.. Enumerable.Range(0, options.Shards).Select(shard => new ShardId(shard))]), nowMs);
@@ -132,7 +141,7 @@ internal sealed class CoreDriver : IAsyncDisposable
 
     private void Execute(NodeEffect effect, long nowMs)
     {
-        if ((store is null ? NullStore.Respond(effect) : CallStore(store, effect)) is { } response) Core.Handle(response, nowMs, effects);
+        if (storeEffects(effect) is { } response) Core.Handle(response, nowMs, effects);
         switch (effect)
         {
             case Commit commit:

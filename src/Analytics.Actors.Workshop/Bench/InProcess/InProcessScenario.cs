@@ -7,12 +7,14 @@ internal abstract class InProcessScenario : IBenchScenario
 
     public abstract string Description { get; }
 
+    public virtual IEnumerable<string> CaseNames => [];
+
     public Task<IReadOnlyList<BenchFigure>> RunAsync(BenchOptions options, IBenchProgress progress, CancellationToken cancellation) =>
         Task.Factory.StartNew(() => Run(options, progress, cancellation), cancellation, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     protected abstract IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation);
 
-    /// <summary>All scenarios without Kafka.</summary>
+    /// <summary>The scenarios without Kafka that measure a single part of the engine.</summary>
     public static IReadOnlyList<IBenchScenario> All { get; } =
     [
         new DecodeScenario(), new GridScenario(), new InputsScenario(), new MemoryScenario(), new ScaleScenario(), new RecoveryScenario(),

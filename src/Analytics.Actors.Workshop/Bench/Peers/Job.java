@@ -2,15 +2,16 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Map;
 import java.util.Properties;
+import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.Topology;
 
-/** The command line of a Kafka Streams job: SERVERS APPLICATION-ID INPUT-TOPIC OUTPUT-TOPIC. */
-record Job(String servers, String id, String input, String output) {
+/** The command line of a Kafka Streams job: SERVERS APPLICATION-ID INPUT-TOPIC OUTPUT-TOPIC PROCESSING-GUARANTEE. */
+record Job(String servers, String id, String input, String output, String guarantee) {
     static Job of(String[] args) {
-        return new Job(args[0], args[1], args[2], args[3]);
+        return new Job(args[0], args[1], args[2], args[3], args[4]);
     }
 
     /** Runs the topology until standard input ends, so that the job cannot outlive the benchmark. */
@@ -19,6 +20,9 @@ record Job(String servers, String id, String input, String output) {
         properties.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, servers);
         properties.put(StreamsConfig.APPLICATION_ID_CONFIG, id);
         properties.put(StreamsConfig.COMMIT_INTERVAL_MS_CONFIG, 1_000);
+        properties.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, guarantee);
+        // With the default of 10 seconds, a slow start could abort a transaction, and the job would process its records again.
+        properties.put(StreamsConfig.producerPrefix(ProducerConfig.TRANSACTION_TIMEOUT_CONFIG), 60_000);
         properties.putAll(settings);
         var streams = new KafkaStreams(topology, properties);
         streams.setUncaughtExceptionHandler(failure -> {

@@ -3,7 +3,10 @@ using static System.FormattableString;
 
 namespace Analytics.Actors.Workshop.Bench.Peers;
 
-/// <summary>Compares the node with Kafka Streams on the same topic. Kafka Streams is the baseline of every figure.</summary>
+/// <summary>
+/// Compares the node with Kafka Streams on the same topic, and with the same delivery guarantee for the results. Kafka Streams is the baseline of
+/// every figure.
+/// </summary>
 internal sealed class KafkaStreamsScenario : IBenchScenario
 {
     public const string ScenarioName = "kafka-streams";
@@ -50,7 +53,8 @@ internal sealed class KafkaStreamsScenario : IBenchScenario
     {
         var job = PeerCase.Create(name, options, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation, Partitions).ConfigureAwait(false);
-        progress.Report(Invariant($"{name}: producing {job.Records:N0} records for {job.Workload.Stations:N0} stations"));
+        var title = $"{name}, {(broker.IsExactlyOnce ? "exactly-once" : "at-least-once")}";
+        progress.Report(Invariant($"{title}: producing {job.Records:N0} records for {job.Workload.Stations:N0} stations"));
         var log = await broker.WriteAsync(job.Workload, job.Records, cancellation).ConfigureAwait(false);
         List<JobUsage> ours = [];
         List<JobUsage> theirs = [];
@@ -73,9 +77,9 @@ internal sealed class KafkaStreamsScenario : IBenchScenario
         ];
 
         void Report(int number, string program, JobUsage usage) => progress.Report(Invariant(
-            $"{name}, {Runs.Label(number, options)}: {program} used {usage.ProcessorSeconds:0.0} s of CPU time for {usage.Tally.Summary}"));
+            $"{title}, {Runs.Label(number, options)}: {program} used {usage.ProcessorSeconds:0.0} s of CPU time for {usage.Tally.Summary}"));
 
         BenchFigure Figure(string label, string unit, Converter<JobUsage, double> read) =>
-            Medians.Figure(Name, $"{name}: {label}", ours.ConvertAll(read), unit, theirs.ConvertAll(read));
+            Medians.Figure(Name, $"{title}: {label}", ours.ConvertAll(read), unit, theirs.ConvertAll(read));
     }
 }

@@ -4,7 +4,6 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Map;
-import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.common.serialization.Serde;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.common.utils.Bytes;
@@ -18,8 +17,8 @@ import org.apache.kafka.streams.kstream.TimeWindows;
 import org.apache.kafka.streams.state.WindowStore;
 
 /**
- * Computes six statistics per sensor and minute (Theodolite's UC2), with exactly-once processing. The job keeps its windows in RocksDB
- * with a changelog, and emits the changed windows at each commit.
+ * Computes six statistics per sensor and minute (Theodolite's UC2). The job keeps its windows in RocksDB with a changelog, and
+ * emits the changed windows at each commit.
  */
 public final class Minutes {
     record Reading(String identifier, long timestamp, double valueInW) {}
@@ -67,9 +66,6 @@ public final class Minutes {
             .map((sensor, statistics) -> KeyValue.pair(sensor.key(), statistics.of(sensor.key(), sensor.window().start())))
             .to(job.output(), Produced.with(Serdes.String(), json(Result.class)));
         job.run(builder.build(), Map.of(
-            StreamsConfig.PROCESSING_GUARANTEE_CONFIG, StreamsConfig.EXACTLY_ONCE_V2,
-            // With the default of 10 seconds, a slow start could abort a transaction, and the job would process its records again.
-            StreamsConfig.producerPrefix(ProducerConfig.TRANSACTION_TIMEOUT_CONFIG), 60_000,
             // On two cores, four threads process more records per second than two threads.
             StreamsConfig.NUM_STREAM_THREADS_CONFIG, 2 * Runtime.getRuntime().availableProcessors(),
             StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 64L << 20));

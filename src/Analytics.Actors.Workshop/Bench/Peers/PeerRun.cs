@@ -40,8 +40,9 @@ internal sealed class PeerRun(PeerCase job, BenchBroker broker, string input, in
         var id = $"{broker.GroupPrefix}-streams-{number}";
         try
         {
+            var guarantee = broker.IsExactlyOnce ? "exactly_once_v2" : "at_least_once";
             var time = Stopwatch.StartNew();
-            await using var process = java.Start(job.MainClass, broker.Kafka.BootstrapServers, id, input, output[0].Topic);
+            await using var process = java.Start(job.MainClass, broker.Kafka.BootstrapServers, id, input, output[0].Topic, guarantee);
             return Measure("Kafka Streams", process, time, output, record => [job.ReadPeer(record)], cancellation);
         }
         finally

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using Analytics.Actors.Node.Http.Monitoring;
 using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Workshop.Bench.ScaleOut;
@@ -62,7 +63,7 @@ internal sealed class BenchCluster : IAsyncDisposable
     public Task AwaitIdleAsync(CancellationToken cancellation) => AwaitAsync("finish their calls and outputs", async () =>
     {
         var shards = (await ShardsAsync(cancellation).ConfigureAwait(false)).SelectMany(ofNode => ofNode).ToList();
-        var pending = shards.Sum(shard => ((long?)shard["running_calls"] ?? 0) + ((long?)shard["outbox"] ?? 0));
+        var pending = shards.Sum(shard => (shard.RunningCalls ?? 0) + (shard.Outbox ?? 0));
         return (shards.Count == nodes[0].Shards && pending == 0, $"{shards.Count} running shards have {pending} calls and outputs");
     }, cancellation);
 
@@ -100,11 +101,7 @@ internal sealed class BenchCluster : IAsyncDisposable
         return (count >= expected, $"the count is {count}");
     }, cancellation);
 
-    private async Task<List<List<JsonNode>>> ShardsAsync(CancellationToken cancellation) =>
-    [
-        .. (await GetAsync("shards?scope=node", cancellation).ConfigureAwait(false))
-            .Select(shards => (shards?.AsArray() ?? []).OfType<JsonNode>().Where(shard => (string?)shard["phase"] == "running").ToList()),
-    ];
+    private Task<List<ShardView>[]> ShardsAsync(CancellationToken cancellation) => Task.WhenAll(nodes.Select(node => node.RunningShardsAsync(cancellation)));
 
     private Task<JsonNode?[]> GetAsync(string route, CancellationToken cancellation) =>
         Task.WhenAll(nodes.Select(node => node.GetAsync(route, cancellation)));

@@ -94,6 +94,7 @@ internal sealed class WalScenario : IBenchScenario
         List<BenchFigure> figures = [Figure("WAL", meter.Bytes / records, "bytes/record") with { Goal = BenchGoal.AtMost(GoalBytes) }];
         if (meter.BytesByTable.Count > 0)
         {
+            figures.Add(Figure("WAL without page images", (meter.Bytes - meter.ImageBytes) / records, "bytes/record"));
             var tables = meter.BytesByTable.Where(table => table.Value >= records).OrderByDescending(table => table.Value).ToList();
             figures.AddRange(tables.Select(table => Figure($"WAL, {table.Key}", table.Value / records, "bytes/record")));
             figures.Add(Figure("WAL, commits and other", (meter.Bytes - tables.Sum(table => table.Value)) / records, "bytes/record"));

@@ -13,7 +13,7 @@ internal abstract class StationWorkload(int stations, WorkloadOptions options) :
     /// <summary>The equipment of each station.</summary>
     public const int Guns = 8, Hosts = 4, Storages = 2;
 
-    private const int Decimals = 4;
+    private const byte Decimals = 4;
 
     // The station with index 2 omits no optional fields. Codes and serial numbers are padded to give the records their specified size.
     private readonly SimulatedStation simulated = new(

@@ -15,7 +15,7 @@ internal readonly record struct WorkloadRecord(string Topic, byte[] Key, long Ti
 /// <summary>
 /// Generates the records of a benchmark and the pipeline that consumes them. A record depends only on the seed, the start time and its number, and
 /// timestamps increase with the number. Records can therefore be generated repeatedly and in any order. Their contents are defined in
-/// docs/reference/bench.md. This class is not thread-safe.
+/// Bench/README.md. This class is not thread-safe.
 /// </summary>
 internal abstract class Workload(int stations, WorkloadOptions options)
 {

@@ -31,6 +31,9 @@ internal sealed partial record ChargerChoice(ChargerRule? Rule)
     /// <summary>A sentence on another text that may identify the chargers, or null.</summary>
     public string? Doubt { get; private init; }
 
+    /// <summary>True if no rule was found, but further frames may show that a word is the charger id.</summary>
+    public bool IsPremature { get; private init; }
+
     /// <summary>The rules for the words that never change. Another file may show that one of them is a charger id.</summary>
     public IReadOnlyList<ChargerRule> Constants { get; private init; } = [];
 
@@ -98,6 +101,7 @@ internal sealed partial record ChargerChoice(ChargerRule? Rule)
                 : isWeak ? $"The values {Examples(chosen!.Candidate.Ids)} are read as different chargers. "
                     + "If that is wrong, pass --charger or --charger-pattern."
                 : null,
+            IsPremature = chosen is null && words.Exists(MayBecomeId),
             Constants = [.. words.Where(word => word.Candidate.Ids.Count == 1).Select(word => word.ToRule())],
         };
     }
@@ -112,6 +116,12 @@ internal sealed partial record ChargerChoice(ChargerRule? Rule)
         var score = Math.Max(variation, candidate.SeparatesSerials && variation >= 0 ? OfSerials : variation);
         return (isTable || word.Place.JoinsWords) && score <= 0
             ? 0 : score + (Device().IsMatch(word.Hint) ? OfHint : 0) + (HasIdForm(word) ? OfForm : 0);
+    }
+
+    private static bool MayBecomeId(Word word)
+    {
+        if (IsConnection(word) || word.Candidate.Has(Opaque())) return false;
+        return word.Candidate.HasNoRepeat && (word.Candidate.Ids.Count > 1 || word.Candidate.Has(Number()));
     }
 
     private static bool HasIdForm(Word word) => word.Candidate.Has(Alphanumeric()) && !word.Candidate.Has(Opaque());

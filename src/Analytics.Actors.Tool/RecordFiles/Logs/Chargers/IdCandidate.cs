@@ -44,6 +44,9 @@ internal sealed class IdCandidate
     /// <summary>True if each call has a new value, as with a request id.</summary>
     public bool IsUniquePerCall => calls.Count > 3 && Ids.Count >= calls.Count;
 
+    /// <summary>True if no value has been in two calls. Request ids look like this, and so do the first calls of a fleet.</summary>
+    public bool HasNoRepeat => calls.DistinctBy(pair => pair.Value).Count() == calls.Count;
+
     public bool IsMessageId => AreMany(found, pair => pair.Sampled.Frame.MessageId.SequenceEqual(pair.Value));
 
     /// <summary>True if a value uses a transaction that another value has started, as with the threads of a server.</summary>

@@ -16,15 +16,15 @@ internal sealed partial class SerialNumbers(LogNotes notes)
         return fields.MaxBy(field => field.Groups["own"].Success ? 2 : field.Groups["box"].Success ? 1 : 0)?.Groups["value"].Value;
     }
 
-    /// <param name="isGuessed">True if neither the user nor the log says for certain that the frame belongs to its charger.</param>
+    /// <param name="refusesMerge">True to fail instead of warning if a charger has several serial numbers.</param>
     /// <exception cref="BadArgumentsException">A guessed charger has several serial numbers.</exception>
-    public void Check(string log, in LoggedFrame frame, bool isGuessed, bool isNamedAfterFile)
+    public void Check(string log, in LoggedFrame frame, bool refusesMerge, bool isNamedAfterFile)
     {
         if (Of(frame) is not { } serial) return;
         if (!byCharger.TryAdd(frame.Charger, serial) && byCharger[frame.Charger] != serial)
         {
             var finding = $"the frames of \"{frame.Charger}\" come from several devices, \"{byCharger[frame.Charger]}\" and \"{serial}\".";
-            if (isGuessed)
+            if (refusesMerge)
             {
                 throw new BadArgumentsException(
                     $"{log}:{frame.Line}: {finding} Pass --charger-pattern if the entries name their charger, or split "

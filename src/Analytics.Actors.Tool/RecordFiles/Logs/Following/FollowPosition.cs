@@ -1,7 +1,4 @@
 using System.Security.Cryptography;
-using System.Text;
-using System.Text.Json;
-using Analytics.Actors.Node.Configuration;
 
 namespace Analytics.Actors.Tool.RecordFiles.Logs.Following;
 
@@ -13,55 +10,14 @@ internal sealed record FollowPosition(long Offset, long Line, string Hash, DateT
 {
     public const int HashedBytes = 1_024;
 
-    /// <summary>The sum of the topic's end offsets when the position was stored. A topic with fewer records has lost some.</summary>
-    public long TopicEnd { get; init; }
+    /// <summary>True if the offset is inside a line that is too long to send.</summary>
+    public bool IsInSkippedLine { get; init; }
+
+    /// <summary>True until a warm start has caught up.</summary>
+    public bool IsHistory { get; init; }
 
     public static FollowPosition Start(DateTime modified) => new(0, 1, HashOf([]), modified);
 
     public static string HashOf(ReadOnlySpan<byte> before) =>
         Convert.ToHexStringLower(SHA256.HashData(before[Math.Max(0, before.Length - HashedBytes)..]));
-
-    /// <summary>Returns a file in the user's data folder. The folder of a log is often read-only.</summary>
-    public static string DefaultFile(string log, string topic, string brokers)
-    {
-        var folder = Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify);
-        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Path.GetFullPath(log)}\n{topic}\n{brokers}")));
-        return Path.Combine(folder, "analytics", "positions", $"{hash[..16]}.json");
-    }
-
-    /// <summary>Returns null if the file does not exist.</summary>
-    public static FollowPosition? Load(string file)
-    {
-        try
-        {
-            return !File.Exists(file) ? null
-                : JsonSerializer.Deserialize<FollowPosition>(File.ReadAllBytes(file)) is { Offset: >= 0, Hash: not null } position
-                ? position
-                : throw new JsonException("It has no position.");
-        }
-        catch (Exception cause) when (cause is JsonException or IOException or UnauthorizedAccessException)
-        {
-            throw new BadArgumentsException(
-                $"Cannot read the position in {file}: {cause.Message} Delete the file to send the log from its beginning.");
-        }
-    }
-
-    public void Save(string file)
-    {
-        try
-        {
-            Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(file))!);
-            using (var written = new FileStream($"{file}.tmp", FileMode.Create))
-            {
-                JsonSerializer.Serialize(written, this);
-                written.Flush(flushToDisk: true);
-            }
-
-            File.Move($"{file}.tmp", file, overwrite: true);
-        }
-        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
-        {
-            throw new BadArgumentsException($"Cannot write the position to {file}: {cause.Message} Pass a writable file with --position.");
-        }
-    }
 }

@@ -10,6 +10,7 @@ internal sealed class LineBlock
     private readonly int start;
     private readonly List<int> lineStarts = [];
     private readonly (int Index, long Line) end;
+    private readonly bool isText, endsInSkippedLine;
 
     /// <param name="bytes">The bytes after the position, and in front of them those that its hash covers.</param>
     /// <param name="isLast">True if the file ends here and will not grow, so that its last line needs no line end.</param>
@@ -18,7 +19,9 @@ internal sealed class LineBlock
     {
         this.position = position;
         this.bytes = bytes;
+        this.isText = isText;
         IsLast = isLast;
+        endsInSkippedLine = position.IsInSkippedLine;
         start = (int)Math.Min(position.Offset, FollowPosition.HashedBytes);
         var index = position.Offset == 0 && bytes.AsSpan().StartsWith("\uFEFF"u8) ? 3 : start;
         var line = position.Line;
@@ -27,16 +30,18 @@ internal sealed class LineBlock
             // A truncated file begins with zeros if its writer keeps its offset.
             index += bytes.AsSpan(index).IndexOfAnyExcept((byte)0) is >= 0 and var zeros ? zeros : bytes.Length - index;
             var length = bytes.AsSpan(index).IndexOfAny((byte)'\n', (byte)(isText ? '\r' : '\n'));
-            if (length < 0 && !isLast) break;
+            var isSkipped = endsInSkippedLine;
+            endsInSkippedLine &= length < 0;
+            if (length < 0 && !isLast && !isSkipped) break;
             var text = bytes.AsSpan(index, length < 0 ? bytes.Length - index : length).TrimEnd((byte)'\r');
-            if (text.ContainsAnyExcept(" \t"u8))
+            if (!isSkipped && text.ContainsAnyExcept(" \t"u8))
             {
                 Lines.Add(new FileValue(text.ToArray(), line));
                 lineStarts.Add(index);
             }
 
             index = length < 0 ? bytes.Length : index + length + (bytes.AsSpan(index + length).StartsWith("\r\n"u8) ? 2 : 1);
-            line++;
+            if (!endsInSkippedLine) line++;
         }
 
         end = (index, line);
@@ -47,13 +52,23 @@ internal sealed class LineBlock
 
     public bool IsLast { get; }
 
+    /// <summary>True if the file had no further bytes.</summary>
+    public bool IsAtEnd { get; init; }
+
     /// <summary>The offset in the file after the last whole line.</summary>
     public long EndOffset => position.Offset + end.Index - start;
+
+    /// <summary>Returns the whole lines as a block that no further line continues.</summary>
+    public LineBlock AsLast() => new(position, bytes[..end.Index], isLast: true, isText);
 
     /// <summary>Returns the position of a line, or the position after the block if the line is null.</summary>
     public FollowPosition PositionOf(long? line)
     {
         var (index, number) = line is { } given ? (lineStarts[Lines.FindLastIndex(known => known.Line == given)], given) : end;
-        return position with { Offset = position.Offset + index - start, Line = number, Hash = FollowPosition.HashOf(bytes.AsSpan(0, index)) };
+        return position with
+        {
+            Offset = position.Offset + index - start, Line = number, Hash = FollowPosition.HashOf(bytes.AsSpan(0, index)),
+            IsInSkippedLine = endsInSkippedLine,
+        };
     }
 }

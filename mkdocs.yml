@@ -1,0 +1,87 @@
+site_name: Analytics.Actors
+site_description: An actor-model stream processor for EV charging data
+site_dir: .run/site
+strict: true
+hooks: [deploy/manual/hooks.py]
+theme:
+  name: material
+  # The site loads nothing from other servers.
+  font: false
+  features: [navigation.sections, navigation.top, search.highlight]
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      toggle: { icon: material/weather-night, name: Switch to dark mode }
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      toggle: { icon: material/weather-sunny, name: Switch to light mode }
+extra_css: [site.css]
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: { permalink: true, toc_depth: 3 }
+nav:
+  - Home: README.md
+  - Start:
+      - installation.md
+      - quickstart.md
+      - concepts.md
+      - guarantees.md
+      - backlogs.md
+  - Chargers:
+      - report.md
+      - log-tutorial.md
+      - backends.md
+      - ocpp.md
+      - reliability.md
+      - fleet.md
+  - Data:
+      - topics.md
+      - windows-and-batches.md
+      - raw-telemetry.md
+      - past-data.md
+      - kafka.md
+  - Modules:
+      - tutorial.md
+      - modules.md
+      - model-tutorial.md
+      - shipped-modules.md
+      - recipes.md
+      - embedding.md
+      - migration.md
+  - Operate:
+      - deployment.md
+      - security.md
+      - scaling.md
+      - monitoring.md
+      - operations.md
+      - upgrade.md
+      - troubleshooting.md
+  - Reference:
+      - reference/commands.md
+      - reference/pipeline.md
+      - reference/node-configuration.md
+      - reference/limits.md
+      - reference/http-api.md
+      - reference/formats.md
+      - reference/ocpp.md
+      - reference/ocpp-logs.md
+      - reference/reliability.md
+      - reference/topic-rules.md
+      - reference/telemetry.md
+      - reference/table-formats.md
+      - reference/module-runtime.md
+      - reference/evaluation.md
+      - reference/module-settings.md
+      - reference/metrics.md
+      - reference/log-events.md
+      - reference/alerts.md
+      - reference/postgresql.md
+      - reference/managed-kafka.md
+  - Project:
+      - architecture.md
+      - benchmarks.md
+      - testing.md
+extra:
+  # Released versions name these pages, which point to the new place of their content.
+  pointers: [cluster.md, reference/bench.md]

@@ -1,0 +1,137 @@
+using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Shards.Intake;
+using Analytics.Actors.Core.Times;
+
+namespace Analytics.Actors.Core.Fetching.Merging;
+
+/// <summary>
+/// The events that the devices of one shard have forwarded to this shard. While there are none, the sender's progress takes their place. The receiver
+/// asks for it only while it waits, so live traffic needs no further messages.
+/// </summary>
+internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel channel, ReaderRequests requests) : MergeInput(merge)
+{
+    // The pause between requests grows while the responses stay the same. It is longer if only the clock waits.
+    private const long PollMinMs = 20, PollWithoutRecordsMs = 250, PollMaxMs = 1_000;
+
+    private readonly Queue<(MessageEntry Entry, long ReceivedMs)> entries = channel.Unmerged ??= new();
+    private ProgressReport report = new();
+    private EventsEnvelope? envelope;
+    private long reportMs, askedMs, neededMs, pollMs = PollMinMs;
+    private bool isEarlierRelease;
+
+    public override string Name => $"shard {channel.From}";
+
+    public override bool HasMore => report.HasBacklog || report.Sequence >= channel.Next;
+
+    public override bool HasBacklog => report.HasBacklog;
+
+    /// <summary>Takes note of any message from the sender, after the shard has accepted its entries. Returns false if nothing has changed.</summary>
+    public bool Receive(ShardMessage message, long nowMs)
+    {
+        if (message.Asks) pollMs = PollMinMs;
+        if (isEarlierRelease == message.ReportsProgress)
+        {
+            isEarlierRelease = !isEarlierRelease;
+            CompleteMs = isEarlierRelease ? long.MaxValue : 0;
+            report = new ProgressReport();
+            Delivered();
+            return true;
+        }
+
+        if (message.Progress is not { } progress || progress.Channel != channel.Name) return entries.Count > 0 || message.Asks;
+        if (progress.AskedMs == 0) report = new ProgressReport(report) { HasBacklog = true };
+        else if (progress.AskedMs >= report.AskedMs && progress.AskedMs <= askedMs) Accept(progress, nowMs);
+        return true;
+    }
+
+    public override void FindHead(long nowMs)
+    {
+        if (entries.TryPeek(out var next))
+        {
+            Reach(next.Entry.Sequence);
+            envelope ??= WireMessages.Read(EventsEnvelope.Parser, next.Entry.Value.Span, out _);
+            var record = envelope?.Records.FirstOrDefault();
+            SetHead(record?.Order?.Key ?? default, record?.Topic ?? "", next.ReceivedMs);
+            Delivered();
+            return;
+        }
+
+        Reach(channel.Next);
+        HasHead = false;
+        // The position of a sender that has caught up would be wrong for a later import.
+        if (report.Position is not { } position || (!report.HasBacklog && CompleteMs >= neededMs)) Bound = default;
+        else if (report.Sequence < channel.Next && position.Key != Bound) SetHead(position.Key, null, reportMs);
+    }
+
+    public override bool TryApplyHead(in MergeStep step, long nowMs)
+    {
+        if (HeadTopic is null)
+        {
+            if (!TryPass(step, nowMs)) return false;
+            Bound = report.Position.Key;
+            return true;
+        }
+
+        if (!shard.Arrivals.TryApplyEntry(channel, entries.Peek().Entry, envelope, Merge.Intake, step, nowMs)) return false;
+        entries.Dequeue();
+        envelope = null;
+        pollMs = PollMinMs;
+        return true;
+    }
+
+    public override long? Request(long completeMs, long nowMs)
+    {
+        if (completeMs > neededMs && CompleteMs >= neededMs && !report.HasBacklog) report = new ProgressReport(report) { Position = null };
+        neededMs = Math.Max(neededMs, completeMs);
+        var pauseMs = Merge.HasRecords ? pollMs : Math.Max(pollMs, PollWithoutRecordsMs);
+        if (nowMs - askedMs >= pauseMs) Ask(nowMs);
+        return askedMs + pauseMs;
+    }
+
+    /// <summary>Asks now and then while the sender is not awaited, to learn when its backlog ends or it responds again.</summary>
+    public void Refresh(long nowMs)
+    {
+        if ((IsStalled || report.HasBacklog) && nowMs - askedMs >= PollMaxMs) Ask(nowMs);
+    }
+
+    public override void ClockSetBack(long nowMs)
+    {
+        if (!isEarlierRelease) base.ClockSetBack(nowMs);
+        report = new ProgressReport(report) { AskedMs = 0 };
+        for (var count = entries.Count; count > 0; count--) entries.Enqueue((entries.Dequeue().Entry, nowMs));
+        reportMs = nowMs;
+        askedMs = neededMs = 0;
+    }
+
+    private void SetHead(in OrderKey key, string? topic, long receivedMs)
+    {
+        FetchedMs = LoggedMs = receivedMs;
+        Key = key;
+        HeadTopic = topic;
+        HasHead = true;
+    }
+
+    private void Accept(ProgressReport progress, long nowMs)
+    {
+        var hasMoved = !Equals(progress.Position, report.Position);
+        if (hasMoved) reportMs = nowMs;
+        if (hasMoved || !progress.IsBlocked) Delivered();
+        // The sender has responded after the request, so this time is never too late.
+        if (progress.HasCompleteAgeMs) AddEnd(progress.Sequence + 1, progress.AskedMs - progress.CompleteAgeMs);
+        if (hasMoved || (progress is { HasBacklog: false, HasCompleteAgeMs: true } && progress.AskedMs - progress.CompleteAgeMs >= neededMs))
+            pollMs = PollMinMs;
+        report = progress;
+    }
+
+    private void Ask(long nowMs)
+    {
+        var message = shard.Messages.NewMessage(channel.From);
+        message.ProgressRequest = new ProgressRequest { Channel = channel.Name, AskedMs = nowMs, AgeMs = nowMs - neededMs };
+        // An earlier release ignores the request. It acknowledges this duplicate, which shows its age.
+        if (report.AskedMs < askedMs) message.Entries.Add(new MessageEntry { Channel = channel.Name });
+        requests.Messages.Add(message);
+        askedMs = nowMs;
+        pollMs = Math.Min(pollMs * 3 / 2, PollMaxMs);
+    }
+}

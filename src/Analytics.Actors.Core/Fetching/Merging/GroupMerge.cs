@@ -1,0 +1,303 @@
+using System.Runtime.InteropServices;
+using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Shards.Intake;
+using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Times;
+
+namespace Analytics.Actors.Core.Fetching.Merging;
+
+/// <summary>
+/// Passes the records of one group of related topics to a shard, oldest first, and stops the group's clock while records wait. A partition whose topic
+/// is applied on arrival has a merge of its own, without a group.
+/// </summary>
+/// <remarks>
+/// Invariants: A record waits only for older records that were in the log when it was fetched, or a few seconds later. An input that delivers nothing
+/// holds the group for at most <see cref="StalledAfterMs"/> while the brokers respond.
+/// </remarks>
+internal sealed class GroupMerge
+{
+    public const long StalledAfterMs = 30_000;
+
+    // How often a waiting merge checks its time limits.
+    private const long CheckMs = 250;
+
+    // After a long outage of the brokers, old records wait this long for the producers that reconnect later.
+    private const long GraceMs = 30_000;
+
+    // How often a blocked merge looks for calls that wait for missing topics. It is their default delay.
+    private const long IncompleteCallsMs = 2_000;
+
+    // The events of devices may fill this share of the outbox, so that the other messages and the uploads keep the rest.
+    private const int ForwardedShare = 8;
+
+    private readonly Shard shard;
+    private readonly MergeInputs inputs;
+    private readonly GroupClock clock;
+    private readonly TopicPartition? forwards;
+
+    // The events that an earlier release or pipeline has left in other channels. New events of the same devices must not overtake them.
+    private readonly List<OutboxEntry> earlier = [];
+    private readonly List<PartitionInput> unpaused = [];
+    private readonly Dictionary<string, int> outOfOrder = new(StringComparer.Ordinal);
+    private MergeInput? overdue;
+    private long checkedMs, progressMs, releasedMs, busySinceMs, newestMs, graceEndMs;
+    private bool isWarm, isAligning;
+    private OrderKey idlePosition;
+    private (OrderKey Key, long LoggedMs) awaiting;
+
+    // The time up to which the inputs must be complete to end the backlog.
+    private long? endMs;
+
+    /// <param name="devices">The merge of the group's <see cref="TopicGroup.Devices"/> in this shard.</param>
+    /// <param name="load">The load of a merge without a group, which the partitions of a topic share.</param>
+    public GroupMerge(Shard shard, TopicGroup? group, GroupMerge? devices, TopicLoad? load, long nowMs)
+    {
+        this.shard = shard;
+        Group = group;
+        Devices = devices;
+        Intake = shard.Arrivals.IntakeOf(group);
+        Load = load ?? Intake.Load;
+        clock = Intake.Clock;
+        inputs = new MergeInputs(group is null ? 0 : nowMs - GroupClock.LiveMs);
+        var groups = shard.Settings.Pipeline.Groups;
+        if (group is null || groups.All.All(other => other.Devices?.Index != group.Index)) return;
+        forwards = MessageChannel.SourceOf(group);
+        earlier = [.. shard.Outputs.Outbox.LastPendingEvents().Where(entry => !groups.All.Select(MessageChannel.Of).Contains(entry.Destination.Topic))];
+    }
+
+    public TopicGroup? Group { get; }
+
+    public GroupMerge? Devices { get; }
+
+    public GroupIntake Intake { get; }
+
+    public TopicLoad Load { get; }
+
+    public FetchPatience Patience { get; } = new();
+
+    public bool IsOrdered => Group is not null;
+
+    /// <summary>Why the last <see cref="Run"/> has stopped.</summary>
+    public WaitReason Wait { get; private set; }
+
+    /// <summary>When the merge must run again even if nothing changes, or null.</summary>
+    public long? DueMs { get; private set; }
+
+    /// <summary>When the brokers were last known to respond.</summary>
+    public long ContactMs { get; private set; }
+
+    /// <summary>When an input last delivered an old record that had been produced only after the takeover.</summary>
+    public long ImportMs { get; set; }
+
+    public bool HasRecords => inputs.HasRecords;
+
+    public bool HasBacklog => inputs.Oldest?.HasBacklog == true;
+
+    /// <summary>The key that the merge has reached, or null if it has applied nothing since it was last idle.</summary>
+    public OrderKey? Position => Wait != WaitReason.None && clock.Position != idlePosition ? clock.Position : null;
+
+    /// <summary>The shard has applied all records that were in the log at this time, and fired the timers between them.</summary>
+    public long AppliedUntilMs { get; private set; }
+
+    private IReadOnlyList<string> Topics =>
+        Group is null ? [.. inputs.All.OfType<PartitionInput>().Select(input => input.Partition.Topic)] : Group.AllSources;
+
+    // Warm history must not cause calls, so it fires no idle timers. This shard's own view of the device topics stands for that of all senders.
+    private bool IsComplete => !inputs.HasSkipped && !isWarm && Devices?.IsComplete != false;
+
+    private bool AwaitsReceivers => forwards is { } source
+        && (earlier.Count > 0 || shard.Outputs.Outbox.PendingBytesOf(source) > shard.Settings.OutboxBytesMax / ForwardedShare);
+
+    public bool HasContact(long nowMs) => nowMs - ContactMs <= GroupClock.LeaseMs;
+
+    /// <summary>True if the merge is working on records that are not live.</summary>
+    public bool HasOldRecords(long nowMs) => Wait != WaitReason.None && (clock.IsLagging || nowMs - Position?.TimeMs > GroupClock.LiveMs);
+
+    /// <summary>True if that has lasted so long that live records must wait too.</summary>
+    public bool IsBehind(long nowMs) => HasOldRecords(nowMs) && nowMs - busySinceMs > GroupClock.LiveMs;
+
+    public void Add(MergeInput input, long nowMs)
+    {
+        inputs.All.Add(input);
+        inputs.Update(input, nowMs);
+    }
+
+    public void Remove(MergeInput input)
+    {
+        inputs.Remove(input);
+        overdue = null;
+    }
+
+    public void Update(MergeInput input, long nowMs) => inputs.Update(input, nowMs);
+
+    /// <summary>Calls <see cref="PartitionInput.Pause"/> when the merge stops.</summary>
+    public void PauseLater(PartitionInput input) => unpaused.Add(input);
+
+    /// <summary>Takes note of end offsets that the partitions have already received.</summary>
+    public void EndsSeen(LogEnds ends)
+    {
+        isAligning = ends.IsAligning;
+        if (!ends.HasResponse) return;
+        // No input can be blamed for an outage of all brokers, or for a time in which this process was frozen.
+        if (!HasContact(ends.AskedMs)) inputs.All.ForEach(static input => input.AwaitedSinceMs = null);
+        if (ContactMs > 0 && ends.AskedMs - ContactMs > GroupClock.DeliveryMaxMs) graceEndMs = ends.AskedMs + GraceMs;
+        ContactMs = ends.AskedMs;
+    }
+
+    public void ClockSetBack(long byMs, long nowMs)
+    {
+        if (!IsOrdered) return;
+        ContactMs = Math.Max(0, ContactMs - byMs);
+        graceEndMs -= byMs;
+        inputs.StartMs -= byMs;
+        progressMs = releasedMs = busySinceMs = checkedMs = nowMs;
+        newestMs = Math.Min(newestMs, nowMs);
+        endMs = null;
+        foreach (var input in inputs.All)
+        {
+            input.ClockSetBack(nowMs);
+            inputs.Update(input, nowMs);
+        }
+    }
+
+    /// <summary>Applies records until the merge must wait. Returns true if it has passed a record to the shard.</summary>
+    /// <param name="fullnessMax">The fullness of the shard at which the turn ends.</param>
+    public bool Run(double fullnessMax, long nowMs)
+    {
+        if (Wait == WaitReason.None)
+        {
+            progressMs = busySinceMs = checkedMs = nowMs;
+            idlePosition = clock.Position;
+        }
+
+        Intake.Observe(nowMs);
+        if (earlier.Count > 0) earlier.RemoveAll(shard.Outputs.Outbox.IsAcknowledged);
+        shard.Calls.Cause = Load;
+        if (IsOrdered && nowMs - checkedMs >= CheckMs) Check(nowMs);
+        if (Intake.IsHeld) shard.Arrivals.Resume(Intake, nowMs);
+        DueMs = null;
+        var hasTaken = false;
+        WaitReason? reason;
+        while ((reason = ApplyNext(fullnessMax, nowMs)) is null) hasTaken = true;
+        Wait = reason.Value;
+        shard.Calls.Cause = null;
+        foreach (var input in unpaused) input.Pause(nowMs);
+        unpaused.Clear();
+        if (IsOrdered) Stop(nowMs);
+        return hasTaken;
+    }
+
+    /// <summary>Returns null if the merge is up to date and has skipped no input.</summary>
+    public MergeWait? Describe()
+    {
+        List<string> stalled = [.. inputs.All.Where(input => input.IsStalled).Select(input => input.Name)];
+        if (Wait == WaitReason.None && stalled.Count == 0) return null;
+        List<string> names = [.. inputs.All.Where(input => Wait == WaitReason.Input && MergeInputs.Holds(input, awaiting.Key, awaiting.LoggedMs))
+            .Select(input => input.Name)];
+        return new MergeWait(Topics, Wait, progressMs, clock is { IsLagging: true, LimitMs: > 0 } ? clock.LimitMs : null, names, stalled);
+    }
+
+    // Returns null if a head was applied.
+    private WaitReason? ApplyNext(double fullnessMax, long nowMs)
+    {
+        // Until the first end offsets arrive, the merge does not even know its partitions.
+        if (IsOrdered && ContactMs == 0) return WaitReason.Brokers;
+        if (inputs.Oldest is not { } input) return IsOrdered ? ReachEnd(nowMs) : WaitReason.None;
+        if (overdue is not null && !(overdue.HasHead && nowMs - overdue.FetchedMs >= GroupClock.LiveMs && inputs.IsOverdue(overdue))) overdue = null;
+        if (IsInOutage(nowMs) && nowMs - input.Key.TimeMs > GroupClock.DeliveryMaxMs) return WaitReason.Brokers;
+        if (overdue is not null) input = overdue;
+        else if (Awaits(input.Key, inputs.NeededMs(input), nowMs)) return WaitReason.Input;
+        if (!input.MayTake || AwaitsReceivers) return WaitReason.Receivers;
+        if (shard.IsTurnOver || shard.Fullness >= fullnessMax) return WaitReason.Capacity;
+        if (Intake.IsHeld) return WaitReason.Stations;
+
+        var key = input.Key;
+        var overtakes = overdue is not null
+            && (input != inputs.Oldest || (inputs.NeededMs(input) == inputs.StartMs && inputs.AnyHolds(key, inputs.StartMs)));
+        if (input is PartitionInput) isWarm = input.IsHeadWarm;
+        if (!input.TryApplyHead(new MergeStep(key, !overtakes && IsComplete && !IsImporting(nowMs), overtakes), nowMs))
+            return WaitReason.Stations;
+        if (IsOrdered && input.HeadTopic is { } topic)
+        {
+            if (key.TimeMs < newestMs - GroupClock.LiveMs) CollectionsMarshal.GetValueRefOrAddDefault(outOfOrder, topic, out _)++;
+            newestMs = Math.Max(newestMs, Math.Min(key.TimeMs, nowMs));
+        }
+
+        progressMs = nowMs;
+        endMs = null;
+        inputs.Update(input, nowMs);
+        return null;
+    }
+
+    // Brings a lagging clock to the node's time, once it is certain that the backlog has ended.
+    private WaitReason ReachEnd(long nowMs)
+    {
+        if (Awaits(OrderKey.Last, inputs.StartMs, nowMs)) return WaitReason.Input;
+        if (Intake.Buffered.Count > 0) return WaitReason.Stations;
+        if (!clock.IsLagging || isAligning) return WaitReason.None;
+        if (!HasContact(nowMs)) return WaitReason.Brokers;
+        if (Awaits(OrderKey.Last, endMs ??= nowMs - GroupClock.LiveMs, nowMs)) return WaitReason.Input;
+        if (AwaitsReceivers) return WaitReason.Receivers;
+        if (!Intake.TryCatchUp(IsComplete && !IsImporting(nowMs), nowMs)) return WaitReason.Stations;
+        endMs = null;
+        return WaitReason.None;
+    }
+
+    private bool Awaits(in OrderKey key, long loggedMs, long nowMs)
+    {
+        if (!inputs.AnyHolds(key, loggedMs)) return false;
+        awaiting = (key, loggedMs);
+        foreach (var input in inputs.Candidates(loggedMs))
+        {
+            if (!MergeInputs.Holds(input, key, loggedMs)) continue;
+            input.AwaitedSinceMs ??= nowMs;
+            DueMs = DueTimes.Earlier(DueMs, input.Request(loggedMs, nowMs));
+        }
+
+        return true;
+    }
+
+    private void Check(long nowMs)
+    {
+        checkedMs = nowMs;
+        foreach (var input in inputs.All)
+        {
+            if (Wait != WaitReason.Input || !HasContact(nowMs) || !MergeInputs.Holds(input, awaiting.Key, awaiting.LoggedMs)) input.AwaitedSinceMs = null;
+            if (!(nowMs - input.AwaitedSinceMs >= StalledAfterMs)) continue;
+            input.IsStalled = true;
+            inputs.Update(input, nowMs);
+            shard.Outputs.Raise(new InputStalled(shard.Id, input.Name));
+        }
+
+        overdue ??= inputs.FindOverdue(nowMs);
+        if (nowMs - Math.Max(progressMs, releasedMs) < IncompleteCallsMs) return;
+        releasedMs = nowMs;
+        Intake.ReleaseIncompleteCalls(nowMs - progressMs, nowMs);
+    }
+
+    // Decides whether the clock runs until the next turn, and reports what has happened in this one.
+    private void Stop(long nowMs)
+    {
+        var isImport = Wait != WaitReason.None && (inputs.Oldest?.Key ?? Position) is { } key && Intake.IsImported(key, nowMs);
+        if (isImport && Wait == WaitReason.Capacity) clock.BacklogMs = nowMs;
+        if (!clock.IsLagging && (Wait == WaitReason.None || isImport)) clock.RunUntil(ContactMs + GroupClock.LeaseMs);
+        else clock.Stop(nowMs);
+        Patience.Update(Wait == WaitReason.Input ? nowMs - progressMs : null, Position?.TimeMs, nowMs);
+        // The next end offsets end a wait for the brokers.
+        if (Wait is not (WaitReason.None or WaitReason.Brokers)) DueMs = DueTimes.Earlier(DueMs, checkedMs + CheckMs);
+        if (forwards is not null && Intake.Buffered.Count == 0)
+            AppliedUntilMs = Math.Min(Math.Min(inputs.CompleteMs, ContactMs), clock.IsLagging && !isAligning ? clock.LimitMs : nowMs);
+
+        foreach (var (topic, count) in outOfOrder) shard.Outputs.Raise(new RecordsOutOfOrder(shard.Id, topic, count));
+        outOfOrder.Clear();
+        if (Intake.SkippedWaits > 0) shard.Outputs.Raise(new ResultsNotAwaited(shard.Id, Topics, Intake.SkippedWaits));
+        Intake.SkippedWaits = 0;
+    }
+
+    private bool IsImporting(long nowMs) => Math.Abs(nowMs - ImportMs) < GroupClock.ImportPauseMs || Devices?.IsImporting(nowMs) == true;
+
+    private bool IsInOutage(long nowMs) => IsOrdered && (nowMs < graceEndMs || nowMs - ContactMs > GroupClock.DeliveryMaxMs);
+}

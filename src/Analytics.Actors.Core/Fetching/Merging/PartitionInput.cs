@@ -1,0 +1,224 @@
+using Analytics.Actors.Core.Records;
+using Analytics.Actors.Core.Records.Timestamps;
+using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Shards.Intake;
+using Analytics.Actors.Core.Sources;
+using Analytics.Actors.Core.Times;
+
+namespace Analytics.Actors.Core.Fetching.Merging;
+
+/// <summary>The consecutive runs of one partition that a shard has not completely taken.</summary>
+/// <remarks>
+/// Invariant: the last record of a run is a head even if it belongs to another shard. All shards therefore pass through a partition at the pace of the
+/// merge, and can share its fetch.
+/// </remarks>
+/// <param name="changed">Is called when the readiness may have changed, with the weight of a run that the shard has completely taken.</param>
+internal sealed class PartitionInput(
+    GroupMerge merge, Shard shard, TopicPartition partition, FetchLimits limits, ReaderRequests requests, Action<PartitionInput, long> changed)
+    : MergeInput(merge)
+{
+    private readonly Queue<(RoutedRun Run, long FetchedMs, long LoggedMs)> runs = new();
+    private readonly RunCursor cursor = shard.Arrivals.NewCursor(partition);
+    private readonly int rank = shard.Outputs.Clocks.Groups?.RankOf(partition.Topic) ?? 0;
+
+    // The first and the latest known log end, with the times of their requests.
+    private (long End, long AskedMs)? firstEnd, lastEnd;
+    private long fetchedUntil, previousMs, requestedMs;
+    private int headIndex, nextIndex;
+    private bool isBegun, isPausePending;
+    private (int Version, bool MayRead) backpressure = (-1, false);
+
+    public TopicPartition Partition => partition;
+
+    /// <summary>Null if the partition is known only from the end offsets.</summary>
+    public SourceOpening? Opening { get; private set; }
+
+    /// <summary>The readiness that was last reported to the hub. Null if the hub does not know the shard's position.</summary>
+    public (bool IsReady, bool CanWait)? Reported { get; set; }
+
+    /// <summary>True if the hub has a reader for this input.</summary>
+    public bool IsFetched { get; set; }
+
+    public override string Name => partition.ToString();
+
+    public override bool HasMore => runs.Count > 0 || Position < lastEnd?.End;
+
+    public override bool IsStopped => Opening is { } opening && (Position < opening.First || Position >= opening.Barrier);
+
+    public override bool HasBacklog => limits.IsBacklog(cursor.Run.Behind);
+
+    public override bool MayTake
+    {
+        get
+        {
+            var version = shard.Outputs.Outbox.BackpressureVersion;
+            if (version != backpressure.Version) backpressure = (version, shard.MayRead(partition));
+            return backpressure.MayRead;
+        }
+    }
+
+    /// <summary>
+    /// True if the shard wants the next run. In a backlog, that run is fetched and split while the shard works on the current one, because the whole
+    /// merge would wait for it.
+    /// </summary>
+    public bool IsReady => runs.Count == 0 || (Merge.IsOrdered && fetchedUntil < lastEnd?.End && (!HasHead || runs.Count == 1));
+
+    public (bool IsReady, bool CanWait) Readiness => (IsReady, IsReady && (HasHead || (HasMore && !IsStalled && Merge.Patience.CanWait)));
+
+    /// <summary>The offset that the next delivery must contain, or null if the shard cannot read on.</summary>
+    public long? NextOffset => Opening is null || shard.FetchOffset(Opening) is not { } offset ? null : runs.Count > 0 ? fetchedUntil : offset;
+
+    private long Position => Opening is null ? 0 : cursor.Partition.Received;
+
+    /// <summary>Releases the waiting runs, and continues with another opening or with none.</summary>
+    public void Reset(SourceOpening? opening)
+    {
+        if (Opening is not null && opening?.Incarnation != Opening.Incarnation) previousMs = 0;
+        ReleaseRuns();
+        Opening = opening;
+    }
+
+    public void Add(RoutedRun run, long nowMs)
+    {
+        run.Retain();
+        runs.Enqueue((run, nowMs, run.To <= lastEnd?.End ? lastEnd.Value.AskedMs : nowMs));
+        fetchedUntil = run.To;
+        if (lastEnd is not null) Delivered();
+    }
+
+    public void SetEnd(long end, long askedMs)
+    {
+        if (end == LogEnds.Unknown) return;
+        if (lastEnd is null || Position >= end) Delivered();
+        lastEnd = (end, askedMs);
+        firstEnd ??= lastEnd;
+        AddEnd(end, askedMs);
+    }
+
+    public override void FindHead(long nowMs)
+    {
+        HasHead = false;
+        while (!isBegun && runs.TryPeek(out var next))
+        {
+            nextIndex = 0;
+            isBegun = shard.Arrivals.Begin(cursor, next.Run, nowMs);
+            if (!isBegun) ReleaseRuns();
+            else if (cursor.Index < 0) Finish(nowMs);
+        }
+
+        Reach(Position);
+        if (!isBegun) return;
+        var (run, fetchedMs, loggedMs) = runs.Peek();
+        headIndex = HeadIndex(run.Records, nowMs);
+        ref readonly var record = ref run.Records[headIndex];
+        if ((Merge.IsOrdered ? TimeOf(record.TimestampMs) : fetchedMs) is not { } timeMs) return;
+        FetchedMs = fetchedMs;
+        LoggedMs = loggedMs;
+        // A slightly later timestamp keeps its order, because this node's clock may be the wrong one.
+        Key = new OrderKey(timeMs - fetchedMs > GroupClock.DeliveryMaxMs ? fetchedMs : timeMs, rank, partition.Partition, record.Offset);
+        HeadTopic = cursor.Offset == record.Offset ? partition.Topic : null;
+        IsHeadWarm = record.IsWarm;
+        HasHead = true;
+    }
+
+    public override bool TryApplyHead(in MergeStep step, long nowMs)
+    {
+        if (Key.Offset >= firstEnd?.End && Key.TimeMs < firstEnd.Value.AskedMs - GroupClock.DeliveryMaxMs) Merge.ImportMs = nowMs;
+        var isLast = headIndex == cursor.Run.Records.Length - 1;
+        if (HeadTopic is not null) shard.Arrivals.OnRecord(cursor, Merge.Intake, step, nowMs);
+        else if (!TryPass(step, nowMs)) return false;
+        previousMs = Key.TimeMs;
+        nextIndex = headIndex + 1;
+        if (isLast || (!Merge.IsOrdered && cursor.Offset == RunCursor.None))
+        {
+            Finish(nowMs);
+        }
+        else if (HeadTopic is not null && !isPausePending)
+        {
+            isPausePending = true;
+            Merge.PauseLater(this);
+        }
+
+        return true;
+    }
+
+    /// <summary>Records the position within the current run.</summary>
+    public void Pause(long nowMs)
+    {
+        if (isPausePending) shard.Arrivals.Pause(cursor, nowMs);
+        isPausePending = false;
+    }
+
+    public override long? Request(long completeMs, long nowMs)
+    {
+        if (lastEnd?.AskedMs >= completeMs || requestedMs >= completeMs) return null;
+        requestedMs = nowMs;
+        requests.NeedsEnds = true;
+        return null;
+    }
+
+    public override void ClockSetBack(long nowMs)
+    {
+        base.ClockSetBack(nowMs);
+        for (var count = runs.Count; count > 0; count--) runs.Enqueue((runs.Dequeue().Run, nowMs, nowMs));
+        if (lastEnd is { } last) lastEnd = (last.End, Math.Min(last.AskedMs, nowMs - 1));
+        requestedMs = 0;
+    }
+
+    // At the end of a backlog, the records of other shards are heads too. Without them, the time since this shard's last record would look like a gap.
+    private int HeadIndex(ReadOnlySpan<LogRecord> records, long nowMs)
+    {
+        var recentMs = nowMs - GroupClock.DeliveryMaxMs;
+        if (Merge.Intake.Clock.LimitMs >= recentMs || RecordTimestamp.Read(records[cursor.Index].TimestampMs) < recentMs) return cursor.Index;
+        while (nextIndex < cursor.Index && records[nextIndex].Offset < Position) nextIndex++;
+        return Math.Min(nextIndex, cursor.Index);
+    }
+
+    // Returns null if the time depends on records or on an end offset that the shard has yet to receive.
+    private long? TimeOf(long timestamp)
+    {
+        if (lastEnd is null && !IsStalled) return null;
+        var timeMs = RecordTimestamp.Read(timestamp);
+        // Records from before the clock are late, so they prove nothing about this record.
+        if (Merge.Intake.Clock is { IsLagging: true } clock) previousMs = Math.Max(previousMs, clock.StoredMs);
+        return ArrivalEstimate.Continues(timeMs, previousMs) ? timeMs : Estimate(timeMs);
+    }
+
+    private long? Estimate(long timeMs)
+    {
+        Span<long> following = stackalloc long[ArrivalEstimate.Witnesses];
+        var count = 0;
+        var index = headIndex + 1;
+        var from = 0L;
+        foreach (var (run, _, _) in runs)
+        {
+            // Runs can overlap, because a fetch may go back for another shard.
+            for (var records = run.Records; index < records.Length && count < following.Length; index++)
+                if (records[index].Offset >= from) following[count++] = RecordTimestamp.Read(records[index].TimestampMs);
+            if (count == following.Length) break;
+            index = 0;
+            from = run.To;
+        }
+
+        if (count == following.Length || !(fetchedUntil < lastEnd?.End) || fetchedUntil >= Opening!.Barrier || IsStalled)
+            return ArrivalEstimate.Of(timeMs, previousMs, following[..count]) ?? long.MaxValue;
+        changed(this, 0);
+        return null;
+    }
+
+    private void Finish(long nowMs)
+    {
+        shard.Arrivals.Finish(cursor, nowMs);
+        isBegun = isPausePending = false;
+        var run = runs.Dequeue().Run;
+        changed(this, run.Weight);
+        run.Release();
+    }
+
+    private void ReleaseRuns()
+    {
+        while (runs.TryDequeue(out var waiting)) waiting.Run.Release();
+        isBegun = false;
+        changed(this, 0);
+    }
+}

@@ -1,0 +1,52 @@
+using Analytics.Actors.Workshop.Bench.InProcess;
+
+namespace Analytics.Actors.Workshop.Bench.Counts;
+
+/// <summary>
+/// Counts the work of the shipped OCPP pipeline on virtual time. The counts do not depend on the machine or its load, so they can show a small change.
+/// </summary>
+internal sealed class CountsScenario : InProcessScenario
+{
+    private const int Hour = 3_600, MeasuredSeconds = 6 * Hour;
+
+    private static readonly (string Name, int Days)[] Ages = [("week", 7), ("quarter", 90)];
+
+    public override string Name => "counts";
+
+    public override string Description => "Bytes allocated, bytes checkpointed and timer checks per OCPP frame, on virtual time.";
+
+    public override IEnumerable<string> CaseNames => Ages.Select(age => age.Name);
+
+    protected override IReadOnlyList<BenchFigure> Run(BenchOptions options, IBenchProgress progress, CancellationToken cancellation)
+    {
+        List<BenchFigure> figures = [];
+        foreach (var (age, days) in Ages.Where(age => options.Selects(age.Name)))
+        {
+            progress.Report($"{Name}: {age}");
+            var fleet = new CountedFleet(options.Stations ?? 24);
+            for (var hour = 0; hour < 24 * days; hour++)
+            {
+                cancellation.ThrowIfCancellationRequested();
+                fleet.CatchUp(Hour);
+            }
+
+            // The first live hours give each row a patch of a typical size.
+            fleet.RunLive(MeasuredSeconds / 2);
+            var live = fleet.RunLive(MeasuredSeconds);
+            AddPerFrame($"{age}, live", live);
+            Add($"{age}, live, written to entity", live.WrittenBytes / (fleet.Chargers * (MeasuredSeconds / (double)Hour)), "bytes/charger-hour");
+            AddPerFrame($"{age}, backlog", fleet.CatchUp(MeasuredSeconds));
+        }
+
+        return figures;
+
+        void AddPerFrame(string phase, WorkCounts counts)
+        {
+            Add($"{phase}, allocated", counts.AllocatedBytes / (double)counts.Frames, "bytes/frame");
+            Add($"{phase}, checkpointed", counts.CheckpointedBytes / (double)counts.Frames, "bytes/frame");
+            Add($"{phase}, timers", counts.TimerChecks / (double)counts.Frames, "checks/frame");
+        }
+
+        void Add(string variant, double value, string unit) => figures.Add(new BenchFigure(Name, variant, value, unit, null, null, 1));
+    }
+}

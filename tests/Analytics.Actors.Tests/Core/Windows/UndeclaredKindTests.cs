@@ -1,0 +1,104 @@
+using System.Text.Json;
+using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Times;
+using Analytics.Actors.Core.Windows;
+using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Tidy;
+
+namespace Analytics.Actors.Tests.Core.Windows;
+
+/// <summary>Tests the warnings of a grid that receives raw samples although its series declare no kind.</summary>
+public class UndeclaredKindTests
+{
+    private const long StartMs = 1_762_214_400_000, MinuteMs = 60_000;
+
+    [Theory]
+    [InlineData("energyWh", 4_120, 60, 4, 5, 12)]
+    [InlineData("energyWh", 4_120, 5, 4, 5, 12)]
+    [InlineData("energyWh", 4_120, 60, 168, 60, 4)]
+    [InlineData("value", 4_120, 60, 4, 5, 30)]
+    [InlineData("power", 0, 60, 168, 60, 24)]
+    [InlineData("value", 0, 15, 672, 15, 96)]
+    public void A_series_that_only_grows_is_reported(string name, int first, int periodMinutes, int window, int stepMinutes, int samples) =>
+        Warnings(name, periodMinutes, window, Samples(samples, stepMinutes * MinuteMs, sample => first + (sample * 3)))
+            .First(warning => warning.Kind == "probable-counter").What.ShouldContain($"series {name}, which only grows");
+
+    [Theory]
+    [InlineData("power", 60, 100, 5)]
+    [InlineData("power", 15, 150_000, 100)]
+    [InlineData("kwh", 60, 10, 1)]
+    [InlineData("value", 15, 0, 2)]
+    public void A_load_that_rises_for_half_of_each_day_is_not_reported(string name, int minutes, int lowest, int step)
+    {
+        var perDay = 1440 / minutes;
+        Warnings(name, minutes, 168, Samples(3 * perDay, minutes * MinuteMs, sample => lowest + (step * Math.Min(sample % perDay, perDay - (sample % perDay)))))
+            .ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_load_that_rises_after_a_constant_day_is_not_reported() =>
+        Warnings("power", 15, 672, Samples(120, 15 * MinuteMs, sample => 2 + Math.Max(0, sample - 96))).ShouldBeEmpty();
+
+    [Theory]
+    [InlineData("power", 120_000, "\"kind\": \"gauge\"")]
+    [InlineData("power", 10_000, "\"kind\": \"gauge\"")]
+    [InlineData("power", 437_123, "\"kind\": \"gauge\"")]
+    [InlineData("kwh", 1_123_000, "\"delta\" for an amount")]
+    public void Several_samples_in_a_period_are_reported_with_the_kind_to_declare(string name, long stepMs, string advice)
+    {
+        var (kind, what) = Warnings(name, 60, 4, Samples(3, stepMs, _ => 7)).Distinct().ShouldHaveSingleItem();
+        kind.ShouldBe("finer");
+        what.ShouldContain(advice);
+        what.ShouldNotContain("\"period\"");
+    }
+
+    [Fact]
+    public void Guns_that_report_once_per_period_at_different_times_are_not_reported() =>
+        Warnings("power", 60, 4, Enumerable.Range(0, 12).Select(i => (((i / 2 * 60) + (i % 2 * 15)) * MinuteMs, i % 2, 7))).ShouldBeEmpty();
+
+    [Fact]
+    public void A_status_in_a_series_is_rejected_with_the_kind_to_declare() =>
+        Window("status", 60, 4).Apply(DefaultTopics.Items($$"""{"t": {{StartMs}}, "gun": 1, "status": "Charging"}"""), StartMs, StartMs)
+            .Rejected.ShouldHaveSingleItem().Reason.Detail.ShouldContain("\"kind\": \"state\"");
+
+    [Fact]
+    public void Telemetry_streams_with_pipelines_that_declare_no_kind_raise_warnings()
+    {
+        Trace("05-energy-counters").ShouldContain("\"reason\":\"probable-counter\"");
+        Trace("06-readings-within-an-hour").ShouldContain("\"reason\":\"finer\"");
+        Trace("06-readings-within-an-hour").ShouldNotContain("probable-counter");
+        Trace("07-sessions-over-several-hours").ShouldContain("such as the energy of a session");
+
+        static string Trace(string name)
+        {
+            using var output = new StringWriter();
+            TraceFile.Run(PipelineFiles.Valid(File.ReadAllText(Repository.Input("telemetry", name, "pipeline.json"))), new Dictionary<string, IModule>(),
+                name, File.ReadAllText(Repository.Input("telemetry", name, "records.jsonl")), output);
+            return output.ToString();
+        }
+    }
+
+    // Each record has one gun. The second gun is idle.
+    private static IEnumerable<(long AfterMs, int Gun, int Value)> Samples(int count, long stepMs, Func<int, int> value) =>
+        Enumerable.Range(0, count).SelectMany(sample => new[] { (sample * stepMs, 1, value(sample)), (sample * stepMs, 2, 0) });
+
+    private static List<(string Kind, string What)> Warnings(string name, int periodMinutes, int size, IEnumerable<(long AfterMs, int Gun, int Value)> samples)
+    {
+        var window = Window(name, periodMinutes, size);
+        List<(string, string)> warnings = [];
+        foreach (var (afterMs, gun, value) in samples)
+        {
+            var item = JsonSerializer.Serialize(new Dictionary<string, long> { ["t"] = StartMs + afterMs, ["gun"] = gun, [name] = value });
+            window.Apply(DefaultTopics.Items(item), StartMs + afterMs, StartMs + afterMs).Rejected.ShouldBeEmpty();
+            warnings.AddRange(window.Context.Times.TakeWarnings().Describe("S1").Select(warning => (warning.Kind, warning.What)));
+        }
+
+        return warnings;
+    }
+
+    private static TopicWindow Window(string name, int periodMinutes, int size) => TopicWindows.Create(PipelineFiles.Valid(PipelineFiles.WithTopic($$"""
+        "time": "t", "mode": "merge", "period": "{{periodMinutes}}min", "window": {{size}},
+        "shape": { "kind": "grid", "times": "times", "keys": "gun", "series": ["{{name}}"] }
+        """)).Topics["T"], LocalClock.Utc);
+}

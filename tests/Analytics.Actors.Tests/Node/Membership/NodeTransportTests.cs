@@ -1,0 +1,138 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Analytics.Actors.Node.Membership;
+using Analytics.Actors.Tests.Node.Http.Access;
+
+namespace Analytics.Actors.Tests.Node.Membership;
+
+/// <summary>Tests which peers may connect to a node as cluster members, and how other peers are rejected.</summary>
+[Trait("Tier", "Component")]
+public class NodeTransportTests
+{
+    [Fact]
+    public async Task A_peer_with_an_unregistered_certificate_is_rejected_and_logged_once()
+    {
+        await using var members = new Members();
+        var one = await members.StartAsync("one");
+        using var certificate = NodeCertificate.Create("stranger");
+        for (var time = 0; time < 2; time++)
+        {
+            using var connection = new TcpClient();
+            await connection.ConnectAsync(one.Address.Host, one.Address.Port!.Value);
+            await using var stream = new SslStream(connection.GetStream(), false, (_, _, _, _) => true);
+            await stream.AuthenticateAsClientAsync(
+                new SslClientAuthenticationOptions { TargetHost = "node",
+                    ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true) });
+            await EndOf(stream);
+        }
+
+        (await one.Log.WaitFor("StrangerRefused")).ShouldContain(NodeCertificate.Fingerprint(certificate));
+        one.Log.Of("StrangerRefused").Count.ShouldBe(1);
+        await members.StartAsync("two");
+        await members.AwaitShared("one", "two");
+    }
+
+    [Fact]
+    public async Task A_server_with_an_unregistered_certificate_is_rejected()
+    {
+        using var certificate = NodeCertificate.Create("one");
+        await using var members = new Members();
+        await using var strangers = new Members();
+        var one = await members.StartAsync("one", certificate: certificate);
+        var stranger = await strangers.StartAsync("stranger");
+        var client = new NodeTls(certificate, one.Registrar.IsTrustedAsync);
+
+        await using var trusted = await client.ConnectAsync(one.Address, default);
+        var failure = await Should.ThrowAsync<AuthenticationException>(() => client.ConnectAsync(stranger.Address, default));
+        failure.Message.ShouldContain("does not belong to any node of this cluster");
+    }
+
+    /// <summary>A node of release 978e3610 requests this protocol if it mistakes the node for an earlier member at the same address.</summary>
+    [Fact]
+    public async Task A_request_for_the_relay_protocol_is_declined_without_harm()
+    {
+        using var certificate = NodeCertificate.Create("two");
+        await using var members = new Members();
+        var one = await members.StartAsync("one");
+        await members.StartAsync("two", certificate: certificate);
+        using (var connection = new TcpClient())
+        {
+            await connection.ConnectAsync(one.Address.Host, one.Address.Port!.Value);
+            await using var stream = new SslStream(connection.GetStream(), false, (_, _, _, _) => true);
+            await stream.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+            {
+                TargetHost = "node",
+                ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
+                ApplicationProtocols = [new SslApplicationProtocol("analytics-relay")],
+            });
+            stream.NegotiatedApplicationProtocol.Protocol.IsEmpty.ShouldBeTrue();
+        }
+
+        await members.AwaitShared("one", "two");
+        one.Log.Of("StrangerRefused").ShouldBeEmpty();
+    }
+
+    /// <summary>A firewall may drop such a request, which would then exceed the handshake timeout.</summary>
+    [Fact]
+    public async Task The_issuer_of_a_certificate_is_never_fetched_from_the_network()
+    {
+        var folder = Directory.CreateTempSubdirectory("analytics-issuer-");
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        using (var authority = new TestAuthority(folder.FullName) { FoundAt = $"http://{silent.LocalEndpoint}/ca.cer" })
+        {
+            using var first = authority.Client("one");
+            using var second = authority.Client("two");
+            await using var members = new Members();
+            await members.StartAsync("one", certificate: first);
+            await members.StartAsync("two", certificate: second);
+            await members.AwaitShared("one", "two");
+        }
+
+        silent.Pending().ShouldBeFalse();
+        folder.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task Members_reach_each_other_by_IPv6_too()
+    {
+        await using var members = new Members();
+        await members.StartAsync("one", host: "[::1]");
+        await members.StartAsync("two", host: "[::1]");
+        await members.AwaitShared("one", "two");
+    }
+
+    [Theory]
+    [InlineData("GET / HTTP/1.1\r\n\r\n")]
+    [InlineData("\u0016\u0003\u0001\u00ff\u00ff")]
+    [InlineData("")]
+    [Trait("Tier", "Full")]
+    public async Task A_peer_with_another_protocol_is_disconnected_and_does_not_affect_the_cluster(string payload)
+    {
+        await using var members = new Members();
+        // An incomplete handshake ends only by this timeout. If the timeout hits the second member, Akka connects again.
+        var one = await members.StartAsync("one", settings: "akka.remote.nodes.tls-handshake-timeout = 3 s");
+        using var connection = new TcpClient();
+        await connection.ConnectAsync(one.Address.Host, one.Address.Port!.Value);
+        await connection.GetStream().WriteAsync(System.Text.Encoding.Latin1.GetBytes(payload));
+        await EndOf(connection.GetStream());
+        await members.StartAsync("two");
+        await members.AwaitShared("one", "two");
+    }
+
+    // Waits until the peer closes the connection with a TLS alert, an end of stream or a reset.
+    private static async Task EndOf(Stream stream)
+    {
+        try
+        {
+            while (await stream.ReadAsync(new byte[100]).AsTask().WaitAsync(Waiting.Timeout) > 0)
+            {
+            }
+        }
+        catch (IOException)
+        {
+        }
+    }
+}

@@ -1,0 +1,133 @@
+using System.Text;
+using Analytics.Actors.Core;
+using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Offline;
+using Analytics.Actors.Node.Tracing;
+using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Kafka;
+using Analytics.Actors.Tool.Offline;
+using Analytics.Actors.Tool.Recompute;
+
+namespace Analytics.Actors.Tests.Tool.Recompute;
+
+/// <summary>Tests which records an offline command reads from Kafka, and in which order.</summary>
+[Trait("Tier", "Component")]
+public sealed class KafkaRecordSourceTests
+{
+    private const long HourMs = 3_600_000, StartMs = 1_762_214_400_000, NowMs = StartMs + 1_000 * HourMs;
+    private const string Meters = """{ "topics": { "T": {}, "OTHER": {} }, "modules": { "m": { "topics": ["T"] } } }""";
+
+    private static readonly HashSet<string> NoState = [];
+
+    [Theory]
+    [InlineData(StartMs + 500 * HourMs)]
+    [InlineData(NowMs + 500 * HourMs)]
+    [InlineData(long.MaxValue / 2)]
+    [InlineData(1_000)]
+    public async Task An_impossible_timestamp_neither_moves_the_clock_nor_delays_its_partition(long wrongMs)
+    {
+        await using var cluster = new RecomputeCluster(Meters);
+        for (var hour = 0; hour < 12; hour++) await cluster.SendAsync("T", hour % 2, $"{hour}", hour == 4 ? wrongMs : StartMs + hour * HourMs);
+        await cluster.SendAsync("OTHER", 0, "99", StartMs);
+
+        var lines = await ReadAsync(new KafkaRecordSource(cluster.Target, NowMs, TextWriter.Null));
+
+        lines.Select(Text).ShouldBe(["0", "1", "2", "4", "3", "5", "6", "7", "8", "9", "10", "11"]);
+        lines.Select(line => (line.VirtualTimeMs - StartMs) / HourMs).ShouldBe([0, 1, 2, 2, 3, 5, 6, 7, 8, 9, 10, 11]);
+    }
+
+    [Fact]
+    public async Task Small_buffers_deliver_every_record_once_and_stop_at_the_end_offsets()
+    {
+        await using var cluster = new RecomputeCluster(Meters);
+        var random = TestSeed.Random(1);
+        for (var number = 0; number < 200; number++) await cluster.SendAsync("T", random.Next(2), $"{number}", StartMs + number);
+        using var log = new KafkaLog(cluster.Target);
+        var ranges = await log.RangesAsync(["T"], default);
+        await cluster.SendAsync("T", 0, "200", StartMs + 200);
+
+        using var reader = KafkaLog.Reader(cluster.Target, ranges, default, bufferBytes: 8_000);
+
+        KafkaMerge.Read(reader, ranges.Count, NowMs).Select(read => read.ClockMs - StartMs).ShouldBe(Enumerable.Range(0, 200).Select(number => (long)number));
+    }
+
+    [Fact]
+    public async Task Avro_values_are_decoded_and_an_unknown_schema_is_reported()
+    {
+        await using var cluster = new RecomputeCluster(Meters);
+        await using var registry = await FakeSchemaRegistry.StartAsync();
+        registry.Schemas[7] = new { schema = """{"type": "record", "name": "R", "fields": [{"name": "stationId", "type": "string"}]}""" };
+        using var producer = new PartitionProducer(cluster.Target.Kafka);
+        foreach (var schema in (int[])[7, 8])
+            await producer.SendAsync(new TopicPartition("T", 0), FakeSchemaRegistry.Prefixed(schema, [4, (byte)'S', (byte)'1']), null, StartMs);
+
+        var target = cluster.Target with { Kafka = cluster.Target.Kafka with { SchemaRegistry = registry.Options } };
+        var lines = await ReadAsync(new KafkaRecordSource(target, NowMs, TextWriter.Null));
+
+        Text(lines[0]).ShouldBe("""{"stationId":"S1"}""");
+        lines[1].Encoded!.Failure!.Value.Code.ShouldBe("unknown-schema");
+    }
+
+    [Fact]
+    public void The_lead_in_follows_the_windows_and_the_dependencies()
+    {
+        var pipeline = PipelineFiles.Valid("""
+            {
+              "topics": {
+                "PARAM": { "mode": "merge", "ttl": "1h", "triggers": false }, "LAST": { "window": 5, "triggers": false },
+                "TTL": { "window": 5, "ttl": "3h", "triggers": false }, "PLAIN": {}, "UNREAD": {},
+                "GRID": { "time": "at", "mode": "merge", "window": 168, "period": "1h", "ttl": "35d",
+                  "shape": { "kind": "grid", "times": "at", "rowSeries": ["kw"] } }
+              },
+              "modules": {
+                "forecast": { "topics": ["PARAM", "LAST", "TTL", "GRID"] },
+                "follower": { "topics": ["TTL"], "dependsOn": ["forecast"] },
+                "reader": { "topics": ["PLAIN"], "dependsOn": [{ "module": "forecast", "wait": false }] }
+              }
+            }
+            """);
+        var follower = OfflineModules.Only(pipeline, ["follower"]);
+        var reader = OfflineModules.Only(pipeline, ["reader"]);
+
+        KafkaLeadIn.Of(follower, NoState).Select(topic => $"{topic.Key} {topic.Value.ReadMs / HourMs}").ShouldBe(["GRID 194", "LAST ", "PARAM ", "TTL 4"]);
+        KafkaLeadIn.CalledInLeadIn(follower, NoState).ShouldBeEmpty();
+        KafkaLeadIn.Of(reader, NoState)["GRID"].ShouldBe(new LeadIn(168 * HourMs, null), "the latest forecast can be of any age");
+        KafkaLeadIn.CalledInLeadIn(reader, NoState).ShouldBe(["forecast"]);
+    }
+
+    [Theory]
+    [InlineData("""{ "window": 5, "ttl": "24h" }""", "", "", 29)]
+    [InlineData("""{ "window": 5 }""", "", "", null)]
+    [InlineData("{}", "", "", 4)]
+    [InlineData("{}", "", "last", null)]
+    [InlineData("{}", """{ "module": "last", "wait": false }""", "", null)]
+    public void A_dependency_starts_early_enough_for_all_results_that_its_readers_need(string results, string own, string stateful, int? hours)
+    {
+        var pipeline = PipelineFiles.Valid($$"""
+            {
+              "topics": { "T": { "window": 5, "ttl": "3h" }, "MODULE-OUTPUT-FIRST": {{results}} },
+              "modules": { "first": { "topics": ["T"] }, "last": { "topics": ["MODULE-OUTPUT-FIRST"], "dependsOn": [{{own}}] } }
+            }
+            """);
+
+        KafkaLeadIn.Of(pipeline, stateful.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToHashSet())["T"].ReadMs.ShouldBe(hours * HourMs);
+    }
+
+    [Fact]
+    public void A_spool_has_no_file_that_a_killed_process_could_leave_behind()
+    {
+        const int bytes = 123_457;
+        using var spool = new RecomputeSpool<byte[]>((writer, entry) => writer.Write(entry), reader => reader.ReadBytes(bytes));
+        spool.Add(new byte[bytes]);
+
+        spool.Read().Single().Length.ShouldBe(bytes);
+        // Windows removes the file when the process ends.
+        if (!OperatingSystem.IsWindows())
+            new DirectoryInfo(Path.GetTempPath()).EnumerateFiles("*.tmp").ShouldNotContain(file => file.Exists && file.Length == bytes);
+    }
+
+    private static string Text(RecordedLine line) => Encoding.UTF8.GetString(line.Value!);
+
+    private static async Task<List<RecordedLine>> ReadAsync(KafkaRecordSource source) =>
+        [.. (await source.OpenAsync(source.Select(["m"]), StartMs, null, NoState, default)).Lines.Where(line => line.IsRecord)];
+}
