@@ -238,10 +238,10 @@ internal sealed class Shard
 
     /// <summary>
     /// True if the unsaved changes can wait longer than a checkpoint interval. The next owner would restore them from a few records without
-    /// repeating a call, and no reader of the store needs them.
+    /// repeating a call, and no reader of the store needs them. Changed stations cannot be passivated, so they must not fill the cache.
     /// </summary>
     public bool MayDefer =>
-        MayDeferPositions && stations.ChangedCount < DeferredMax && !IsUrgent && !Calls.HasUnsavedProgress
+        MayDeferPositions && stations.ChangedCount < Math.Min(DeferredMax, settings.StationsMax) && !IsUrgent && !Calls.HasUnsavedProgress
         && !stations.HasChangedTimelines && !Batches.IsDirty && !Handlers.IsDirty && !Outputs.DeadLetters.IsDirty;
 
     /// <summary>

@@ -102,6 +102,19 @@ public sealed class DeferredCheckpointTests
     }
 
     [Fact]
+    public void A_deferral_does_not_keep_more_stations_in_memory_than_the_limit()
+    {
+        const int Limit = 2, StationsPerInterval = (int)(IntervalMs / StepMs);
+        var node = Flowing(Options with { Shards = 1, Adjust = settings => settings with { StationsMax = Limit } });
+
+        for (var ms = 0L; ms < DeferralMs; ms += StepMs)
+        {
+            Flow(node, StepMs);
+            node.Core.Running.Single().Stations.Count.ShouldBeLessThanOrEqualTo(Limit + StationsPerInterval);
+        }
+    }
+
+    [Fact]
     public void The_next_owner_restores_deferred_changes_from_the_records()
     {
         var node = Flowing();
