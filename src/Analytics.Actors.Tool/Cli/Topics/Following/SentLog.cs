@@ -112,7 +112,9 @@ internal sealed class SentLog(KafkaTarget target, IReadOnlyList<TopicPartition> 
     private void Apply(IReadOnlyDictionary<TopicPartition, long> offsets)
     {
         if (offsets.Count == 0) return;
-        var count = pending.TakeWhile(sent => sent.Ends.All(end => offsets.GetValueOrDefault(end.Key) >= end.Value)).Count();
+        // A node that has not yet noticed a restart of the broker commits offsets of the lost records.
+        var isStale = ends.Any(end => offsets.GetValueOrDefault(end.Key) > end.Value);
+        var count = isStale ? 0 : pending.TakeWhile(sent => sent.Ends.All(end => offsets.GetValueOrDefault(end.Key) >= end.Value)).Count();
         if (count == 0 && HasReader) return;
         var applied = count > 0 ? pending[count - 1].Position : saved.Applied;
         pending.RemoveRange(0, count);

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Tests.Core.Pipeline;
@@ -99,6 +100,20 @@ public sealed class FollowProperties : IAsyncLifetime, IDisposable
         await AwaitAppliedAsync();
         State!.TopicEnd.ShouldBe(written - 4);
         Output.ShouldContain($"from line 5 of {Log}-{clock:yyyyMMdd}.gz.");
+    }
+
+    [Fact]
+    public async Task Offsets_that_a_node_commits_for_the_previous_broker_confirm_no_line()
+    {
+        await ToggleNodeAsync();
+        await RestartBrokerAsync();
+        await BeginAsync();
+        using var group = new PositionLookup(KafkaClientOptions.ForEmbeddedBroker(proxy!.Address), ShardSettings.PositionsGroupOf(LiveNode.Group));
+        var partitions = (await group.PartitionCountsAsync())["frames"];
+        await group.CommitAsync([.. Enumerable.Range(0, partitions).Select(number => new PartitionOffset(new("frames", number), 1_000))], "");
+
+        await UntilAsync(() => State!.HasReader);
+        State!.Applied!.Offset.ShouldBe(0);
     }
 
     [Fact]
