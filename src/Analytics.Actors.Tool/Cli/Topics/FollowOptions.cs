@@ -66,7 +66,7 @@ internal sealed class FollowOptions
     {
         var topic = FileRecords.TopicOfLogs(target.Pipeline, request.File, settings);
         var positionFile = parse.GetValue(Position) ?? SenderState.DefaultFile(request.File, topic, target.Kafka.BootstrapServers);
-        using var session = new SendSession(target, request, parse.InvocationConfiguration.Output, settings.Error);
+        using var session = new SendSession(target, request, parse.InvocationConfiguration.Output, settings.Error) { MayBlock = false };
         var follower = new LogFollower(target, request, settings, session, topic) { BeginWith = parse.GetValue(BeginWith) };
         return await session.RunAsync([topic], () => follower.Records(positionFile, parse.GetValue(WarmStart)), settings.Cancellation)
             .ConfigureAwait(false);

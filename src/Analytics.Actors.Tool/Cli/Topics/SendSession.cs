@@ -83,6 +83,9 @@ internal sealed class SendSession : IDisposable
     /// <summary>True if the next records are history.</summary>
     public bool IsWarm { get; set; }
 
+    /// <summary>False if the enumeration of the records ends at cancellation. Reading standard input or a pipe ignores it.</summary>
+    public bool MayBlock { get; init; } = true;
+
     /// <param name="topics">The topics that are known in advance. Other topics are looked up when their first record appears.</param>
     public async Task<int> RunAsync(
         IReadOnlyCollection<string> topics, Func<IEnumerable<RecordedLine>> records, CancellationToken cancellation)
@@ -91,8 +94,8 @@ internal sealed class SendSession : IDisposable
         Exception? wrong = null;
         try
         {
-            // Reading standard input blocks its thread and ignores cancellation.
-            await Task.Run(() => SendAllAsync(records(), cancellation), cancellation).WaitAsync(cancellation).ConfigureAwait(false);
+            var sending = Task.Run(() => SendAllAsync(records(), cancellation), cancellation);
+            await (MayBlock ? sending.WaitAsync(cancellation) : sending).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
