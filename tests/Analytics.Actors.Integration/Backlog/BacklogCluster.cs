@@ -44,6 +44,8 @@ internal sealed class BacklogCluster(Cluster cluster, TopicReader reader) : IAsy
             var outputs = pipeline["modules"]!.AsObject().Select(module => $"MODULE-OUTPUT-{module.Key.ToUpperInvariant()}").ToList();
             await Task.WhenAll(topics.Select(topic => admin.CreateAsync((string?)topic.Value!["source"] ?? topic.Key, BacklogRecord.Partitions)));
             await Task.WhenAll(outputs.Except(admin.Topics().Keys).Select(topic => admin.CreateAsync(topic, 1)));
+            // Any broker may answer the next request, and the reader would ignore a topic that this broker does not list yet.
+            await admin.AwaitBrokersAsync();
             var options = new KafkaClientOptions { BootstrapServers = kafka.Bootstrap };
             return new BacklogCluster(cluster, await TopicReader.StartAsync(options, admin.Topics().Where(topic => outputs.Contains(topic.Key))));
         }

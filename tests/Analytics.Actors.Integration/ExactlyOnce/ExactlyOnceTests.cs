@@ -196,7 +196,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await StartAsync();
-        await admin.ConfigureOnAllBrokersAsync(Cluster.Guidance, "min.insync.replicas", "3");
+        await admin.ConfigureAsync(Cluster.Guidance, "min.insync.replicas", "3");
         await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 10_000, perSecond: 5);
         var node = cluster.StartNode("node-1");
         await FlowsAsync(cluster, 5);
@@ -230,7 +230,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
 
         // The node does not know the new limit, and it gets the records at once, so that their uploads share a transaction.
         node.Process.Send(Signal.Stop);
-        await admin.ConfigureOnAllBrokersAsync(Cluster.Evaluation, "max.message.bytes", "4000");
+        await admin.ConfigureAsync(Cluster.Evaluation, "max.message.bytes", "4000");
         sent.AddRange(await records.SendAsync(0, 8));
         var large = await records.SendOneAsync(0, stations: 100);
         sent.AddRange(await records.SendAsync(0, 8));

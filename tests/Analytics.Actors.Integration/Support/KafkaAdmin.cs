@@ -57,20 +57,23 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
     /// <summary>Deletes all topics except Kafka's internal topics.</summary>
     public Task DeleteAllAsync() => DeleteAsync(Topics().Keys.Where(topic => !topic.StartsWith("__", StringComparison.Ordinal)).ToList());
 
-    /// <summary>Changes a configuration entry of an existing topic.</summary>
-    public Task ConfigureAsync(string topic, string name, string value) => client.IncrementalAlterConfigsAsync(new()
+    /// <summary>Changes a configuration entry of an existing topic, and waits until every broker knows the new value.</summary>
+    public async Task ConfigureAsync(string topic, string name, string value)
     {
-        [new ConfigResource { Type = ResourceType.Topic, Name = topic }] =
-            [new ConfigEntry { Name = name, Value = value, IncrementalOperation = AlterConfigOpType.Set }],
-    });
+        await client.IncrementalAlterConfigsAsync(new()
+        {
+            [new ConfigResource { Type = ResourceType.Topic, Name = topic }] =
+                [new ConfigEntry { Name = name, Value = value, IncrementalOperation = AlterConfigOpType.Set }],
+        });
+        await AwaitBrokersAsync();
+    }
 
-    /// <summary>Changes a configuration entry of a topic, and waits until every broker knows the new value.</summary>
-    public async Task ConfigureOnAllBrokersAsync(string topic, string name, string value)
+    /// <summary>Waits until every broker has applied all earlier changes. A request returns as soon as the controller has committed its change.</summary>
+    public async Task AwaitBrokersAsync()
     {
-        await ConfigureAsync(topic, name, value);
-        // A broker applies metadata in order, so it knows the value when it has replicated a record of a newer topic.
-        var marker = $"configured-{Guid.NewGuid():N}";
-        await CreateAsync(marker, 1);
+        // A broker applies metadata in order, so it knows a change when it has replicated a record of a newer topic.
+        var marker = $"marker-{Guid.NewGuid():N}";
+        await CreateOnAsync(marker, [.. Metadata().Brokers.Select(broker => broker.BrokerId)]);
         using var producer = new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = bootstrapServers, Acks = Acks.All }).Build();
         await producer.ProduceAsync(marker, new Message<Null, string> { Value = "" });
     }
@@ -83,12 +86,18 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
     public Task TrimAsync(string topic, int partition, long before) => client.DeleteRecordsAsync([new TopicPartitionOffset(topic, partition, before)]);
 
     /// <summary>Creates ACLs that allow a user these operations on all resources with this name prefix.</summary>
-    public Task GrantAsync(string user, ResourceType type, string name, params AclOperation[] operations) =>
-        client.CreateAclsAsync(Rights(user, type, name, operations));
+    public async Task GrantAsync(string user, ResourceType type, string name, params AclOperation[] operations)
+    {
+        await client.CreateAclsAsync(Rights(user, type, name, operations));
+        await AwaitBrokersAsync();
+    }
 
     /// <summary>Deletes ACLs that were granted with the same arguments.</summary>
-    public Task RevokeAsync(string user, ResourceType type, string name, params AclOperation[] operations) =>
-        client.DeleteAclsAsync(Rights(user, type, name, operations).Select(right => right.ToFilter()));
+    public async Task RevokeAsync(string user, ResourceType type, string name, params AclOperation[] operations)
+    {
+        await client.DeleteAclsAsync(Rights(user, type, name, operations).Select(right => right.ToFilter()));
+        await AwaitBrokersAsync();
+    }
 
     /// <summary>Deletes all ACLs.</summary>
     public Task RevokeAllAsync() => client.DeleteAclsAsync(
