@@ -13,8 +13,10 @@ public sealed class LeaderlessPartitionTests
     [RealKafkaFact]
     public async Task A_backlog_continues_without_a_leaderless_partition_and_the_health_report_names_its_topic()
     {
-        // The controller quorum needs three brokers to survive the loss of one.
-        await using var kafka = await KafkaServer.StartAsync(brokers: 3, settings: ["default.replication.factor=2", "offsets.topic.replication.factor=2"]);
+        // The controller quorum needs three brokers to survive the loss of one. If a surviving broker missed a short session timeout,
+        // further partitions would lose their last in-sync replica.
+        await using var kafka = await KafkaServer.StartAsync(
+            brokers: 3, settings: ["default.replication.factor=2", "offsets.topic.replication.factor=2", "broker.session.timeout.ms=15000"]);
         using var admin = new KafkaAdmin(kafka.Bootstrap);
         await using var backlog = await BacklogCluster.CreateForCasesAsync(kafka);
         await admin.DeleteAsync(BacklogCases.Prices);
