@@ -132,9 +132,10 @@ public sealed class RefusalTests(SharedKafka kafka)
         await records.WaitUploadedAsync(sent);
         await admin.CreateAsync(Cluster.Guidance, Cluster.Partitions);
         await IsHealthyAsync(cluster, node);
-        var arrived = 0L;
-        for (var partition = 0; partition < Cluster.Partitions; partition++) arrived += (await admin.RangeAsync(Cluster.Guidance, partition)).End;
-        arrived.ShouldBeGreaterThan(0, "what had waited has left");
+        await Wait.UntilAsync(
+            async () => (await Task.WhenAll(Enumerable.Range(0, Cluster.Partitions).Select(partition => admin.RangeAsync(Cluster.Guidance, partition))))
+                .Any(range => range.End > 0),
+            Limit, () => $"the held results are uploaded; {cluster.State()}");
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
     }
 
