@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Integration.Support;
@@ -87,8 +85,9 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
         foreach (var (_, module) in pipeline["modules"]!.AsObject()) module!["history"] = "1d";
         await File.WriteAllTextAsync(cluster.Pipeline, pipeline.ToJsonString());
         await using var feed = new NumberedFeed(cluster, 1, 100);
+        var firstPort = FreePorts.Find(3);
         var settings = Enumerable.Range(1, 3).ToDictionary(
-            number => $"node-{number}", _ => new[] { "cluster.host=127.0.0.1", $"cluster.port={FreePort()}", "cluster.relay=true" });
+            number => $"node-{number}", number => new[] { "cluster.host=127.0.0.1", $"cluster.port={firstPort + number - 1}", "cluster.relay=true" });
         var storedResults = 0;
         foreach (var (name, more) in settings) cluster.StartNode(name, program: program, more: more);
         await AwaitResultsAsync();
@@ -128,13 +127,6 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
                 storedResults = count;
             }
         }
-    }
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
     // Every later release has the node in a separate library.

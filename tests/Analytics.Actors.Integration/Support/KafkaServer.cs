@@ -1,6 +1,4 @@
 using System.Buffers.Text;
-using System.Net;
-using System.Net.Sockets;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -26,7 +24,7 @@ internal sealed class KafkaServer : IAsyncDisposable
     private KafkaServer(RealKafka distribution, int brokers, IReadOnlyList<string> settings, bool hasUsers)
     {
         (this.distribution, this.brokers, this.settings, this.hasUsers) = (distribution, new JavaProcess?[brokers], settings, hasUsers);
-        firstPort = FreePorts(2 * brokers + 1);
+        firstPort = FreePorts.Find(2 * brokers + 1);
 
         // The command line of every server names a file in this folder. The janitor finds the processes by that name.
         Janitor.WatchFolder(folder.Path);
@@ -239,30 +237,6 @@ internal sealed class KafkaServer : IAsyncDisposable
     private string ControllerAddress(int id) => Address(brokers.Length + id - 1);
 
     private string Address(int index) => $"127.0.0.1:{firstPort + index}";
-
-    // The range lies below the ephemeral ports of Linux, so no outgoing connection takes the port of a killed broker.
-    private static int FreePorts(int count)
-    {
-        while (true)
-        {
-            var first = Random.Shared.Next(20_000, 32_000 - count);
-            if (Enumerable.Range(first, count).All(IsFree)) return first;
-        }
-    }
-
-    private static bool IsFree(int port)
-    {
-        try
-        {
-            using var listener = new TcpListener(IPAddress.Loopback, port);
-            listener.Start();
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
 
     private sealed class PortInUseException(string message) : InvalidOperationException(message);
 }
