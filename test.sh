@@ -180,13 +180,13 @@ case $tier in
     filter='Tier!=Component&Tier!=Full&Tier!=Performance'
     # These tests never wait, so more threads than processors would only slow them.
     run_settings=(-- "xUnit.MaxParallelThreads=$(nproc)")
-    build -p:RunAnalyzers=false -p:LargeGen0=true
+    build -p:RunAnalyzers=false
     optimize_later
     unit_tests
     ;;
   default)
     filter='Tier!=Full&Tier!=Performance'
-    build -p:RunAnalyzers=false -p:LargeGen0=true
+    build -p:RunAnalyzers=false
     optimize_later
     unit_tests
     side_by_side simulator_and_python integration_tests
