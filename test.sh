@@ -132,7 +132,7 @@ packaging() {
 }
 
 # A second call waits for the first one, and reuses its build.
-last_release() { [ -n "${ANALYTICS_TEST_RELEASE-}" ] || nice -n 19 tests/build-release.sh; }
+last_release() { printenv ANALYTICS_TEST_RELEASE | grep . || nice -n 19 tests/build-release.sh; }
 
 python_tests() { nice -n 19 python3 -B -m unittest discover -v "$1"; }
 
@@ -168,7 +168,7 @@ packaging_and_tests() {
   side_by_side fresh_clone packaging
   optimize_later
   side_by_side service unit_tests
-  ANALYTICS_TEST_RELEASE=${ANALYTICS_TEST_RELEASE:-$(last_release)}
+  ANALYTICS_TEST_RELEASE=$(last_release)
   export ANALYTICS_TEST_RELEASE
   integration_tests
 }
