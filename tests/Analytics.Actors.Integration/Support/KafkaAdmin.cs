@@ -68,7 +68,7 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
         await AwaitBrokersAsync();
     }
 
-    /// <summary>Waits until every broker has applied all earlier changes. A request returns as soon as the controller has committed its change.</summary>
+    /// <summary>Waits until every live KRaft broker has applied all earlier changes. A request returns when the controller has committed it.</summary>
     public async Task AwaitBrokersAsync()
     {
         // A broker applies metadata in order, so it knows a change when it has replicated a record of a newer topic.

@@ -83,7 +83,7 @@ internal sealed class SendSession : IDisposable
     /// <summary>True if the next records are history.</summary>
     public bool IsWarm { get; set; }
 
-    /// <summary>False if the enumeration of the records ends at cancellation. Reading standard input or a pipe ignores it.</summary>
+    /// <summary>True if reading the records can ignore cancellation, as reading standard input does.</summary>
     public bool MayBlock { get; init; } = true;
 
     /// <param name="topics">The topics that are known in advance. Other topics are looked up when their first record appears.</param>

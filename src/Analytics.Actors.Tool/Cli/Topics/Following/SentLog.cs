@@ -112,7 +112,8 @@ internal sealed class SentLog(KafkaTarget target, IReadOnlyList<TopicPartition> 
     private void Apply(IReadOnlyDictionary<TopicPartition, long> offsets)
     {
         if (offsets.Count == 0) return;
-        // A node that has not yet noticed a restart of the broker commits offsets of the lost records.
+        // A node that has not yet noticed a restart of the broker commits offsets of the lost records. They can be recognized only
+        // while the new log is shorter.
         var isStale = ends.Any(end => offsets.GetValueOrDefault(end.Key) > end.Value);
         var count = isStale ? 0 : pending.TakeWhile(sent => sent.Ends.All(end => offsets.GetValueOrDefault(end.Key) >= end.Value)).Count();
         if (count == 0 && HasReader) return;
