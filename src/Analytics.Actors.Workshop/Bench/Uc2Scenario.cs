@@ -10,7 +10,7 @@ namespace Analytics.Actors.Workshop.Bench;
 /// </summary>
 internal sealed class Uc2Scenario : IBenchScenario
 {
-    private const int DefaultRecords = 1_800_000, DefaultStations = 2_500;
+    private const int DefaultRecords = 1_800_000, DefaultStations = 2_500, AgeMinutes = 5;
 
     public string Name => "uc2";
 
@@ -20,13 +20,14 @@ internal sealed class Uc2Scenario : IBenchScenario
     {
         var records = options.Records ?? DefaultRecords;
         var stations = options.Stations ?? DefaultStations;
-        var startMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (records * 1_000L / stations);
+        // The last values begin a minute, and are too old for the real time to close it. That minute stays open for 65 s after the backlog.
+        var lastMinuteMs = ((DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / MinuteMs) - AgeMinutes) * MinuteMs;
+        var startMs = lastMinuteMs - ((records - stations) * 1_000L / stations);
         var workload = new Uc2Workload(stations, new WorkloadOptions { StartMs = startMs });
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
         progress.Report($"producing {records:#,0} records for {stations:#,0} sensors");
         var log = await broker.WriteAsync(workload, records, cancellation).ConfigureAwait(false);
         await broker.AddOutputAsync(Uc2Workload.Module, cancellation).ConfigureAwait(false);
-        // The minute that contains a sensor's last value does not close.
         var minutes = Enumerable.Range(0, stations).Sum(
             station => (workload.At(records - stations + station).TimestampMs / MinuteMs) - (workload.At(station).TimestampMs / MinuteMs));
         List<RawOutcome> raws = [];
