@@ -6,17 +6,18 @@ usage() {
   cat <<'END'
 Build the solution and run the tests. The last line is: N passed, N failed, N skipped.
 
-Usage: test.sh [--quick | --full | --performance]
+Usage: test.sh [--quick | --ci | --full | --performance]
 
   (no option)    Run the unit tests, one end-to-end test per feature, and a short simulation.
   --quick        Run only the short unit tests that need no node, broker or database server. Install nothing.
-  --full         Also run all long tests: fault tests, large property tests, analyzers, linters, packaging, systemd, real Kafka and upgrades.
+  --ci           Also run long tests: fault tests, large property tests, analyzers, linters, packaging, systemd, real Kafka and upgrades.
+  --full         Also run the extended tests, the longer fault tests, more simulator seeds, and an installation from a Git URL.
   --performance  Run only the tests that assert a time or a rate, one at a time. Use an idle machine.
 END
 }
 case "$#:${1-}" in
   0:) tier=default ;;
-  1:--quick | 1:--full | 1:--performance) tier=${1#--} ;;
+  1:--quick | 1:--ci | 1:--full | 1:--performance) tier=${1#--} ;;
   1:--help | 1:-h) usage; exit 0 ;;
   *) echo "$0: no such option: $* (see --help)" >&2; exit 2 ;;
 esac
@@ -46,7 +47,7 @@ install_kafka() {
   [ -n "${JAVA_HOME-}" ] || require_command javac default-jdk-headless
 }
 
-install_for_full_tier() {
+install_for_long_tests() {
   (require_command ip iproute2) || echo "The tests with network namespaces will be skipped." >&2
   # The tests of the manual use Debian's interpreter, whichever Python is first on the PATH.
   /usr/bin/python3 -c 'import sklearn' 2>/dev/null || install_packages python3-sklearn
@@ -58,7 +59,7 @@ install_for_full_tier() {
 
 [ "$tier" = quick ] || install_components
 [ "$tier" = quick ] || [ "$tier" = default ] || install_kafka
-[ "$tier" != full ] || install_for_full_tier
+case $tier in ci | full) install_for_long_tests ;; esac
 
 # Each step leaves its output, its exit code and its test results in this folder. tests/summarize.py reads them.
 results=$(mktemp -d)
@@ -140,13 +141,12 @@ python_tests() { nice -n 19 python3 -B -m unittest discover -v "$1"; }
 simulator_and_python() {
   local simulator=(nice -n 19 dotnet tests/Analytics.Actors.Simulation/bin/Release/net10.0/Analytics.Actors.Simulation.dll)
   step python "tests of the shipped Python modules" python_tests cluster-config/modules
-  if [ "$tier" = full ]; then
-    step release "build of the last release" last_release
-    step seeds "simulator: 300 seeds" "${simulator[@]}" --seeds 300
-    step bugs "simulator: all planted bugs" "${simulator[@]}" --bugs
-  else
-    step seeds "simulator: 12 seeds" "${simulator[@]}" --seeds 12
+  [ "$tier" = default ] || step release "build of the last release" last_release
+  step seeds "simulator: $seeds seeds" "${simulator[@]}" --seeds "$seeds"
+  if [ "$tier" = default ]; then
     step bugs "simulator: five planted bugs" "${simulator[@]}" --bugs 5
+  else
+    step bugs "simulator: all planted bugs" "${simulator[@]}" --bugs
   fi
 }
 
@@ -165,7 +165,7 @@ service() { step service "systemd service" deploy/check-service.sh; }
 
 # Both test projects contain cluster tests. A compiler or the other project would starve their nodes.
 packaging_and_tests() {
-  side_by_side fresh_clone packaging
+  if [ "$tier" = full ]; then side_by_side fresh_clone packaging; else packaging; fi
   optimize_later
   side_by_side service unit_tests
   ANALYTICS_TEST_RELEASE=$(last_release)
@@ -173,11 +173,11 @@ packaging_and_tests() {
   integration_tests
 }
 
-# The analyzers take half of the build time, so only --full runs them.
+# The analyzers take half of the build time, so only --ci and --full run them.
 run_settings=()
 case $tier in
   quick)
-    filter='Tier!=Component&Tier!=Full&Tier!=Performance'
+    filter='Tier!=Component&Tier!=Full&Tier!=Extended&Tier!=Performance'
     # These tests never wait, so more threads than processors would only slow them.
     run_settings=(-- "xUnit.MaxParallelThreads=$(nproc)")
     build -p:RunAnalyzers=false
@@ -185,14 +185,19 @@ case $tier in
     unit_tests
     ;;
   default)
-    filter='Tier!=Full&Tier!=Performance'
+    filter='Tier!=Full&Tier!=Extended&Tier!=Performance' seeds=12
     build -p:RunAnalyzers=false
     optimize_later
     unit_tests
     side_by_side simulator_and_python integration_tests
     ;;
+  ci)
+    filter='Tier!=Extended&Tier!=Performance' seeds=100
+    side_by_side static_checks build
+    side_by_side simulator_and_python packaging_and_tests
+    ;;
   full)
-    filter='Tier!=Performance'
+    filter='Tier!=Performance' seeds=300
     export ANALYTICS_THOROUGH=1
     side_by_side static_checks build
     side_by_side simulator_and_python packaging_and_tests

@@ -29,10 +29,12 @@ NO_REASON = "no reason given"
 MESSAGE_LINES = 8
 
 FULL = "long tests, analyzers, linters, the manual, deployment files, packaging, systemd, network namespaces, real Kafka, upgrades (./test.sh --full)"
+EXTENDED = "extended tests, longer fault tests, more simulator seeds, the installation from a Git URL (./test.sh --full)"
 PERFORMANCE = "tests that assert a time or a rate (./test.sh --performance)"
 NOT_RUN = {
     "quick": ["component tests, integration tests, Python tests, the simulator (./test.sh)", FULL, PERFORMANCE],
     "default": [FULL, PERFORMANCE],
+    "ci": [EXTENDED, PERFORMANCE],
     "full": [PERFORMANCE],
     "performance": ["tests that do not assert a time or a rate (./test.sh --full)"],
 }

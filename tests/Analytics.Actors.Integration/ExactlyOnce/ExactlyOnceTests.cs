@@ -174,6 +174,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
+    [Trait(Tier.Trait, Tier.Extended)]
     public async Task The_option_is_switched_on_and_off_node_by_node()
     {
         await using var cluster = await StartAsync();
@@ -192,6 +193,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
+    [Trait(Tier.Trait, Tier.Extended)]
     public async Task A_partition_without_enough_replicas_holds_only_its_own_outputs()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);

@@ -88,6 +88,7 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
     }
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Extended)]
     public async Task Sixty_four_shards_are_spread_evenly_and_a_fourth_node_takes_only_its_share()
     {
         const int Shards = 64;

@@ -10,7 +10,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// Restarts all node processes one after the other while records flow. No record may be lost or applied twice, and the nodes must hand their
 /// shards over gracefully. ANALYTICS_ROLLS sets the number of rolling restarts.
 /// </summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Extended)]
 public class RollingRestartTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
 {
     /// <summary>

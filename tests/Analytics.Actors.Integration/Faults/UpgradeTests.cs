@@ -75,7 +75,6 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
     /// <param name="killsFirst">True to kill the first node. The other nodes of 978e3610 then try to reopen their relay connections to its port.</param>
     [ReleaseTheory]
     [InlineData(true)]
-    [InlineData(false)]
     public async Task A_rolling_upgrade_under_traffic_counts_every_record_once(bool killsFirst)
     {
         var program = Path.GetFullPath(ReleaseTheoryAttribute.Programs[^1], SharedData.Checkout ?? Environment.CurrentDirectory);
@@ -128,6 +127,11 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
             }
         }
     }
+
+    [ReleaseTheory]
+    [InlineData(false)]
+    [Trait(Tier.Trait, Tier.Extended)]
+    public Task A_graceful_rolling_upgrade_counts_every_record_once(bool killsFirst) => A_rolling_upgrade_under_traffic_counts_every_record_once(killsFirst);
 
     // Every later release has the node in a separate library.
     private static bool IsFirstRelease(string program) => !File.Exists(Path.Combine(Path.GetDirectoryName(program)!, "Analytics.Actors.Node.dll"));

@@ -36,6 +36,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
     }
 
     [RealKafkaFact]
+    [Trait(Tier.Trait, Tier.Extended)]
     public async Task Killing_each_of_three_brokers_in_turn_loses_and_duplicates_nothing()
     {
         await using var kafka = await KafkaServer.StartAsync(brokers: 3);
@@ -54,6 +55,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
     }
 
     [RealKafkaFact]
+    [Trait(Tier.Trait, Tier.Extended)]
     public async Task Records_that_replace_a_truncated_log_end_after_an_unclean_leader_election_are_read()
     {
         await using var kafka = await KafkaServer.StartAsync(brokers: 3, settings: ["unclean.leader.election.enable=true"]);

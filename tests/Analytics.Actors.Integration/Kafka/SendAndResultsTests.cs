@@ -8,9 +8,12 @@ public sealed class SendAndResultsTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
+    [RealKafkaFact]
+    [Trait(Tier.Trait, Tier.Extended)]
+    public Task A_restarted_node_waits_for_three_brokers() => A_record_is_sent_its_result_is_read_and_a_restarted_node_waits_for_the_brokers(3);
+
     [RealKafkaTheory]
     [InlineData(1)]
-    [InlineData(3)]
     public async Task A_record_is_sent_its_result_is_read_and_a_restarted_node_waits_for_the_brokers(int brokers)
     {
         await using var kafka = await KafkaServer.StartAsync(brokers: brokers);

@@ -1,4 +1,5 @@
 using System.Runtime.Versioning;
+using Analytics.Actors.Integration.Support;
 
 namespace Analytics.Actors.Integration.Manual;
 
@@ -19,15 +20,18 @@ public class ManualCommandTests
         await machine.FollowAsync(steps);
     }
 
-    /// <summary>The model tutorial needs the Debian package python3-sklearn, which <c>test.sh --full</c> installs.</summary>
     [Theory, Trait("Tier", "Full")]
     [InlineData("docs/quickstart.md")]
     [InlineData("docs/tutorial.md")]
-    [InlineData("docs/log-tutorial.md")]
     [InlineData("docs/raw-telemetry.md")]
     [InlineData("docs/recipes.md")]
-    [InlineData("docs/model-tutorial.md")]
     public Task The_commands_of_a_long_page_run_as_printed(string page) => The_commands_of_a_page_run_as_printed(page);
+
+    /// <summary>The model tutorial needs the Debian package python3-sklearn, which <c>test.sh --full</c> installs.</summary>
+    [Theory, Trait(Tier.Trait, Tier.Extended)]
+    [InlineData("docs/log-tutorial.md")]
+    [InlineData("docs/model-tutorial.md")]
+    public Task The_commands_of_the_longest_pages_run_as_printed(string page) => The_commands_of_a_page_run_as_printed(page);
 
     [Theory]
     [InlineData("```sh\necho 1\n```\n```text\n2\n```")]

@@ -10,6 +10,9 @@ internal static class Tier
     /// <summary>The test is long, or it needs packaging, systemd, network namespaces or a real Kafka.</summary>
     public const string Full = "Full";
 
+    /// <summary>The test takes minutes, and CI omits it. Shorter tests must cover the same feature.</summary>
+    public const string Extended = "Extended";
+
     /// <summary>The test asserts a time, a rate or a memory size. test.sh runs these tests one at a time.</summary>
     public const string Performance = "Performance";
 }

@@ -30,6 +30,7 @@ public sealed class DailyTriggerTests
     [Theory]
     [InlineData(5, false)]
     [InlineData(2, true)]
+    [Trait("Tier", "Extended")]
     public async Task Daily_calls_reach_the_same_conclusions_as_a_call_for_every_change(int chargers, bool isBacklog)
     {
         var shipped = InputFiles.Pipeline(OcppDemo.PipelineFile);

@@ -28,6 +28,7 @@ public class LoadPredictionAccuracyTests(ITestOutputHelper output)
     private static string Data => SharedData.Path("data");
 
     [SharedDataFact]
+    [Trait("Tier", "Extended")]
     public void Melbourne_in_the_last_fifth_of_the_hours()
     {
         var data = MelbourneLoad.Read(Data, new StudyRequest(Data, "", _ => { }).Melbourne);
@@ -35,6 +36,7 @@ public class LoadPredictionAccuracyTests(ITestOutputHelper output)
     }
 
     [SharedDataFact]
+    [Trait("Tier", "Extended")]
     public void The_17_busiest_chargers_of_Boulder_in_the_last_eight_weeks()
     {
         var sessions = MeasuredSession.Boulder(Data).ToList();
