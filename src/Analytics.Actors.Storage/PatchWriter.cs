@@ -13,16 +13,18 @@ internal sealed class PatchWriter
 {
     private readonly StoreSession session;
     private readonly List<(ShardId Shard, EntityState Entity)> found = [];
+    private readonly bool[] hasCandidates;
 
     /// <summary>Queues the query for the bases that are not in the logs. The shards must be locked.</summary>
     public PatchWriter(StoreSession session, PlannedWrite[] writes)
     {
         this.session = session;
-        if (!Array.Exists(writes, HasCandidates)) return;
+        hasCandidates = Array.ConvertAll(writes, HasCandidates);
+        if (!hasCandidates.Contains(true)) return;
         var read = session.QueryEach(
             "SELECT shard, kind, key, state FROM entity WHERE shard = $1 AND kind = $2 AND key = $3",
             row => (row.Shard(0), new EntityState((EntityKind)row.Integer(1), row.Key(2), row.Blob(3))), found);
-        foreach (var (checkpoint, log, _) in writes.Where(HasCandidates))
+        foreach (var (checkpoint, log, _) in writes.Where((_, index) => hasCandidates[index]))
         {
             foreach (var entity in checkpoint.Entities.Where(entity => PatchRows.IsCandidate(entity) && log!.Changes.Find(entity.Kind, entity.Key) is null))
                 read.Add(checkpoint.Shard.Value, (int)entity.Kind, SqlValue.Key(entity.Key));
@@ -37,7 +39,7 @@ internal sealed class PatchWriter
         ISqlRows? mark = null;
         for (var index = 0; index < writes.Length; index++)
         {
-            if (outcomes[index] != CheckpointOutcome.Committed || !HasCandidates(writes[index])) continue;
+            if (outcomes[index] != CheckpointOutcome.Committed || !hasCandidates[index]) continue;
             var (checkpoint, log, _) = writes[index];
             List<EntityState> rows = [.. session.LastPerKey(checkpoint.Entities, entity => (entity.Kind, entity.Key)).Select(RowOf)];
             if (!rows.Exists(row => PatchRows.IsPatch(row.Kind))) continue;
