@@ -62,14 +62,14 @@ internal abstract partial class CheckpointStore
         async ValueTask<IReadOnlyList<EntityState>?> ReadAsOwnerAsync(StoreSession session, OwnedChangeLog owned)
         {
             var (logged, number, tableVersion) = owned.Read(kind, keys);
-            var (hasChanges, patches) = (logged.Count > 0, new PatchReader(shard));
+            var hasChanges = logged.Count > 0;
             // Without changes, the check shares the round trip of the entities.
             var rows = hasChanges ? null : QueryShard(session);
-            var found = await query(session, patches, logged.FindAll(entity => entity.Kind == kind)).ConfigureAwait(false);
+            var applyPatches = await QueryAsync(session, logged).ConfigureAwait(false);
             rows ??= QueryShard(session);
             await session.SendAsync().ConfigureAwait(false);
             return owned.IsOnlyWriter(rows[0].Epoch, rows[0].Number, number) && (!hasChanges || owned.AreTablesUnchanged(tableVersion))
-                ? patches.ApplyTo(found, logged) : null;
+                ? applyPatches() : null;
         }
 
         List<(Epoch Epoch, long Number)> QueryShard(StoreSession session) => session.Query(
@@ -78,8 +78,16 @@ internal abstract partial class CheckpointStore
         async ValueTask<IReadOnlyList<EntityState>> ReadStoredLogAsync(StoreSession session)
         {
             var logged = (await ChangeLogRows.ReadAsync(session, shard).ConfigureAwait(false)).Entities(kind, keys);
+            var applyPatches = await QueryAsync(session, logged).ConfigureAwait(false);
+            return applyPatches();
+        }
+
+        // A patch fits its base only in a consistent read, so the caller applies the patches after its check.
+        async ValueTask<Func<IReadOnlyList<EntityState>>> QueryAsync(StoreSession session, List<EntityState> logged)
+        {
             var patches = new PatchReader(shard);
-            return patches.ApplyTo(await query(session, patches, logged.FindAll(entity => entity.Kind == kind)).ConfigureAwait(false), logged);
+            var found = await query(session, patches, logged.FindAll(entity => entity.Kind == kind)).ConfigureAwait(false);
+            return () => patches.ApplyTo(found, logged);
         }
     }
 }
