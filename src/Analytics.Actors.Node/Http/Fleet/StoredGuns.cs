@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using System.Text;
 using Analytics.Actors.Core.Charging.Reliability;
 using Analytics.Actors.Core.Protocol;
@@ -18,6 +18,9 @@ namespace Analytics.Actors.Node.Http.Fleet;
 /// </remarks>
 internal static class StoredGuns
 {
+    [ThreadStatic]
+    private static List<TimelineInterval>? pastIntervals;
+
     /// <summary>
     /// Returns the timelines from the period's start, or from the start of the current outage if that is earlier. Apart from the current
     /// interval, each run of available and occupied time becomes one interval <c>up</c>.
@@ -51,9 +54,8 @@ internal static class StoredGuns
     private static CompactTimeline ReadTimeline(ReadOnlySpan<byte> message, long fromMs)
     {
         var (gun, charger) = ("", "");
-        // A field has at least two bytes.
-        var past = ArrayPool<TimelineInterval>.Shared.Rent(message.Length / 2);
-        var count = 0;
+        var past = pastIntervals ??= [];
+        past.Clear();
         ReadOnlySpan<byte> current = default;
         var hasCurrent = false;
         var last = (StartMs: 0L, State: Availability.Unknown, IsOnline: false);
@@ -62,17 +64,17 @@ internal static class StoredGuns
             if (fields.Field == GunAvailability.GunFieldNumber) gun = Encoding.UTF8.GetString(fields.Bytes);
             if (fields.Field == GunAvailability.ChargerFieldNumber) charger = Encoding.UTF8.GetString(fields.Bytes);
             if (fields.Field != GunAvailability.IntervalsFieldNumber) continue;
-            if (hasCurrent && (count == 0 || past[count - 1].Kind != last.State || past[count - 1].IsOnline != last.IsOnline))
-                past[count++] = new TimelineInterval(last.StartMs, last.State, [], last.IsOnline);
+            if (hasCurrent && (past.Count == 0 || past[^1].Kind != last.State || past[^1].IsOnline != last.IsOnline))
+                past.Add(new TimelineInterval(last.StartMs, last.State, [], last.IsOnline));
             current = fields.Bytes;
             hasCurrent = true;
             last = ReadInterval(current);
-            if (last.StartMs <= fromMs && Outage.IsEndedBy(last.State, last.IsOnline)) count = 0;
+            if (last.StartMs <= fromMs && Outage.IsEndedBy(last.State, last.IsOnline)) past.Clear();
         }
 
-        var timeline = hasCurrent ? TimelineOf(gun, charger, past.AsSpan(0, count), GunInterval.Parser.ParseFrom(current)) : new(gun, charger, [], []);
-        ArrayPool<TimelineInterval>.Shared.Return(past);
-        return timeline;
+        return hasCurrent
+            ? TimelineOf(gun, charger, CollectionsMarshal.AsSpan(past), GunInterval.Parser.ParseFrom(current))
+            : new(gun, charger, [], []);
     }
 
     private static CompactTimeline TimelineOf(string gun, string charger, ReadOnlySpan<TimelineInterval> past, GunInterval current)
