@@ -35,7 +35,7 @@ internal sealed class FleetAssembler(FleetRequest request, long nowMs)
         {
             stations.AddRange(complete);
             renamed.AddRange(waiting);
-            if (trend is not null) trends.Add(trend);
+            trends.Add(trend);
         }
     }
 
@@ -43,7 +43,7 @@ internal sealed class FleetAssembler(FleetRequest request, long nowMs)
     {
         if (sources.Length == 0) return new FleetSnapshot(request, nowMs, []);
         var trend = NewTrend();
-        if (trend is not null) trends.Add(trend);
+        trends.Add(trend);
         var separate = CalculateRenamed(trend);
         List<GunPlace> places =
             [.. stations.Concat(separate).SelectMany(station => station.Guns, (station, gun) => new GunPlace(station.Id, gun.Charger, gun.Name))];
@@ -52,7 +52,7 @@ internal sealed class FleetAssembler(FleetRequest request, long nowMs)
         var listed = stations.Select(station => station.WithoutAbsentGuns()).Where(station => station.Guns.Count > 0);
         return new FleetSnapshot(request, nowMs, [.. listed.OrderBy(station => station.Id, StringComparer.Ordinal)])
         {
-            Days = request.HasTrend ? [.. trends.Select(part => part.Days).Aggregate(AddDays)] : [],
+            Days = [.. trends.Select(part => part.Days).Aggregate(AddDays)],
             TableWarnings = request.IsWholeFleet ? [.. request.Policy.DescribeUnmatchedRows(places, new UtcRange(period.FromMs, period.UntilMs))] : [],
         };
     }
@@ -69,16 +69,17 @@ internal sealed class FleetAssembler(FleetRequest request, long nowMs)
     private static IEnumerable<FleetFigures> AddDays(IEnumerable<FleetFigures> sum, IEnumerable<FleetFigures> days) =>
         [.. sum.Zip(days, (one, other) => FleetFigures.Sum([one, other]))];
 
-    private FleetTrend? NewTrend() => request.HasTrend ? new(request.Views.Main().Clock, request.Period.At(request.Views.Main().Clock, nowMs)) : null;
+    private FleetTrend NewTrend() =>
+        request.HasTrend ? new(request.Views.Main().Clock, request.Period.At(request.Views.Main().Clock, nowMs)) : FleetTrend.Empty;
 
-    private FleetStation Calculate(StoredStation station, FleetTrend? trend, Func<string, long?>? firstMsInFleet)
+    private FleetStation Calculate(StoredStation station, FleetTrend trend, Func<string, long?>? firstMsInFleet)
     {
         var guns = sources.Zip(station.Sources, (source, stored) => source.GunsOf(station.Id, stored.Timelines, stored.Attempts, firstMsInFleet))
             .SelectMany(ofSource => ofSource).GroupBy(gun => gun.Key).Select(same => FleetGun.Merge([.. same]));
-        return new FleetStation(station.Id, station.Shard, [.. guns.Select(gun => trend is null ? gun with { Times = default } : trend.Add(gun))]);
+        return new FleetStation(station.Id, station.Shard, [.. guns.Select(trend.Add)]);
     }
 
-    private List<FleetStation> CalculateRenamed(FleetTrend? trend)
+    private List<FleetStation> CalculateRenamed(FleetTrend trend)
     {
         var starts = renamed.SelectMany(station => station.Sources).SelectMany(stored => stored.Timelines).Where(gun => gun.Intervals.Length > 0)
             .ToLookup(gun => gun.Charger, gun => (long?)gun.Intervals[0].StartMs, StringComparer.Ordinal);

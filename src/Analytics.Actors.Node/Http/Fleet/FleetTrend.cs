@@ -5,12 +5,21 @@ using static Analytics.Actors.Core.Times.Milliseconds;
 namespace Analytics.Actors.Node.Http.Fleet;
 
 /// <summary>Divides the time of guns between the local days of a period.</summary>
-internal sealed class FleetTrend(LocalClock clock, FleetPeriod period)
+internal sealed class FleetTrend
 {
-    private readonly long[] boundsMs =
-        [.. Enumerable.Range(period.FirstDay, period.Days).Select(day => clock.ToUtcMs(day * DayMs)), period.UntilMs];
+    private readonly long[] boundsMs;
+    private readonly UptimeDurations[] plain, adjusted;
 
-    private readonly UptimeDurations[] plain = new UptimeDurations[period.Days], adjusted = new UptimeDurations[period.Days];
+    public FleetTrend(LocalClock clock, FleetPeriod period)
+        : this([.. Enumerable.Range(period.FirstDay, period.Days).Select(day => clock.ToUtcMs(day * DayMs)), period.UntilMs])
+    {
+    }
+
+    private FleetTrend(long[] boundsMs) =>
+        (this.boundsMs, plain, adjusted) = (boundsMs, new UptimeDurations[boundsMs.Length - 1], new UptimeDurations[boundsMs.Length - 1]);
+
+    /// <summary>A trend without days. It counts nothing, so threads can share it.</summary>
+    public static FleetTrend Empty { get; } = new([0]);
 
     /// <summary>The times of each day, oldest first.</summary>
     public IEnumerable<FleetFigures> Days => plain.Zip(adjusted, (first, second) => new FleetFigures(first, second, null, null));
