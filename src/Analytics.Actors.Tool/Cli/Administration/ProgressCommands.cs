@@ -131,8 +131,10 @@ internal sealed class ProgressCommands(CliContext context)
     {
         if (await node.GetAsync($"{Root}/shards", cancellation).ConfigureAwait(false) is not JsonArray shards
             || await node.GetAsync($"{Root}/cluster", cancellation).ConfigureAwait(false) is not JsonObject cluster) return null;
-        var unreported = Enumerable.Range(0, (int)Number(cluster["shard_count"])).Except(ApiJson.ReadAll<ShardView>(shards).Select(shard => shard.Shard));
+        var unreported = Enumerable.Range(0, (int)Number(cluster["shard_count"])).Except(shards.Select(NumberOf));
         foreach (var shard in unreported) shards.Add(new JsonObject { ["shard"] = shard, ["node"] = null, ["phase"] = "no owner" });
-        return new JsonArray([.. shards.OrderBy(line => ApiJson.Read<ShardView>(line).Shard).Select(line => line!.DeepClone())]);
+        return new JsonArray([.. shards.OrderBy(NumberOf).Select(line => line!.DeepClone())]);
+
+        static int NumberOf(JsonNode? shard) => (int)Number(shard?["shard"]);
     }
 }
