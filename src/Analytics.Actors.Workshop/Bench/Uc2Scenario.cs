@@ -22,8 +22,7 @@ internal sealed class Uc2Scenario : IBenchScenario
         var stations = options.Stations ?? DefaultStations;
         // The last values begin a minute, and are too old for the real time to close it. That minute stays open for 65 s after the backlog.
         var lastMinuteMs = ((DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / MinuteMs) - AgeMinutes) * MinuteMs;
-        var startMs = lastMinuteMs - ((records - stations) * 1_000L / stations);
-        var workload = new Uc2Workload(stations, new WorkloadOptions { StartMs = startMs });
+        var workload = Uc2Workload.EndingAt(lastMinuteMs, stations, records);
         await using var broker = await BenchBroker.StartAsync(options, progress, cancellation).ConfigureAwait(false);
         progress.Report($"producing {records:#,0} records for {stations:#,0} sensors");
         var log = await broker.WriteAsync(workload, records, cancellation).ConfigureAwait(false);

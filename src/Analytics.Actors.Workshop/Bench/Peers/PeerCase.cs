@@ -26,11 +26,11 @@ internal sealed record PeerCase(
         ? Uc2(options.Stations ?? DefaultStations, options.Records, ((nowMs / MinuteMs) - 1) * MinuteMs)
         : Ocpp(options.Stations ?? DefaultStations, options.Records, ((nowMs / HourMs) - 1) * HourMs);
 
-    // The last value of each sensor is in the second after endMs. It closes the last minute, and its own minute is not checked.
+    // The minute that begins at endMs stays open, so it is not checked.
     private static PeerCase Uc2(int sensors, int? records, long endMs)
     {
         var seconds = Math.Max(1, ((records ?? DefaultMeasurements) / sensors) - 1L);
-        var workload = new Uc2Workload(sensors, new WorkloadOptions { StartMs = endMs - (seconds * 1_000) });
+        var workload = Uc2Workload.EndingAt(endMs, sensors, (seconds + 1) * sensors);
         // An installed program does not contain the module, so every node loads it from this assembly.
         var code = $"csharp:{Path.GetFileName(typeof(Uc2Statistics).Assembly.Location)}#{typeof(Uc2Statistics).FullName}";
         var pipeline = BenchPipelines.Edit(workload.Pipeline(keyed: true), root => root["modules"]![Uc2Workload.Module]!["code"] = code);

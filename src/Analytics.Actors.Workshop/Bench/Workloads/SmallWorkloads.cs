@@ -16,6 +16,10 @@ internal sealed class Uc2Workload(int stations = 1_000, WorkloadOptions? options
 
     public override IReadOnlyList<string> Topics { get; } = [Topic];
 
+    /// <summary>Creates a workload in which the last value of each sensor is in the first second of a minute, and closes the minute before.</summary>
+    public static Uc2Workload EndingAt(long minuteMs, int stations, long records) =>
+        new(stations, new WorkloadOptions { StartMs = minuteMs - ((records - stations) * 1_000 / stations) });
+
     public override WorkloadRecord At(long number)
     {
         var station = (int)(number % Stations);
