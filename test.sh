@@ -61,7 +61,7 @@ install_for_long_tests() {
 [ "$tier" = quick ] || [ "$tier" = default ] || install_kafka
 case $tier in ci | full) install_for_long_tests ;; esac
 
-# Each step leaves its output, its exit code and its test results in this folder. tests/summarize.py reads them.
+# Each step leaves its output, its exit code and its test results in this folder. tests/runner/summarize.py reads them.
 results=$(mktemp -d)
 clean_up() {
   local job
@@ -83,7 +83,7 @@ step() { # step ID TITLE COMMAND...
 }
 
 finish() {
-  python3 -B tests/summarize.py "$results" "$tier" "$SECONDS"
+  python3 -B tests/runner/summarize.py "$results" "$tier" "$SECONDS"
   exit
 }
 
@@ -101,7 +101,7 @@ side_by_side() { # side_by_side BACKGROUND FOREGROUND: runs two functions, and p
 
 test_project() { # test_project ID PROJECT: runs the tests that match $filter, and prints their progress
   dotnet test "tests/$2/bin/Release/net10.0/$2.dll" --filter "$filter" --logger "console;verbosity=normal" \
-    --logger "trx;LogFileName=tests-$1.trx" --results-directory "$results" "${run_settings[@]}" 2>&1 | python3 -B tests/progress.py "$1 tests"
+    --logger "trx;LogFileName=tests-$1.trx" --results-directory "$results" "${run_settings[@]}" 2>&1 | python3 -B tests/runner/progress.py "$1 tests"
 }
 run_tests() { step "tests-$1" "$1 tests" test_project "$@"; }
 unit_tests() { run_tests unit Analytics.Actors.Tests; }
@@ -122,12 +122,12 @@ precompile_workshop() {
   export ANALYTICS_TEST_WORKSHOP=$results/workshop/Analytics.Actors.Workshop.dll
 }
 
-fresh_clone() { step clone "a fresh clone" deploy/check-clone.sh; }
+fresh_clone() { step clone "a fresh clone" tests/packaging/check-clone.sh; }
 
 packaging() {
   publish || return
   precompile_workshop
-  step packages "packages" deploy/check-packages.sh --build .run/build --venv "$results/venv"
+  step packages "packages" tests/packaging/check-packages.sh --build .run/build --venv "$results/venv"
   # The tests of the manual then follow it with only the wheel.
   [ ! -x "$results/venv/bin/analytics" ] || export ANALYTICS_TEST_VENV=$results/venv
 }
@@ -151,17 +151,18 @@ simulator_and_python() {
 }
 
 static_checks() {
-  step deploy "deployment files and shell scripts" deploy/check.sh
+  step deploy "deployment files and shell scripts" tests/packaging/check-deployment.sh
   step wheel "tests of the wheel's tags" python_tests deploy/wheel
   step scripts "tests of the test scripts" python_tests tests
-  step manual "the manual as a website" deploy/manual/check.sh
+  step runner "tests of the test runner" python_tests tests/runner
+  step manual "the manual as a website" tests/packaging/check-website.sh
   step lint "linters for Python and JavaScript" .ci/lint/run.sh
 }
 
 # Short tests spend much of their time in the optimizing compiler. This raises its threshold to 1,024 calls (the value is hexadecimal).
 optimize_later() { export DOTNET_TC_CallCountThreshold=400; }
 
-service() { step service "systemd service" deploy/check-service.sh; }
+service() { step service "systemd service" tests/packaging/check-service.sh; }
 
 # Both test projects contain cluster tests. A compiler or the other project would starve their nodes.
 packaging_and_tests() {

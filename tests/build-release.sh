@@ -2,25 +2,24 @@
 # Builds released versions from the git history, for the upgrade tests.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+# shellcheck source=tests/runner/common.sh
+. "$root/tests/runner/common.sh"
 # The commits of all releases, oldest first.
 releases=(9b3b363 777a7d7 85c1fdb2 978e3610 9f47ebef e719140a)
-case "$#:${1-}" in
-  0:) releases=("${releases[-1]}") ;;
-  1:--all) ;;
-  1:-h | 1:--help)
-    cat <<'END'
+usage() {
+  cat <<'END'
 Build the last release into .run/releases, and print the value for ANALYTICS_TEST_RELEASE. An existing build is reused.
 
 Usage: build-release.sh [--all]
 
   --all   Build every release. The first release needs the Debian package librdkafka1, which this option installs.
 END
-    exit
-    ;;
-  *) echo "$0: Unknown option \"$*\". See --help." >&2; exit 2 ;;
+}
+case $* in
+  "") releases=("${releases[-1]}") ;;
+  --all) ;;
+  *) help_or_refuse "$@" ;;
 esac
-# shellcheck source=deploy/scripts/requirements.sh
-. "$root/deploy/scripts/requirements.sh"
 require_dotnet
 [ "${1-}" != --all ] || /sbin/ldconfig -p | grep librdkafka.so.1 >/dev/null || install_packages librdkafka1
 

@@ -2,11 +2,11 @@
 # Finds or downloads the Kafka distributions for the tests, and prints the variables that name them.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+# shellcheck source=tests/runner/common.sh
+. "$root/tests/runner/common.sh"
 current=4.4.0 oldest=2.2.2 zookeeper=3.5.10
-case "$#:${1-}" in
-  0:) ;;
-  1:-h | 1:--help)
-    cat <<END
+usage() {
+  cat <<END
 Find or download Apache Kafka $current and $oldest, and print one NAME=FOLDER line for each distribution.
 
 Usage: get-kafka.sh
@@ -19,12 +19,8 @@ A distribution is taken from the first of these places:
 A download must match the SHA-512 checksum that the server publishes.
 Exit codes: 0 success, 1 a download failed, 2 invalid arguments.
 END
-    exit
-    ;;
-  *) echo "$0: Unknown option \"$*\". See --help." >&2; exit 2 ;;
-esac
-# shellcheck source=deploy/scripts/requirements.sh
-. "$root/deploy/scripts/requirements.sh"
+}
+[ $# -eq 0 ] || help_or_refuse "$@"
 mirror=${APACHE_MIRROR:-https://archive.apache.org/dist}
 cache=$root/.run/kafka
 shared=$root/../shared

@@ -48,8 +48,8 @@ class GetKafkaTests(unittest.TestCase):
         self.addCleanup(folder.cleanup)
         self.clone = Path(folder.name, "a clone")
         self.cache = self.clone / ".run/kafka"
-        for script in ("tests/get-kafka.sh", "deploy/scripts/requirements.sh"):
-            (self.clone / script).parent.mkdir(parents=True)
+        for script in ("tests/get-kafka.sh", "tests/runner/common.sh", "deploy/scripts/requirements.sh"):
+            (self.clone / script).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(CHECKOUT / script, self.clone / script)
 
     def serve(self):

@@ -3,22 +3,18 @@
 set -uo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
-case ${1-} in
-  "") ;;
-  -h | --help)
-    cat <<'END'
+# shellcheck source=tests/runner/common.sh
+. "$root/tests/runner/common.sh"
+usage() {
+  cat <<'END'
 Run flake8 on Python files, mypy on Python files other than tests, and ESLint on JavaScript files. Files in .ci/lint/exempt.txt are left out.
 
 Missing tools are installed: flake8, mypy, nodejs and npm with apt-get, and ESLint with npm into .run/lint.
 Exit codes: 0 no findings, 1 findings, 2 bad arguments or a tool that could not be installed.
 END
-    exit
-    ;;
-  *) echo "$0: no such option: $1 (see --help)" >&2; exit 2 ;;
-esac
+}
+[ $# -eq 0 ] || help_or_refuse "$@"
 
-# shellcheck source=deploy/scripts/requirements.sh
-. "$root/deploy/scripts/requirements.sh"
 require_command flake8 flake8
 require_command mypy mypy
 require_command node nodejs
@@ -67,19 +63,6 @@ lint() ( # lint FOLDER EXEMPT_LIST
   done < <(comm -23 <(source_files) <(echo "$exempt"))
   exit "$status"
 )
-
-failed=0
-check() { # check TITLE COMMAND...: prints the output of the command only if it fails
-  local title=$1 output
-  shift
-  if output=$("$@" 2>&1); then
-    echo "ok       $title"
-  else
-    echo "FAILED   $title"
-    printf '%s\n' "$output" | sed 's/^/         /'
-    failed=1
-  fi
-}
 
 lint_sample() { # lint_sample FILE CONTENT [EXEMPT]: lints a folder that holds only this file
   local folder

@@ -42,6 +42,6 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
-      - run: deploy/check.sh
+      - run: tests/packaging/check-deployment.sh
       - run: docker build -f deploy/containers/Dockerfile -t analytics-actors .
       - run: docker run --rm analytics-actors --version

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Builds the packages, then uses them as a new user would, in a directory outside the checkout.
 set -uo pipefail
-root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
+root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
+# shellcheck source=tests/runner/common.sh
+. "$root/tests/runner/common.sh"
 usage() {
   cat <<END
 Build the packages for this platform and install the tool. Generate a Python module and a C# module, and run both with their tests.
@@ -18,15 +20,12 @@ while [ $# -gt 0 ]; do
   case $1 in
     --build) build=$(readlink -f "${2:?--build requires a folder}"); shift ;;
     --venv) venv=$(readlink -f "${2:?--venv requires a folder}"); shift ;;
-    -h | --help) usage; exit ;;
-    *) echo "$0: Unknown option \"$1\". See --help." >&2; exit 2 ;;
+    *) help_or_refuse "$1" ;;
   esac
   shift
 done
-# shellcheck source=deploy/scripts/requirements.sh
-. "$root/deploy/scripts/requirements.sh"
-# shellcheck source=deploy/checks.sh
-. "$root/deploy/checks.sh"
+# shellcheck source=tests/packaging/installed.sh
+. "$root/tests/packaging/installed.sh"
 require_dotnet
 require_command python3 python3
 
@@ -112,7 +111,7 @@ check "forward a benchmark to the workshop tool" has "records" analytics bench d
 check "use ASP.NET Core MVC in the C# module" use_mvc_in_module
 unset NUGET_PACKAGES
 venv=${venv:-$work/venv}
-"$root/deploy/check-wheel.sh" "$work/packages" "$venv" || failed=1
+"$root/tests/packaging/check-wheel.sh" "$work/packages" "$venv" || failed=1
 echo '{"realTimeData": [{"stationId": "S1", "sendTime": "2025-11-04T10:00:00Z", "gunPower": {"gunNo": ["01"], "outputPowerPerGunMax": [60]}}]}' >one.jsonl
 check "run that module with the wheel" has "status: 200" "$venv/bin/analytics" modules try top_power --records one.jsonl
 exit "$failed"

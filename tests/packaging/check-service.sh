@@ -3,31 +3,27 @@
 # The inner shell expands the text in single quotes.
 # shellcheck disable=SC2016
 set -euo pipefail
-root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
-case ${1-} in
-  "") ;;
-  -h | --help)
-    cat <<END
+root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
+# shellcheck source=tests/runner/common.sh
+. "$root/tests/runner/common.sh"
+usage() {
+  cat <<END
 Test installation, upgrade, rollback, backup, restore and removal of the service in a disposable sandbox (systemd in separate namespaces).
 The only change to this machine is that missing Debian packages are installed. The check requires root and the output of
 deploy/scripts/build.sh. It is skipped without them.
 END
-    exit
-    ;;
-  *) echo "$0: Unknown option \"$1\". See --help." >&2; exit 2 ;;
-esac
+}
+[ $# -eq 0 ] || help_or_refuse "$@"
 
 program=$root/.run/build
-skip() {
-  echo "skipped  systemd service: $1"
+skip_all() {
+  skip "systemd service" "$1"
   exit
 }
-[ "$(id -u)" -eq 0 ] || skip "the check needs root"
-command -v systemctl >/dev/null || command -v apt-get >/dev/null || skip "systemd is not installed"
-unshare --mount --pid --net --uts --ipc --cgroup --fork true 2>/dev/null || skip "this system does not allow namespaces"
-[ -x "$program/analytics" ] || skip ".run/build is missing; run deploy/scripts/build.sh first"
-# shellcheck source=deploy/scripts/requirements.sh
-. "$root/deploy/scripts/requirements.sh"
+[ "$(id -u)" -eq 0 ] || skip_all "the check needs root"
+command -v systemctl >/dev/null || command -v apt-get >/dev/null || skip_all "systemd is not installed"
+unshare --mount --pid --net --uts --ipc --cgroup --fork true 2>/dev/null || skip_all "this system does not allow namespaces"
+[ -x "$program/analytics" ] || skip_all ".run/build is missing; run deploy/scripts/build.sh first"
 require_command systemctl systemd
 require_command dbus-daemon dbus
 require_command pgrep procps

@@ -1,28 +1,24 @@
 #!/usr/bin/env bash
 # Uses the last commit as a new user would: installs it from its Git URL, and runs it from a clone.
 set -uo pipefail
-root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
-case "$#:${1-}" in
-  0:) ;;
-  1:-h | 1:--help)
-    cat <<END
+root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
+# shellcheck source=tests/runner/common.sh
+. "$root/tests/runner/common.sh"
+usage() {
+  cat <<END
 Install the last commit from its Git URL with pip, and run the demo. Then run ./analytics in pip's clone through a symbolic link.
 All files are in a temporary directory, which is deleted afterwards.
 
 Usage: check-clone.sh
 END
-    exit
-    ;;
-  *) echo "$0: Unknown option \"$*\". See --help." >&2; exit 2 ;;
-esac
+}
+[ $# -eq 0 ] || help_or_refuse "$@"
 if [ ! -e "$root/.git" ]; then
-  echo "skipped  fresh clone: this folder is not a git checkout"
+  skip "fresh clone" "this folder is not a git checkout"
   exit
 fi
-# shellcheck source=deploy/scripts/requirements.sh
-. "$root/deploy/scripts/requirements.sh"
-# shellcheck source=deploy/checks.sh
-. "$root/deploy/checks.sh"
+# shellcheck source=tests/packaging/installed.sh
+. "$root/tests/packaging/installed.sh"
 require_dotnet
 require_venv
 

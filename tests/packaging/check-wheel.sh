@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Installs the wheel as a Python user would, and uses it in an empty folder on a PATH without .NET.
 set -uo pipefail
-root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/.." && pwd)
+root=$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/../.." && pwd)
+# shellcheck source=tests/runner/common.sh
+. "$root/tests/runner/common.sh"
 usage() {
   cat <<END
 Install the wheel in a new virtual environment, and run its commands without .NET.
@@ -12,15 +14,10 @@ Usage: check-wheel.sh PACKAGES VENV
   VENV      The virtual environment to create. It is kept, and it sees Debian's Python packages.
 END
 }
-case "$#:${1-}" in
-  1:-h | 1:--help) usage; exit ;;
-  2:*) packages=$(readlink -f "$1") venv=$(readlink -f "$2") ;;
-  *) usage >&2; exit 2 ;;
-esac
-# shellcheck source=deploy/scripts/requirements.sh
-. "$root/deploy/scripts/requirements.sh"
-# shellcheck source=deploy/checks.sh
-. "$root/deploy/checks.sh"
+[ $# -eq 2 ] || help_or_refuse "$@"
+packages=$(readlink -f "$1") venv=$(readlink -f "$2")
+# shellcheck source=tests/packaging/installed.sh
+. "$root/tests/packaging/installed.sh"
 require_venv
 
 work=$(mktemp -d)
@@ -75,7 +72,7 @@ check "install the wheel" pip_install "$venv" "$wheel"
 check "the wheel has the version of the NuGet packages" has_version
 check "the wheel has a notice for each library" wheel_has_notices
 check "the wheel has every assembly of .NET and ASP.NET Core" has_frameworks
-check "send an e-mail" has "To: ops@example.com" alone python -B "$root/deploy/wheel/check_mail.py" "$venv/bin/analytics"
+check "send an e-mail" has "To: ops@example.com" alone python -B "$root/tests/packaging/check_mail.py" "$venv/bin/analytics"
 check "run the demo" has passed alone analytics demo --duration 3s --stations 20
 check "run the first command of the README" run_first_command
 check "copy the samples" has sessions.csv alone analytics samples

@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Checks the files in deploy/ (scripts, YAML, JSON, nginx, alerts, manifests) without a container engine or a cluster.
 set -uo pipefail
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+# shellcheck source=tests/runner/common.sh
+. "$root/tests/runner/common.sh"
 
 usage() {
   cat <<'END'
@@ -14,15 +16,9 @@ Exit codes: 0 success, 1 a check failed, 2 invalid arguments or a package could 
 END
 }
 
-case "$#:${1-}" in
-  0:) ;;
-  1:--help | 1:-h) usage; exit 0 ;;
-  *) echo "$0: Unknown option \"$*\". See --help." >&2; exit 2 ;;
-esac
+[ $# -eq 0 ] || help_or_refuse "$@"
 
 cd "$root" || exit 2
-# shellcheck source=deploy/scripts/requirements.sh
-. "$root/deploy/scripts/requirements.sh"
 # Debian puts nginx only on root's PATH.
 PATH=$PATH:/usr/sbin
 require_command shellcheck shellcheck
@@ -34,20 +30,6 @@ require_command openssl openssl
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-failed=0
-
-check() { # check WHAT COMMAND...: prints the command's output only if it fails
-  local what=$1 said
-  shift
-  if said=$("$@" 2>&1); then
-    echo "ok       $what"
-  else
-    echo "FAILED   $what"
-    printf '%s\n' "$said" | sed 's/^/         /'
-    failed=1
-  fi
-}
-skip() { echo "skipped  $1: $2"; }
 
 files() { # files FOLDER PATTERN...: lists matching files, excluding build output
   local folder=$1 names=(-name "$2")
