@@ -66,7 +66,9 @@ site() { # runs nginx -t with a temporary certificate and local addresses
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj /CN=localhost \
     -keyout "$work/tls/analytics.key" -out "$work/tls/analytics.pem" 2>/dev/null || return
   # Use the variant with static addresses, because Debian's nginx does not support "resolve".
-  sed "s#/etc/nginx/tls#$work/tls#; s/server node:\([0-9]*\) resolve/server 127.0.0.1:\1/; /^ *resolver /d" deploy/nginx/analytics.conf >"$work/site.conf"
+  # nginx -t binds its listeners. A Unix socket needs neither root nor a free port.
+  sed "s#/etc/nginx/tls#$work/tls#; s/server node:\([0-9]*\) resolve/server 127.0.0.1:\1/; /^ *resolver /d
+    s#listen \([0-9][0-9]*\)#listen unix:$work/\1.sock#" deploy/nginx/analytics.conf >"$work/site.conf"
   {
     echo "pid $work/nginx.pid; error_log stderr; events {} http { access_log off;"
     for kind in client_body proxy fastcgi uwsgi scgi; do echo "${kind}_temp_path $work/$kind;"; done
