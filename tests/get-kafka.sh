@@ -5,6 +5,8 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 # shellcheck source=tests/runner/common.sh
 . "$root/tests/runner/common.sh"
 current=4.4.0 oldest=2.2.2 zookeeper=3.5.10
+# The archive has every version, but it throttles and bans CI addresses. The CDN has only the latest releases.
+default_mirrors='https://dlcdn.apache.org https://archive.apache.org/dist'
 usage() {
   cat <<END
 Find or download Apache Kafka $current and $oldest, and print one NAME=FOLDER line for each distribution.
@@ -15,25 +17,34 @@ A distribution is taken from the first of these places:
   1. The folder in ANALYTICS_TEST_KAFKA, or in ANALYTICS_TEST_OLD_KAFKA.
   2. The folder ../shared/kafka beside the checkout.
   3. An earlier download in .run/kafka.
-  4. The server in APACHE_MIRROR (default: https://archive.apache.org/dist).
+  4. The first server in APACHE_MIRROR that has it. Separate the URLs with spaces (default: $default_mirrors).
 A download must match the SHA-512 checksum that the server publishes.
 Exit codes: 0 success, 1 a download failed, 2 invalid arguments.
 END
 }
 [ $# -eq 0 ] || help_or_refuse "$@"
-mirror=${APACHE_MIRROR:-https://archive.apache.org/dist}
+read -ra mirrors <<<"${APACHE_MIRROR:-$default_mirrors}"
 cache=$root/.run/kafka
 shared=$root/../shared
 
-unpack() { # unpack PATH FOLDER: downloads an archive from the mirror, verifies it and unpacks it
-  local url=$mirror/$1 archive=$2.tgz expected actual
+fetch() { # fetch URL FILE: downloads an archive and verifies it
+  local url=$1 archive=$2 expected actual
   local curl=(curl --fail --silent --show-error --location --retry 2 --connect-timeout 20 --speed-limit 1000 --speed-time 60)
   echo "Downloading $url..." >&2
   # The file holds the archive's name and the checksum, in the format of either sha512sum or gpg.
   expected=$("${curl[@]}" "$url.sha512" | sed "s#[^ ]*${1##*/}##" | tr -dc '0-9a-fA-F' | tr A-F a-f) && "${curl[@]}" --output "$archive" "$url" || return
   actual=$(sha512sum <"$archive")
   [ "${actual%% *}" = "$expected" ] || { echo "$url does not match its SHA-512 checksum." >&2; return 1; }
-  mkdir "$2" && tar -xzf "$archive" -C "$2" --strip-components 1
+}
+
+unpack() { # unpack PATH FOLDER: unpacks the archive of the first mirror that has an intact copy
+  local mirror
+  for mirror in "${mirrors[@]}"; do
+    fetch "$mirror/$1" "$2.tgz" || continue
+    mkdir "$2" && tar -xzf "$2.tgz" -C "$2" --strip-components 1
+    return
+  done
+  return 1
 }
 
 unpack_current() { unpack "kafka/$current/kafka_2.13-$current.tgz" "$1/kafka"; }

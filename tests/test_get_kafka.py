@@ -96,6 +96,16 @@ class GetKafkaTests(unittest.TestCase):
         self.files[CURRENT] = intact
         self.assertEqual(0, self.run_script()[0].returncode)
 
+    def test_the_next_mirror_is_used_only_for_a_missing_or_damaged_archive(self):
+        for path in (CURRENT, OLDEST):
+            self.files[f"/first{path}.sha512"] = self.files[f"{path}.sha512"]
+        self.files[f"/first{CURRENT}"] = self.files[CURRENT]
+        self.files[f"/first{OLDEST}"] = self.files[OLDEST][:-1]
+        run, _ = self.run_script(APACHE_MIRROR=f"{self.mirror}/first {self.mirror}")
+        self.assertEqual(0, run.returncode, run.stderr)
+        self.assertCountEqual(["2.2.2", "4.4.0"], os.listdir(self.cache))
+        self.assertEqual([OLDEST, ZOOKEEPER], [path for path in self.requests if path in (CURRENT, OLDEST, ZOOKEEPER)])
+
     def test_a_missing_file_leaves_no_partial_distribution(self):
         for path in (OLDEST, f"{OLDEST}.sha512", ZOOKEEPER):
             with self.subTest(path):
