@@ -82,6 +82,3 @@ nav:
       - architecture.md
       - benchmarks.md
       - testing.md
-extra:
-  # Released versions name these pages, which point to the new place of their content.
-  pointers: [cluster.md, reference/bench.md]

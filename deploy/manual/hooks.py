@@ -30,7 +30,7 @@ def on_config(config: Any) -> None:
 
 
 def on_nav(nav: Any, config: Any, files: Any) -> None:
-    listed = {page.file.src_uri for page in nav.pages} | set(config["extra"]["pointers"])
+    listed = {page.file.src_uri for page in nav.pages}
     for file in files.documentation_pages():
         if file.src_uri not in listed:
             log.warning("%s is missing from nav in mkdocs.yml.", file.src_uri)
