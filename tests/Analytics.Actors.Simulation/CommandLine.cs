@@ -59,7 +59,7 @@ internal static class CommandLine
                     var isSame = seed % RepeatEvery != 0 || Simulator.Run(seed, makeBug(), options.Nodes).TraceHash == result.TraceHash;
                     if (!isSame)
                         result = result with { Verdict = Verdict.WrongData,
-                            Findings = [new Finding("a second run of the same seed took another course"), .. result.Findings] };
+                            Findings = [new Finding("a second run of the same seed has another trace"), .. result.Findings] };
                     lock (total)
                     {
                         total.Add(result, one.Elapsed);
@@ -83,7 +83,7 @@ internal static class CommandLine
         if (failed.Findings.Count > 10) Console.WriteLine($"  and {failed.Findings.Count - 10} more");
         var failing = options.MakeBug() with { Workload = failed.Workload };
         var again = Simulator.Run(failed.Seed, failing, options.Nodes, keepsHistory: true);
-        if (again.TraceHash != failed.TraceHash) Console.WriteLine($"  a second run took another course: its trace is {again.TraceHash:x16}");
+        if (again.TraceHash != failed.TraceHash) Console.WriteLine($"  a second run has another trace: {again.TraceHash:x16}");
         var concerns = failed.Findings.Count > 0 ? failed.Findings[0].Concerns : [];
         var lines = options.ShowsAll || concerns.Count == 0 ? again.History : again.History.Where(line => Concerns(line, concerns)).ToList();
         Console.WriteLine(
@@ -180,9 +180,9 @@ internal static class CommandLine
         }
 
         public string Describe(int first, TimeSpan elapsed) => string.Create(CultureInfo.InvariantCulture,
-            $"{seeds.Count} seeds from {first}: right, {virtualMs / 3_600_000.0:0.0} virtual hours in {elapsed.TotalSeconds:0} s ({events} parts "
-                + $"applied, {forwarded} sent on by the shard that read them, {uploads} uploads, {revisions} of them revisions, {timedOut} batches by "
-                + $"deadline, {passivated} stations passivated, {commands} orders for stations, "
+            $"{seeds.Count} seeds from {first}: right, {virtualMs / 3_600_000.0:0.0} virtual hours in {elapsed.TotalSeconds:0} s ({events} events "
+                + $"applied, {forwarded} forwarded to another shard, {uploads} uploads, {revisions} of them revisions, {timedOut} batches by "
+                + $"deadline, {passivated} stations passivated, {commands} station commands, "
                 + $"{telemetryRuns} telemetry runs; a seed "
                 + $"takes {seconds.Order().ElementAt(seconds.Count / 2):0.00} s in the median); trace {trace:x16}");
     }

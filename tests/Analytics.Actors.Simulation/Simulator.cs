@@ -115,7 +115,7 @@ internal static class Simulator
         [Workload.ThirdOutput] = 1, [Workload.EchoOutput] = 1, [Workload.WatchOutput] = 1, [Workload.SpanOutput] = 2, ["MODULE-OUTPUT-TALLY"] = 1,
         ["MODULE-OUTPUT-REVISE"] = 2, ["MODULE-OUTPUT-BOTH"] = 2, ["sim.dead-letters"] = 2 };
 
-    internal const string NotIdle = "the cluster did not come to rest";
+    internal const string NotIdle = "the cluster did not become idle";
 
     // The cluster must stay idle for a while, because duplicates in flight can wake it. Then every node stops gracefully.
     internal static bool RunUntilIdle(World world, Cluster cluster)
@@ -149,7 +149,7 @@ internal static class Simulator
             new Finding(NotIdle,
                 pending.Select(line => line.Split(' ')).Where(words => words.Length > 2 && words[1] == "shard").Select(words => "shard " + words[2]).Distinct()
                     .ToArray()));
-        foreach (var line in pending) cluster.World.Note("restless: " + line);
+        foreach (var line in pending) cluster.World.Note("pending: " + line);
         return false;
     }
 }
