@@ -3,3 +3,4 @@ using Analytics.Actors.Tests;
 // Tests of whole nodes, databases and Kafka clients mostly wait, so more test classes run at once than there are processors.
 [assembly: CollectionBehavior(MaxParallelThreads = 6)]
 [assembly: ContinueOnThreadPool]
+[assembly: TestLog.PerTest]

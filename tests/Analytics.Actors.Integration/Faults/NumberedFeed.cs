@@ -3,6 +3,7 @@ using System.Text;
 using Analytics.Actors.Core;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Faults;
 
@@ -45,14 +46,14 @@ internal sealed class NumberedFeed : IAsyncDisposable
     public Task MoreAsync(int records)
     {
         var target = Count + records;
-        return Wait.UntilAsync(() => Count >= target, Limit, () => $"{target} records are sent, {Count} are; {State()}");
+        return Wait.UntilAsync(() => Count >= target, Limit, () => $"{target} records are sent, {Count} are; {State()}").AsSetupAsync();
     }
 
     /// <summary>Stops the feed and waits until all sent records are acknowledged.</summary>
     public async Task EndAsync()
     {
         await stop.CancelAsync();
-        await Wait.UntilAsync(() => running.IsCompleted, Limit, () => $"the feed ends; {State()}");
+        await Wait.UntilAsync(() => running.IsCompleted, Limit, () => $"the feed ends; {State()}").AsSetupAsync();
         await running;
     }
 

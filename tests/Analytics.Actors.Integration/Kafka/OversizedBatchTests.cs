@@ -1,6 +1,7 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Kafka;
 
@@ -40,7 +41,7 @@ public sealed class OversizedBatchTests(SharedKafka kafka)
         await using var consumer = sink.Consumer = new DataConsumer(options, "reader", sink, mode: FetchMode.Paced);
         foreach (var partition in partitions) _ = consumer.Assign(partition, 0);
 
-        await sink.Done.Task.WaitAsync(Limit);
+        await Waiting.ForResultAsync(sink.Done.Task, () => "the large batches are fetched");
         foreach (var partition in large) sink.Offsets[partition].ShouldBe([0, 1, 2]);
     }
 

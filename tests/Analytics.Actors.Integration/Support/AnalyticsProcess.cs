@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Analytics.Actors.Storage;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -10,15 +11,19 @@ internal sealed class AnalyticsProcess : IDisposable
 
     private readonly Process process;
     private readonly string arguments;
+    private readonly TestLog log;
     private readonly Lock gate = new();
     private readonly List<string> output = [];
     private readonly List<string> errors = [];
     private readonly List<(Predicate<string> Matches, TaskCompletionSource<string> Found)> waiting = [];
 
-    private AnalyticsProcess(Process process, string arguments)
+    private AnalyticsProcess(Process process, IReadOnlyList<string> arguments)
     {
         this.process = process;
-        this.arguments = arguments;
+        this.arguments = string.Join(' ', arguments);
+        var node = arguments.FirstOrDefault(argument => argument.StartsWith("nodeId=", StringComparison.Ordinal));
+        log = new TestLog(node?["nodeId=".Length..] ?? arguments.FirstOrDefault(argument => argument.All(char.IsAsciiLetter)) ?? "process");
+        log.Write($"$ {process.StartInfo.FileName} {string.Join(' ', process.StartInfo.ArgumentList)}");
         process.OutputDataReceived += (_, line) => Take(output, line.Data);
         process.ErrorDataReceived += (_, line) => Take(errors, line.Data);
         process.Start();
@@ -88,7 +93,7 @@ internal sealed class AnalyticsProcess : IDisposable
         foreach (var name in new[] { "LOG_LEVEL", "DATA_ANALYSIS_LOG", "DATA_ANALYSIS_CONFIG", "DATABASE_URL", "KAFKA_BOOTSTRAP_SERVERS", CrashPoint.Variable })
             start.Environment.Remove(name);
         foreach (var (name, value) in environment) start.Environment[name] = value;
-        return new AnalyticsProcess(new Process { StartInfo = start }, string.Join(' ', arguments));
+        return new AnalyticsProcess(new Process { StartInfo = start }, arguments);
     }
 
     /// <summary>Returns the first matching line of standard output, and waits for it if necessary.</summary>
@@ -105,14 +110,14 @@ internal sealed class AnalyticsProcess : IDisposable
         return Wait.ForAsync(found.Task, limit, () => $"a line of 'analytics {arguments}', which {State()}");
     }
 
-    /// <summary>Writes a line to standard input, and returns the first matching line of standard output.</summary>
-    public Task<string> AskAsync(string line, Predicate<string> isResponse, TimeSpan limit)
+    /// <summary>Writes a line to standard input, and waits for a matching line of standard output.</summary>
+    public Task AskAsync(string line, Predicate<string> isResponse, TimeSpan limit)
     {
         var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (gate) waiting.Add((isResponse, found));
         process.StandardInput.WriteLine(line);
         process.StandardInput.Flush();
-        return Wait.ForAsync(found.Task, limit, () => $"the response to '{line}' from 'analytics {arguments}', which {State()}");
+        return Wait.ForAsync(found.Task, limit, () => $"the response to '{line}' from 'analytics {arguments}', which {State()}").AsSetupAsync();
     }
 
     public void Send(Signal signal) => Signals.Send(process.Id, signal, () => $"'analytics {arguments}' {State()}");
@@ -162,6 +167,7 @@ internal sealed class AnalyticsProcess : IDisposable
     private void Take(List<string> lines, string? line)
     {
         if (line is null) return;
+        log.Write(line);
         lock (gate)
         {
             lines.Add(line);

@@ -5,13 +5,14 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Storage;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Support;
 
 /// <summary>
 /// Runs a broker and nodes as processes, with the smallest pipeline that can detect every kind of error. FEED keeps a station's latest eight numbers,
 /// evaluation_model returns their sum, and station_guidance runs after each of its uploads. Batches wait for all of their stations, however long a
-/// node is down. ANALYTICS_LOGS names a folder for the node logs, which are otherwise deleted with the cluster.
+/// node is down.
 /// </summary>
 internal sealed partial class Cluster : IAsyncDisposable
 {
@@ -193,7 +194,7 @@ internal sealed partial class Cluster : IAsyncDisposable
             Supervise();
             return node.Logged("NodeStarted: ") > 0;
         },
-        StartLimit, () => $"{node.Name} has started, which {node.Process.State()}");
+        StartLimit, () => $"{node.Name} has started, which {node.Process.State()}").AsSetupAsync();
 
     /// <summary>Waits until every shard runs on one of these nodes, and each of them has some.</summary>
     public async Task SettledAsync(TimeSpan limit, params IReadOnlyList<ClusterNode> on)
@@ -207,7 +208,7 @@ internal sealed partial class Cluster : IAsyncDisposable
             },
             limit, () =>
             $"all shards run on {string.Join(", ", on.Select(node => node.Name))}, of "
-                + $"which\n{string.Join('\n', on.Select(node => $"{node.Name} {node.Process.State()}"))}");
+                + $"which\n{string.Join('\n', on.Select(node => $"{node.Name} {node.Process.State()}"))}").AsSetupAsync();
     }
 
     /// <summary>Waits until the last module has produced this many uploads, which shows that records are processed end to end.</summary>
@@ -230,11 +231,6 @@ internal sealed partial class Cluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        if (Environment.GetEnvironmentVariable("ANALYTICS_LOGS") is { Length: > 0 } logs)
-        {
-            foreach (var node in nodes) await File.WriteAllLinesAsync(Path.Combine(logs, $"{node.Name}.log"), node.AllLines);
-        }
-
         foreach (var node in nodes) node.Dispose();
         foreach (var (_, forwarder) in forwarders) forwarder.Dispose();
         if (Reader is not null) await Reader.DisposeAsync();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -8,6 +9,7 @@ internal sealed class JavaProcess : IAsyncDisposable
 {
     private readonly Process process;
     private readonly ConcurrentQueue<string> lines = new();
+    private readonly TestLog log = new("java");
 
     /// <summary>Starts the Java of JAVA_HOME, or else the Java on the PATH, as Kafka's own scripts do.</summary>
     public JavaProcess(IEnumerable<string> arguments)
@@ -49,6 +51,8 @@ internal sealed class JavaProcess : IAsyncDisposable
 
     private void Capture(object sender, DataReceivedEventArgs line)
     {
-        if (line.Data is not null) lines.Enqueue(line.Data);
+        if (line.Data is null) return;
+        log.Write(line.Data);
+        lines.Enqueue(line.Data);
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Analytics.Actors.Tests;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 
@@ -21,21 +22,23 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
             Name = topic, NumPartitions = partitions, ReplicationFactor = await DefaultReplicationFactorAsync(),
             Configs = settings.ToDictionary(setting => setting.Name, setting => setting.Value),
         }]);
-        await Wait.UntilAsync(() => Topics().GetValueOrDefault(topic) == partitions, Limit, () => $"{topic} has {partitions} partitions with leaders");
+        await Wait.UntilAsync(() => Topics().GetValueOrDefault(topic) == partitions, Limit, () => $"{topic} has {partitions} partitions with leaders")
+            .AsSetupAsync();
     }
 
     /// <summary>Creates a topic with one partition whose replicas are on these brokers. The first broker is the leader.</summary>
     public async Task CreateOnAsync(string topic, params IReadOnlyList<int> brokers)
     {
         await client.CreateTopicsAsync([new TopicSpecification { Name = topic, NumPartitions = 1, ReplicasAssignments = new() { [0] = [.. brokers] } }]);
-        await Wait.UntilAsync(() => Topics().GetValueOrDefault(topic) == 1, Limit, () => $"{topic} has a leader");
+        await Wait.UntilAsync(() => Topics().GetValueOrDefault(topic) == 1, Limit, () => $"{topic} has a leader").AsSetupAsync();
     }
 
     /// <summary>Increases a topic's partition count to this number.</summary>
     public async Task GrowAsync(string topic, int partitions)
     {
         await client.CreatePartitionsAsync([new PartitionsSpecification { Topic = topic, IncreaseTo = partitions }]);
-        await Wait.UntilAsync(() => Topics().GetValueOrDefault(topic) == partitions, Limit, () => $"{topic} has {partitions} partitions with leaders");
+        await Wait.UntilAsync(() => Topics().GetValueOrDefault(topic) == partitions, Limit, () => $"{topic} has {partitions} partitions with leaders")
+            .AsSetupAsync();
     }
 
     /// <summary>Returns the configured number of replicas of each partition of a topic.</summary>
@@ -45,13 +48,13 @@ internal sealed class KafkaAdmin(string bootstrapServers) : IDisposable
     /// <summary>Waits until exactly these brokers are the in-sync replicas of every partition.</summary>
     public Task InSyncAsync(string topic, params IReadOnlyList<int> brokers) => Wait.UntilAsync(
         () => Metadata(topic).Topics.Single().Partitions.All(partition => partition.InSyncReplicas.Order().SequenceEqual(brokers.Order())),
-        Limit, () => $"{topic} is in sync on {string.Join(", ", brokers)}");
+        Limit, () => $"{topic} is in sync on {string.Join(", ", brokers)}").AsSetupAsync();
 
     public async Task DeleteAsync(params IReadOnlyList<string> topics)
     {
         if (topics.Count == 0) return;
         await client.DeleteTopicsAsync(topics);
-        await Wait.UntilAsync(() => !Topics().Keys.Any(topics.Contains), Limit, () => $"{string.Join(", ", topics)} are deleted");
+        await Wait.UntilAsync(() => !Topics().Keys.Any(topics.Contains), Limit, () => $"{string.Join(", ", topics)} are deleted").AsSetupAsync();
     }
 
     /// <summary>Deletes all topics except Kafka's internal topics.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -87,7 +88,7 @@ internal sealed class KafkaServer : IAsyncDisposable
             var failure = await FailureAsync(process);
             return failure is PortInUseException || process.Logged("NodeExists") ? false : throw failure;
         },
-        StartLimit, () => $"broker {broker} restarts; {State()}");
+        StartLimit, () => $"broker {broker} restarts; {State()}").AsSetupAsync();
 
     /// <summary>The last log lines of each broker, for the message of a failed test.</summary>
     public string State() => string.Join('\n', Ids.Select(id => $"broker {id}: {brokers[id - 1]?.LastLines(10)}"));
@@ -107,7 +108,8 @@ internal sealed class KafkaServer : IAsyncDisposable
 
         // KRaft brokers need a quorum to start, so all brokers are launched before the wait.
         var launched = Ids.Select(Launch).ToList();
-        await Wait.UntilAsync(() => launched.Exists(process => process.HasExited) || launched.TrueForAll(HasStarted), StartLimit, () => $"Kafka starts; {State()}");
+        await Wait.UntilAsync(() => launched.Exists(process => process.HasExited) || launched.TrueForAll(HasStarted), StartLimit, () => $"Kafka starts; {State()}")
+            .AsSetupAsync();
         if (launched.Find(process => process.HasExited) is { } failed) throw await FailureAsync(failed);
     }
 
@@ -129,7 +131,8 @@ internal sealed class KafkaServer : IAsyncDisposable
             [$"dataDir={folder.File("zookeeper")}", "clientPortAddress=127.0.0.1", $"clientPort={ZooKeeperPort}", "tickTime=1000", "admin.enableServer=false"]);
         zooKeeper = Java("org.apache.zookeeper.server.ZooKeeperServerMain", file);
         await Wait.UntilAsync(
-            () => zooKeeper.HasExited || zooKeeper.Logged("binding to port"), StartLimit, () => $"ZooKeeper starts; {zooKeeper.LastLines(20)}");
+            () => zooKeeper.HasExited || zooKeeper.Logged("binding to port"), StartLimit, () => $"ZooKeeper starts; {zooKeeper.LastLines(20)}")
+            .AsSetupAsync();
         if (zooKeeper.HasExited) throw await FailureAsync(zooKeeper);
     }
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -90,9 +91,11 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
         node = AnalyticsProcess.Start(folder.Path, environment, ["node", .. settings.SelectMany(setting => new[] { "--set", setting })]);
         var line = await node.LineAsync(text => text.Contains("\"event\":\"HttpStarted\"", StringComparison.Ordinal), StartLimit);
         api = new Uri(ApiAddress().Match(JsonDocument.Parse(line).RootElement.GetProperty("message").GetString()!).Value);
-        await Wait.UntilAsync(async () => await StatusAsync("health/ready") == HttpStatusCode.OK, StartLimit, () => $"the node is ready, which {node.State()}");
+        await Wait.UntilAsync(async () => await StatusAsync("health/ready") == HttpStatusCode.OK, StartLimit, () => $"the node is ready, which {node.State()}")
+            .AsSetupAsync();
         await Wait.UntilAsync(
-            async () => (await GetAsync("health")).GetProperty("status").GetString() == "healthy", StartLimit, () => $"the node is healthy; it {node.State()}");
+            async () => (await GetAsync("health")).GetProperty("status").GetString() == "healthy", StartLimit, () => $"the node is healthy; it {node.State()}")
+            .AsSetupAsync();
     }
 
     /// <summary>

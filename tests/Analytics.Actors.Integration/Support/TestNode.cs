@@ -101,7 +101,7 @@ internal sealed class TestNode : IAsyncDisposable
         try
         {
             await host.StartAsync(CancellationToken.None);
-            await Wait.UntilAsync(host.IsReadyAsync, StartLimit, () => $"the node is ready\n{string.Join('\n', log.Lines)}");
+            await Wait.UntilAsync(host.IsReadyAsync, StartLimit, () => $"the node is ready\n{string.Join('\n', log.Lines)}").AsSetupAsync();
             return node;
         }
         catch

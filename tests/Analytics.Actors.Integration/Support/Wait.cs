@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -15,7 +16,7 @@ internal static class Wait
         var waited = Stopwatch.StartNew();
         while (!await condition())
         {
-            if (waited.Elapsed > limit) throw new TimeoutException($"not within {limit.TotalSeconds:0.#} s: {what()}");
+            if (waited.Elapsed > limit) throw new ConditionNotMetException($"not within {limit.TotalSeconds:0.#} s: {what()}");
             // The polling interval grows with the waiting time, so that polling does not slow down the system under test.
             await Task.Delay(TimeSpan.FromTicks(Math.Clamp(waited.Elapsed.Ticks / 20, LeastPause.Ticks, LongestPause.Ticks)));
         }
@@ -30,7 +31,7 @@ internal static class Wait
         }
         catch (TimeoutException)
         {
-            throw new TimeoutException($"not within {limit.TotalSeconds:0.#} s: {what()}");
+            throw new ConditionNotMetException($"not within {limit.TotalSeconds:0.#} s: {what()}");
         }
     }
 }

@@ -164,7 +164,7 @@ public class BackpressureTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
         public DataConsumer Consumer { get; }
         public Dictionary<TopicPartition, long> Next { get; }
 
-        public Task ReadToEndAsync() => Task.WhenAny(ended.Task, Consumer.Completion).Unwrap().WaitAsync(Waiting.Timeout);
+        public Task ReadToEndAsync() => Waiting.ForResultAsync(Task.WhenAny(ended.Task, Consumer.Completion).Unwrap(), () => "all records are read");
 
         public void Pause(TopicPartition partition)
         {

@@ -46,15 +46,7 @@ internal sealed class EventLog<T>
             met = waiter.Task;
         }
 
-        try
-        {
-            await met.WaitAsync(Waiting.Timeout);
-        }
-        catch (TimeoutException)
-        {
-            throw new TimeoutException($"Not seen within {Waiting.Timeout.TotalSeconds} s; seen were {All.Count}: {string.Join("; ", All.TakeLast(20))}");
-        }
-
+        await Waiting.ForResultAsync(met, () => $"the expected event; seen were {All.Count}: {string.Join("; ", All.TakeLast(20))}");
         return All;
     }
 

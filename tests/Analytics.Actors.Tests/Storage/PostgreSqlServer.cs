@@ -23,6 +23,7 @@ public sealed class PostgreSqlServer : IDisposable
     private readonly ReservedPort reserved = new();
     private readonly string? networkNamespace;
     private readonly string host;
+    private readonly TestLog serverLog = new("postgresql");
     private bool isDisposed;
 
     public PostgreSqlServer() : this("127.0.0.1", null)
@@ -47,6 +48,8 @@ public sealed class PostgreSqlServer : IDisposable
     public int Port => networkNamespace is null ? reserved.Number : NpgsqlConnection.DefaultPort;
 
     private string Data => Path.Combine(folder.FullName, "data");
+
+    private string LogFile => Path.Combine(folder.FullName, "log");
 
     /// <summary>Returns a connection string for the named schema, and creates the schema if it is missing.</summary>
     /// <param name="port">The port of a proxy in front of the server, or null for the server's port.</param>
@@ -76,7 +79,7 @@ public sealed class PostgreSqlServer : IDisposable
         return command.ExecuteScalar();
     }
 
-    public void Start() => RunServerTool("pg_ctl", "start", "-w", "-t", "180", "-s", "-D", Data, "-l", Path.Combine(folder.FullName, "log"), "-o",
+    public void Start() => RunServerTool("pg_ctl", "start", "-w", "-t", "180", "-s", "-D", Data, "-l", LogFile, "-o",
         $"-p {Port} -c listen_addresses={host} -c unix_socket_directories={folder.FullName} -c max_connections=60 -c log_min_messages=warning");
 
     /// <param name="mode">"fast" for an administrative shutdown, or "immediate" to simulate a crash.</param>
@@ -100,6 +103,7 @@ public sealed class PostgreSqlServer : IDisposable
         }
         finally
         {
+            if (File.Exists(LogFile)) serverLog.Write(File.ReadAllText(LogFile));
             reserved.Dispose();
             folder.Delete(recursive: true);
         }

@@ -13,8 +13,32 @@ internal static class Waiting
         using var timeout = new CancellationTokenSource(Timeout);
         while (!await condition())
         {
-            if (timeout.IsCancellationRequested) throw new TimeoutException($"Not within {Timeout.TotalSeconds} s: {await describe()}");
+            if (timeout.IsCancellationRequested) throw new ConditionNotMetException($"Not within {Timeout.TotalSeconds} s: {await describe()}");
             await Task.Delay(10);
         }
+    }
+
+    /// <summary>
+    /// Marks a wait for a start, a failover or a broker. It fails with a <see cref="TimeoutException"/>, so test.sh repeats the test.
+    /// Never use it for a wait that a lost record or result would prolong.
+    /// </summary>
+    public static async Task AsSetupAsync(this Task wait)
+    {
+        try
+        {
+            await wait;
+        }
+        catch (ConditionNotMetException unmet)
+        {
+            throw new TimeoutException(unmet.Message, unmet);
+        }
+    }
+
+    /// <summary>Waits for a task that only a record or a result completes.</summary>
+    public static async Task ForResultAsync(Task task, Func<string> describe)
+    {
+        if (await Task.WhenAny(task.WaitAsync(Timeout)) is { Exception.InnerException: TimeoutException } && !task.IsFaulted)
+            throw new ConditionNotMetException($"Not within {Timeout.TotalSeconds} s: {describe()}");
+        await task;
     }
 }

@@ -158,7 +158,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
 
             lock (gate)
             {
-                throw new TimeoutException("Not read on: " + string.Join(", ",
+                throw new ConditionNotMetException("Not read on: " + string.Join(", ",
                     places.Values.Where(place => place.Next < place.End).Select(place => $"{place.Partition} at {place.Next} of {place.End}")));
             }
         }

@@ -104,7 +104,8 @@ internal sealed class BrowserPage : IAsyncDisposable
         catch (WaitTaskTimeoutException late)
         {
             var text = await Page.EvaluateExpressionAsync<string>("document.body.innerText");
-            throw new TimeoutException($"Not within {Waiting.Timeout.TotalSeconds} s: {condition}. {string.Join("; ", Errors)} The page says: {text}", late);
+            throw new ConditionNotMetException(
+                $"Not within {Waiting.Timeout.TotalSeconds} s: {condition}. {string.Join("; ", Errors)} The page says: {text}", late);
         }
     }
 

@@ -206,7 +206,7 @@ public sealed class ClusterNodeTests : IDisposable
             await node.WaitUntilAsync($"{count} shards run on {node.Host.Options.NodeId}",
                 async () => (await EpochsAsync(node)).Count == count && await node.Host.IsReadyAsync());
         }
-        catch (TimeoutException late)
+        catch (ConditionNotMetException late)
         {
             // The logs of the other nodes show where a missing shard is and why.
             throw new TimeoutException(

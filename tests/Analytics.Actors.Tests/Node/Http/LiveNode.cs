@@ -52,6 +52,7 @@ internal sealed class LiveNode : IAsyncDisposable
     /// <param name="configure">Changes the node's dependencies after <see cref="TestTimeouts"/> has been applied, for example to control a clock.</param>
     public LiveNode(NodeOptions options, PipelineConfiguration pipeline, Func<NodeDependencies, NodeDependencies> configure, params IModule[] modules)
     {
+        Log = new LogLines(options.NodeId);
         logging = LoggerFactory.Create(builder => builder.AddProvider(Log));
         store = options.Store.Path is { } path ? new SqliteCheckpointStore(path, TestTimeouts.Sqlite) : options.Store.Connect();
         var byName = modules.ToDictionary(module => module.Name);
@@ -79,7 +80,7 @@ internal sealed class LiveNode : IAsyncDisposable
     public Action<PipelineConfiguration>? OnReload { get; set; }
 
     /// <summary>The node's log entries at level Information and above.</summary>
-    public LogLines Log { get; } = new();
+    public LogLines Log { get; }
     public HttpClient Http { get; } = new() { Timeout = Waiting.Timeout };
 
     /// <summary>The address as host:port, which is the format that commands accept.</summary>
@@ -137,7 +138,8 @@ internal sealed class LiveNode : IAsyncDisposable
         await Host.StartAsync(CancellationToken.None);
     }
 
-    public Task WaitReadyAsync() => WaitUntilAsync("ready", async () => (await GetAsync("/health/ready")).Status == HttpStatusCode.OK);
+    public Task WaitReadyAsync() =>
+        WaitUntilAsync("ready", async () => (await GetAsync("/health/ready")).Status == HttpStatusCode.OK).AsSetupAsync();
 
     public async Task<(HttpStatusCode Status, JsonNode Body)> GetAsync(string path)
     {

@@ -4,9 +4,10 @@ using Microsoft.Extensions.Logging;
 namespace Analytics.Actors.Tests.Node.Http;
 
 /// <summary>Captures log entries in order. Each entry is the message text followed by the exception.</summary>
-internal sealed class LogLines : ILoggerProvider, ILogger
+internal sealed class LogLines(string node = "node") : ILoggerProvider, ILogger
 {
     private readonly EventLog<string> lines = new();
+    private readonly TestLog file = new(node);
 
     public IReadOnlyCollection<string> All => lines.All;
 
@@ -16,8 +17,12 @@ internal sealed class LogLines : ILoggerProvider, ILogger
 
     public ILogger CreateLogger(string categoryName) => this;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        lines.Add($"{formatter(state, exception)}{exception}");
+    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    {
+        var line = $"{formatter(state, exception)}{exception}";
+        file.Write(logLevel, line);
+        lines.Add(line);
+    }
 
     public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
 

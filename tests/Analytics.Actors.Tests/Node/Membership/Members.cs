@@ -90,7 +90,7 @@ internal sealed class Members : IAsyncDisposable
                         && count <= (Shards + nodes.Count - 1) / nodes.Count);
             });
         }
-        catch (TimeoutException late)
+        catch (ConditionNotMetException late)
         {
             throw new TimeoutException($"{late.Message}\n{Describe()}", late);
         }

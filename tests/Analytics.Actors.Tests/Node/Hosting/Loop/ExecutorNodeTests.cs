@@ -161,7 +161,7 @@ public sealed class ExecutorNodeTests : IDisposable
             var shard = node.Host.Options.ShardOf(station);
             await using var platform = new Platform(broker, Pipeline);
             await platform.SendAsync(Meters, SmallPipelines.Values(1, station));
-            await hanging.Task.WaitAsync(Waiting.Timeout);
+            await Waiting.ForResultAsync(hanging.Task, () => "the module is called");
             // On a busy machine, an endless loop needs more than one timeout to use its CPU time.
             var loop = node.Host.Running.Executors.Loops[2];
             var startTime = loop.Observe()!.Value.CpuTime;
