@@ -90,6 +90,9 @@ internal sealed class CoreNode
     /// <summary>The partitions that deliver neither records nor end offsets.</summary>
     public HashSet<TopicPartition> Leaderless { get; } = [];
 
+    /// <summary>True to report the end offsets as the barriers of a resharding, as <c>store reshard</c> does.</summary>
+    public bool IsAligning { get; set; }
+
     /// <summary>Reports the checkpointed positions of shards to the node.</summary>
     public void ReportPositions(params IReadOnlyList<ShardPosition> positions)
     {
@@ -458,7 +461,7 @@ internal sealed class CoreNode
             var offsets = node.logs.Where(log => sourceTopics.Contains(log.Key.Topic))
                 .ToDictionary(log => log.Key, log => (long)log.Value.Count);
             foreach (var partition in node.Leaderless) offsets[partition] = LogEnds.Unknown;
-            Handle(new LogEndsSeen(new LogEnds(offsets, node.NowMs), isPeriodic));
+            Handle(new LogEndsSeen(new LogEnds(offsets, node.NowMs) { IsAligning = node.IsAligning }, isPeriodic));
         }
 
         public void TimePassed()

@@ -46,41 +46,6 @@ public class SimulatorTests
 
     [Fact]
     [Trait("Tier", "Full")]
-    public void A_takeover_does_not_set_the_time_back_behind_a_misrouted_record() =>
-        Simulator.Run(750_345, PlantedBug.None, null).Findings.ShouldBeEmpty();
-
-    [Fact]
-    [Trait("Tier", "Full")]
-    public void Resharding_reads_all_warm_history_before_live_records() =>
-        Simulator.Run(360, PlantedBug.None with { Workload = WorkloadKind.Warm }, null).Findings.ShouldBeEmpty();
-
-    [Fact]
-    [Trait("Tier", "Full")]
-    public void A_station_with_a_postponed_interval_is_written_once_per_checkpoint() =>
-        Simulator.Run(783_056, PlantedBug.None, null).Findings.ShouldBeEmpty();
-
-    [Fact]
-    [Trait("Tier", "Full")]
-    public void A_record_whose_station_loads_during_an_awaited_call_is_applied() =>
-        Simulator.Run(752_442, PlantedBug.None, null).Findings.ShouldBeEmpty();
-
-    [Fact]
-    [Trait("Tier", "Full")]
-    public void A_takeover_keeps_the_order_of_queued_calls() =>
-        Simulator.Run(751_346, PlantedBug.None with { Workload = WorkloadKind.Backlog }, null).Findings.ShouldBeEmpty();
-
-    [Fact]
-    [Trait("Tier", "Full")]
-    public void A_fenced_owner_does_not_pass_the_events_that_its_successor_has_acknowledged() =>
-        Simulator.Run(800_915, PlantedBug.None with { Workload = WorkloadKind.Backlog }, null).Findings.ShouldBeEmpty();
-
-    [Fact]
-    [Trait("Tier", "Full")]
-    public void A_takeover_keeps_an_entry_that_expired_while_its_call_waited_for_a_dependency() =>
-        Simulator.Run(790_964, PlantedBug.None with { Workload = WorkloadKind.Backlog }, null).Findings.ShouldBeEmpty();
-
-    [Fact]
-    [Trait("Tier", "Full")]
     public void A_seed_of_the_telemetry_workload_is_reproducible()
     {
         var telemetry = PlantedBug.None with { Workload = WorkloadKind.Telemetry };

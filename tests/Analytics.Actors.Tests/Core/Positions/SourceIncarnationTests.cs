@@ -23,6 +23,13 @@ public class SourceIncarnationTests
         TopicId = Id,
     };
 
+    [Theory]
+    [InlineData(150, 200, 150)]
+    [InlineData(150, 120, 120)]
+    [InlineData(60, 200, 100)]
+    public void Resharding_reads_all_warm_history_that_the_log_has(long warmUntil, long logEnd, long barrier) => SourceIncarnation
+        .Barrier(Known with { Log = new(0, logEnd) }, (Known.Row! with { Next = warmUntil }).WithWarmRecords(10), null).ShouldBe(barrier);
+
     [Fact]
     public void The_incarnation_continues_after_compaction_or_retention_has_removed_records()
     {
