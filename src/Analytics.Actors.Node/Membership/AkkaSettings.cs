@@ -6,6 +6,12 @@ namespace Analytics.Actors.Node.Membership;
 /// </summary>
 internal static class AkkaSettings
 {
+    /// <summary>Tests that assert that no node is removed set this variable, so that a stalled machine does not fail them.</summary>
+    public const string HeartbeatPauseVariable = "ANALYTICS_TEST_HEARTBEAT_PAUSE_SECONDS";
+
+    private static readonly int HeartbeatPauseSeconds =
+        int.TryParse(Environment.GetEnvironmentVariable(HeartbeatPauseVariable), out var seconds) && seconds > 0 ? seconds : 4;
+
     public static readonly string Hocon = $$"""
         akka {
           log-dead-letters = off
@@ -44,7 +50,7 @@ internal static class AkkaSettings
 
             failure-detector {
               heartbeat-interval = 500 ms
-              acceptable-heartbeat-pause = 4 s
+              acceptable-heartbeat-pause = {{HeartbeatPauseSeconds}} s
               expected-response-after = 3 s
               # A joining node must itself detect the failure of the member that accepted it, because no other member may know the node yet.
               # By default, a node monitors only nine members.

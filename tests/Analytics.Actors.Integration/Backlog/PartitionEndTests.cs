@@ -8,9 +8,6 @@ namespace Analytics.Actors.Integration.Backlog;
 [Trait(Tier.Trait, Tier.Full)]
 public sealed class PartitionEndTests(SharedKafka kafka)
 {
-    // A shard stops waiting for a partition after 30 s, so a longer timeout would hide the fault.
-    private static readonly TimeSpan PauseLimit = TimeSpan.FromSeconds(20);
-
     [RealKafkaFact]
     public async Task Empty_partitions_markers_aborted_records_and_open_transactions_do_not_delay_a_backlog()
     {
@@ -28,14 +25,14 @@ public sealed class PartitionEndTests(SharedKafka kafka)
         producer.Begin([wrongPrice with { Partition = 2 }, wrongPrice with { Partition = 4 }]);
 
         var cluster = backlog.Cluster;
-        await cluster.SettledAsync(BacklogCluster.Limit, cluster.StartNode("node-1"));
-        while (backlog.Results().Count is var count and < BacklogCases.ReadingCount)
-        {
-            await Wait.UntilAsync(
-                () => backlog.Results().Count > count, PauseLimit, () => $"the next result after {count} of {BacklogCases.ReadingCount}; {cluster.State()}");
-        }
+        var node = cluster.StartNode("node-1");
+        await cluster.SettledAsync(BacklogCluster.Limit, node);
+        await Wait.UntilAsync(() => backlog.Results().Count >= BacklogCases.ReadingCount, BacklogCluster.Limit, cluster.State);
 
         producer.Abort();
         BacklogCases.TariffFault(backlog.Results()).ShouldBeNull();
+        // A shard that has waited for a partition gives up after 30 s, and logs this event.
+        await node.StopAsync();
+        node.Logged("InputStalled: ").ShouldBe(0, cluster.State());
     }
 }

@@ -45,6 +45,7 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
         var address = server.NewSchema();
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
+        cluster.ToleratesPauses = true;
         await using var feed = new NumberedFeed(cluster, seed);
         var stopped = Enumerable.Range(1, peakNodes).Select(number => string.Create(CultureInfo.InvariantCulture, $"node-{number}")).ToList();
         List<Cluster.ClusterNode> nodes = [];
@@ -96,6 +97,7 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
         var address = server.NewSchema();
         await using var audit = await CommitAudit.StartAsync(address, Shards);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}", shards: Shards);
+        cluster.ToleratesPauses = true;
         foreach (var name in new[] { "node-1", "node-2", "node-3" }) await cluster.StartedAsync(cluster.StartNode(name));
         var three = await SpreadAsync(21, 22);
         var changesBefore = await audit.ReadChangesAsync();

@@ -51,6 +51,7 @@ public class RollingRestartTests(PostgreSqlServer server, ITestOutputHelper outp
         var address = server.NewSchema();
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
+        cluster.ToleratesPauses = true;
         await using var feed = new NumberedFeed(cluster, 1, perSecond: recordsPerSecond);
         for (var number = 1; number <= nodes; number++) await cluster.StartedAsync(cluster.StartNode($"node-{number}"));
         await cluster.SettledAsync(Limit, cluster.Nodes);

@@ -40,7 +40,7 @@ public sealed class SendAndResultsTests
         await Wait.UntilAsync(
             async () => await node.GetAsync("health") is { } health && health.GetProperty("waits_for").GetString() == $"Kafka at {kafka.Bootstrap}", Limit,
             cluster.State);
-        (await node.GetAsync("health"))!.Value.GetProperty("problems").GetArrayLength().ShouldBe(1, cluster.State());
+        await Wait.UntilAsync(async () => (await node.GetAsync("health"))?.GetProperty("problems").GetArrayLength() == 1, Limit, cluster.State);
         await Task.WhenAll(Enumerable.Range(1, brokers).Select(kafka.RestartAsync));
         await cluster.StartedAsync(node);
         (await SendAsync()).ShouldStartWith($"1 record sent to {Cluster.Feed}");

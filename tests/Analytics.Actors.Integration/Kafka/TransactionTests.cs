@@ -46,7 +46,7 @@ public sealed class TransactionTests(SharedKafka kafka)
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await using var cluster = await Cluster.StartOnAsync(kafka.Server, readsFeed: false);
-        using var lookup = new PositionLookup(new KafkaClientOptions { BootstrapServers = cluster.Bootstrap }, "times");
+        using var lookup = new PositionLookup(new KafkaClientOptions { BootstrapServers = cluster.Bootstrap }, "times", timeout: Limit);
         Task<long> FindAsync(DateTimeOffset time) =>
             lookup.FindAsync(new Core.TopicPartition(Cluster.Feed, 0), new StartPosition(StartKind.Timestamp, time.ToUnixTimeMilliseconds()));
         (await FindAsync(DateTimeOffset.UtcNow)).ShouldBe(0, "it is empty");
@@ -65,7 +65,7 @@ public sealed class TransactionTests(SharedKafka kafka)
     public async Task An_idle_log_that_ends_in_a_marker_has_no_lag_and_resumes_after_retention_has_emptied_it()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
-        using var groups = new TopicAdmin(new KafkaClientOptions { BootstrapServers = kafka.Server.Bootstrap });
+        using var groups = new TopicAdmin(new KafkaClientOptions { BootstrapServers = kafka.Server.Bootstrap }, timeout: Limit);
         await using var cluster = await Cluster.StartOnAsync(kafka.Server, readsFeed: false);
         using var records = new CountedRecords(cluster, transactionalId: "platform");
         var node = cluster.StartNode("node-1");

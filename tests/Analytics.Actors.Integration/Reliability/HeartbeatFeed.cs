@@ -14,6 +14,7 @@ internal sealed class HeartbeatFeed : IAsyncDisposable
     private readonly HashSet<string> online = [];
     private readonly Dictionary<string, DateTimeOffset> lastSent = [];
     private readonly ConcurrentQueue<Task> deliveries = new();
+    private readonly long startMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
     private readonly PeriodicTimer timer = new(Interval);
     private readonly Task beating;
     private bool isDiscarding;
@@ -31,6 +32,11 @@ internal sealed class HeartbeatFeed : IAsyncDisposable
 
         beating = BeatAsync();
     }
+
+    /// <summary>True if a round of heartbeats was more than one interval late.</summary>
+    public bool HasStalled { get; private set; }
+
+    private long RoundMs => startMs + (rounds * (long)Interval.TotalMilliseconds);
 
     /// <summary>Makes a charger silent. Returns the Kafka timestamp of its last frame.</summary>
     public DateTimeOffset Disconnect(string charger)
@@ -74,20 +80,25 @@ internal sealed class HeartbeatFeed : IAsyncDisposable
     {
         do
         {
-            lock (gate)
-            {
-                foreach (var charger in online.Where(_ => !isDiscarding)) Call(charger, "Heartbeat", "{}");
-            }
+            HasStalled |= DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - RoundMs > Interval.TotalMilliseconds;
 
-            Interlocked.Increment(ref rounds);
+            // After a stall of this process, the missed rounds follow with their own timestamps. The margin covers a timer that fires early.
+            while (RoundMs <= DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 100)
+            {
+                lock (gate)
+                {
+                    foreach (var charger in online.Where(_ => !isDiscarding)) Call(charger, "Heartbeat", "{}");
+                }
+
+                Interlocked.Increment(ref rounds);
+            }
         }
         while (await timer.WaitForNextTickAsync());
     }
 
     private void Call(string charger, string action, string payload)
     {
-        var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        lastSent[charger] = DateTimeOffset.FromUnixTimeMilliseconds(nowMs);
-        deliveries.Enqueue(producer.SendAsync(topic, charger, $"""[2,"{deliveries.Count}","{action}",{payload}]""", nowMs));
+        lastSent[charger] = DateTimeOffset.FromUnixTimeMilliseconds(RoundMs);
+        deliveries.Enqueue(producer.SendAsync(topic, charger, $"""[2,"{deliveries.Count}","{action}",{payload}]""", RoundMs));
     }
 }

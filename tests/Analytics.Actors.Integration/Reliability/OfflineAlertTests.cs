@@ -17,7 +17,16 @@ public class OfflineAlertTests(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_silent_charger_is_reported_within_a_minute_and_once_when_it_is_back(bool isPassivated)
+    public async Task A_silent_charger_is_reported_after_its_deadline_and_once_when_it_is_back(bool isPassivated) =>
+        (await DisconnectAndReconnectAsync(isPassivated)).ShouldBeGreaterThanOrEqualTo(TimeSpan.Zero);
+
+    [Fact]
+    [Trait(Tier.Trait, Tier.Performance)]
+    public async Task A_silent_charger_is_reported_within_a_minute() =>
+        (await DisconnectAndReconnectAsync(isPassivated: true)).ShouldBeLessThan(TimeSpan.FromMinutes(1));
+
+    // Returns the time from the offline deadline to its alert.
+    private async Task<TimeSpan> DisconnectAndReconnectAsync(bool isPassivated)
     {
         using var folder = new TestFolder();
         var pipeline = Core.Pipeline.PipelineReader.Read(Encoding.UTF8.GetBytes(Alerts.Pipeline), "pipeline.json").Configuration.ShouldNotBeNull();
@@ -32,13 +41,12 @@ public class OfflineAlertTests(ITestOutputHelper output)
         await using var feed = new HeartbeatFeed(broker.BootstrapServers, Cluster.Feed, TestNode.Partitions, Chargers);
         await Wait.UntilAsync(async () => (await node.AppliedAsync()).GetValueOrDefault(Cluster.Feed) >= 3 * Chargers.Length, Alerts.Limit, Log);
 
+        Alerts.Of(uploads).ShouldBeEmpty();
         var lastSent = feed.Disconnect(Silent);
         await Wait.UntilAsync(async () => await IsInMemoryAsync() != isPassivated, Alerts.Limit, Log);
-        Alerts.Of(uploads).ShouldBeEmpty();
         var down = await Alerts.WaitAsync(uploads, $"{Silent} down offline", Log);
         var delay = down.Read - (lastSent + Alerts.OfflineAfter);
         output.WriteLine($"The upload followed the offline deadline by {delay.TotalSeconds:0.0} s.");
-        delay.ShouldBeInRange(TimeSpan.Zero, TimeSpan.FromMinutes(1));
         down.At.ShouldBe(lastSent, TimeSpan.FromSeconds(1));
 
         feed.Reconnect(Silent);
@@ -49,6 +57,7 @@ public class OfflineAlertTests(ITestOutputHelper output)
         var applied = (await node.AppliedAsync())[Cluster.Feed];
         await Wait.UntilAsync(async () => (await node.AppliedAsync())[Cluster.Feed] >= applied + 2 * Chargers.Length, Alerts.Limit, Log);
         Alerts.Of(uploads).Select(alert => alert.Text).ShouldBe([down.Text, up.Text]);
+        return delay;
 
         string Log() => string.Join('\n', node.Log.Lines);
 

@@ -4,6 +4,7 @@ using System.Net.Http.Headers;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Node.Membership;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Tests;
 
@@ -34,7 +35,9 @@ internal sealed partial class Cluster : IAsyncDisposable
     private const string Token = "integration-tests-of-several-hosts";
 
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(90);
-    private static readonly TimeSpan ResponseLimit = TimeSpan.FromSeconds(5);
+
+    // A frozen node must not hold up a poll of all nodes.
+    private static readonly TimeSpan PollLimit = TimeSpan.FromSeconds(5);
 
     private const string PipelineText = """
         {
@@ -97,6 +100,9 @@ internal sealed partial class Cluster : IAsyncDisposable
     public string Pipeline => folder.File("pipeline.json");
     public int ShardCount => shards;
 
+    /// <summary>True to lengthen the failure detector of the nodes that start from now on. Set it unless the test needs a failover.</summary>
+    public bool ToleratesPauses { get; set; }
+
     /// <summary>The nodes' SQLite file, which is used with a real Kafka.</summary>
     public string Database => folder.File("cluster.db");
 
@@ -156,16 +162,16 @@ internal sealed partial class Cluster : IAsyncDisposable
         if (found is null)
         {
             if (network is not null) Forward(name, network);
-            var http = network?.NewHttpClient(OperatorHost, ResponseLimit) ?? new HttpClient { Timeout = ResponseLimit };
+            var http = network?.NewHttpClient(OperatorHost, Waiting.Timeout) ?? new HttpClient { Timeout = Waiting.Timeout };
             if (network is not null) http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Token);
             nodes.Add(found = new ClusterNode(name, http));
         }
 
         // The number differs between nodes and restarts. Another program is an earlier release, which has no such setting.
         if (program is null) more = [$"executors={Text(ExecutorCounts[starts++ % ExecutorCounts.Length])}", .. more];
-        var process = AnalyticsProcess.Start(
-            folder.Path, crashAt is null ? [] : [(CrashPoint.Variable, crashAt)], ["node", .. SettingsOf(name, store, more)],
-            network?.Namespace(name), program);
+        List<(string, string)> environment = crashAt is null ? [] : [(CrashPoint.Variable, crashAt)];
+        if (ToleratesPauses) environment.Add((AkkaSettings.HeartbeatPauseVariable, "60"));
+        var process = AnalyticsProcess.Start(folder.Path, environment, ["node", .. SettingsOf(name, store, more)], network?.Namespace(name), program);
         found.Attach(process, crashAt);
         return found;
     }
@@ -245,7 +251,7 @@ internal sealed partial class Cluster : IAsyncDisposable
             $"group={Group}", $"nodeId={name}", $"pipeline={Pipeline}", $"shards={Text(shards)}", ownStore ?? store(name),
             $"kafka.bootstrapServers={Bootstrap}",
             .. network is null ? ["http.port=0"] : new[] { $"http.host={network.Address(name)}", $"http.port={Text(ApiPort)}", $"cluster.token={Token}" },
-            "metrics.port=0", "log.format=json", "log.level=INFO", "stopDeadlineSeconds=20", "commitIntervalSeconds=1",
+            "metrics.port=0", "log.format=json", "log.level=INFO", "stopDeadlineSeconds=40", "commitIntervalSeconds=1",
             .. settings, .. more,
         ];
         return all.SelectMany(setting => new[] { "--set", setting });
@@ -322,10 +328,11 @@ internal sealed partial class Cluster : IAsyncDisposable
             try
             {
                 if (await ApiAsync() is not { } root) return null;
-                using var response = await http.GetAsync(new Uri(root, path));
+                using var limit = new CancellationTokenSource(PollLimit);
+                using var response = await http.GetAsync(new Uri(root, path), limit.Token);
                 return JsonDocument.Parse(await response.Content.ReadAsStringAsync()).RootElement;
             }
-            catch (Exception silent) when (silent is HttpRequestException or TaskCanceledException or IOException or JsonException)
+            catch (Exception silent) when (silent is HttpRequestException or OperationCanceledException or IOException or JsonException)
             {
                 return null;
             }

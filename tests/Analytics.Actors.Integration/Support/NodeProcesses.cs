@@ -84,7 +84,7 @@ internal sealed partial class NodeProcesses : IAsyncDisposable
         string[] settings =
         [
             $"group={Group}", "nodeId=itp-1", $"pipeline={Pipeline}", $"shards={Shards}", $"store.path={Database}", $"kafka.bootstrapServers={Bootstrap}",
-            "http.port=0", "metrics.port=0", "log.format=json", "stopDeadlineSeconds=20", $"executors={(isRestart ? 2 : 3)}",
+            "http.port=0", "metrics.port=0", "log.format=json", "stopDeadlineSeconds=60", $"executors={(isRestart ? 2 : 3)}",
             // The embedded broker responds to an empty fetch only after this wait, and detects a dead member only by its session timeout.
             "kafka.consumer.fetch.wait.max.ms=2", "kafka.consumer.session.timeout.ms=4000", "kafka.consumer.heartbeat.interval.ms=500",
         ];

@@ -49,6 +49,8 @@ internal sealed class PythonRun : IAsyncDisposable
             run.Reader = await TopicReader.StartAsync(run.broker.BootstrapServers, [KeyValuePair.Create("MODULE-OUTPUT-PATIENT", TestNode.Partitions)]);
             var options = TestNode.Options(run.broker.BootstrapServers, run.folder.File("node.db")) with
             {
+                // A node waits half of this time for a call that hangs.
+                StopDeadline = TimeSpan.FromSeconds(40),
                 Workers = new Dictionary<string, WorkerLimits> { ["default"] = new(2, 4) },
                 Code = new CodeOptions { Folders = [Path.GetDirectoryName(run.folder.File("patient.py"))!] },
             };

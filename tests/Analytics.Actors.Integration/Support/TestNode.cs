@@ -79,7 +79,7 @@ internal sealed class TestNode : IAsyncDisposable
         Store = new StoreOptions { Path = database },
         Pools = new Dictionary<string, int> { ["default"] = 4 },
         Cluster = ClusterOptions.Default with { Port = 0 },
-        StopDeadline = TimeSpan.FromSeconds(20),
+        StopDeadline = Waiting.Timeout,
     };
 
     /// <summary>Starts a node and waits until it is ready.</summary>

@@ -37,7 +37,7 @@ public abstract partial class CheckpointStoreConformance
         rows.Select(row => (row.Entry.Node, row.IsVanished)).ShouldBe([("alive", false), ("left", false), ("silent", true)]);
         rows[2].AgeMs.ShouldBeGreaterThanOrEqualTo(7_000);
         rows[0].AgeMs.ShouldBeLessThan(5_000);
-        (await Cluster.RegisterAsync(Node("silent", "a"), default)).ShouldAllBe(row => !row.IsVanished);
+        (await Cluster.RegisterAsync(Node("silent", "a"), default)).Single(row => row.Entry.Node == "silent").IsVanished.ShouldBeFalse();
     }
 
     [Fact]

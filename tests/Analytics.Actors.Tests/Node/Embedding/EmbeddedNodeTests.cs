@@ -143,7 +143,11 @@ public sealed class EmbeddedNodeTests : IDisposable
         });
         builder.Logging.AddProvider(log);
         builder.Services.Configure<HostOptions>(options => options.BackgroundServiceExceptionBehavior = behavior);
-        builder.Services.AddAnalytics(configure ?? (node => node.Akka = (akka, _) => akka.WithTestTimeouts()));
+        builder.Services.AddAnalytics(node =>
+        {
+            node.Akka = (akka, _) => akka.WithTestTimeouts();
+            configure?.Invoke(node);
+        });
         builder.Services.AddSingleton<AppService>();
         builder.Services.AddSingleton<IModule>(services => new Module("known", services.GetRequiredService<AppService>()));
         builder.Services.AddSingleton<IModule>(services => new Module("stranger", services.GetRequiredService<AppService>()));

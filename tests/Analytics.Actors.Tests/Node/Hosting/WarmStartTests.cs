@@ -71,7 +71,8 @@ public sealed class WarmStartTests : IDisposable
         var options = KafkaClientOptions.ForEmbeddedBroker(broker.BootstrapServers);
         using var producer = new PartitionProducer(options);
         foreach (var days in new[] { 20, 16, 11, 10, 1 }) await SendAsync(producer, days, TimeSpan.FromDays(days));
-        using (var lookup = new PositionLookup(options, "old")) await lookup.CommitAsync([new PartitionOffset(new TopicPartition(Meters, 0), 3)], "");
+        using (var admin = new TopicAdmin(options, timeout: Waiting.Timeout))
+            await admin.SetCommittedAsync("old", [new PartitionOffset(new TopicPartition(Meters, 0), 3)]);
         await using var node = NewNode(broker, pipeline);
         await node.StartAsync();
         await using var platform = new Platform(broker, pipeline);

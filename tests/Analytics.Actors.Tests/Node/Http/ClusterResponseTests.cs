@@ -140,7 +140,8 @@ public sealed class ClusterResponseTests : IDisposable
             positions.Count.ShouldBe(2 * LiveNode.Partitions, "the source and the replays");
             (await node.ReadAsync("/api/v1/marks")).AsArray().Sum(offset => (int)offset!["applied_count"]!).ShouldBe(12);
             (await node.ReadAsync("/api/v1/status")).AsArray().Select(line => (string)line!["node"]!).ShouldBe(["node-1", "node-2"]);
-            (await node.ReadAsync("/api/v1/nodes")).AsArray().Select(line => (string)line!["state"]!).ShouldBe(["running", "running"]);
+            await node.WaitUntilAsync("both nodes run", async () =>
+                (await node.ReadAsync("/api/v1/nodes")).AsArray().Select(line => (string)line!["state"]!).SequenceEqual(["running", "running"]));
             (await node.ReadAsync("/api/v1/cluster"))["nodes"]!.AsArray().Sum(entry => entry!["shards"]!.AsArray().Count).ShouldBe(LiveNode.Shards);
             pictures.Add(string.Join('\n', [
                 (await PhasesAsync(node, "")).Order().Aggregate("", (text, shard) => $"{text} {shard}"),

@@ -22,7 +22,8 @@ public sealed class FleetNotifierTests
         cluster.Status(1, "CP1", 2, "Faulted", "GroundFailure");
         await cluster.SendAsync();
         var options = cluster.Options() with { Notifications = [Fast(hanging.Target(name: "slow")), Fast(working.Target())] };
-        await using var node = new ServedNode(new NodePlan(options, cluster.Pipeline), NullLoggerFactory.Instance, [], isServed: false);
+        await using var node = new ServedNode(
+            new NodePlan(options, cluster.Pipeline), NullLoggerFactory.Instance, [], isServed: false, akka: akka => akka.WithTestTimeouts());
         await node.StartAsync(default);
 
         await hanging.Received.WaitFor(_ => true);

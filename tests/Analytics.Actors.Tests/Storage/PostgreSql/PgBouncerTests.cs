@@ -86,7 +86,21 @@ public sealed class PgBouncerTests(PostgreSqlServer server) : IDisposable
             refusal.Message.ShouldContain("Nodes are still using");
         }
 
-        (await command.RenewAsync(force: false, default)).Shards.ShouldBe(2);
+        // The store waits only two seconds for the pooler to release the node's sessions.
+        await Waiting.UntilAsync(IsRenewedAsync, () => Task.FromResult("the store is renewed"));
+
+        async Task<bool> IsRenewedAsync()
+        {
+            try
+            {
+                (await command.RenewAsync(force: false, default)).Shards.ShouldBe(2);
+                return true;
+            }
+            catch (StoreRefusedException)
+            {
+                return false;
+            }
+        }
     }
 
     private PostgreSqlCheckpointStore Connect() => new(PostgreSqlAddress.Parse(Address), PostgreSqlServer.Patient);

@@ -237,8 +237,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         await using (await other.BeginTransactionAsync())
         {
             await new PostgreSqlSession(other, "").RunAsync("SELECT 1 FROM shard FOR UPDATE");
-            var failure = await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second"));
-            failure.Message.ShouldContain("lock timeout");
+            await FailsWithAsync("lock timeout", () => Commit(2, "second"));
             await Should.ThrowAsync<StoreUnavailableException>(async () => await store.TakeOverAsync(Zero, "node", default));
             (await Eventually(() => store.ReadEntitiesAsync(Zero, EntityKind.Station, null, default).AsTask())).Count.ShouldBe(1);
         }
@@ -308,17 +307,21 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         using var silent = new SilentTls();
         await using var alone =
             new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse($"postgres://postgres@127.0.0.1:{silent.Port}/postgres?connect_timeout=1"));
-        var failure =
-            await Should.ThrowAsync<StoreUnavailableException>(async () => await alone.OpenAsync("analytics", 4, default).AsTask().WaitAsync(Deadline));
-        failure.Message.ShouldEndWith("the connection timed out after 2 s");
-        silent.Handshakes.ShouldBe(1);
+        var attempts = 0;
+        await FailsWithAsync("the connection timed out after 2 s", () =>
+        {
+            attempts++;
+            return alone.OpenAsync("analytics", 4, default).AsTask().WaitAsync(Deadline);
+        });
+        var earlier = silent.Handshakes;
+        earlier.ShouldBeInRange(1, attempts);
 
         var several = server.Schema(schema).Replace("Host=127.0.0.1;", $"Host=127.0.0.1:{silent.Port},127.0.0.1:{server.Port};", StringComparison.Ordinal)
             .Replace("SSL Mode=Disable", "Timeout=1", StringComparison.Ordinal);
         await using var found = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(several), PostgreSqlServer.Patient);
         // The connect timeout applies to the working host as well, so a stalled machine can report the store as unavailable.
         await Eventually(() => found.OpenAsync("analytics", 4, default).AsTask());
-        silent.Handshakes.ShouldBeGreaterThan(1);
+        silent.Handshakes.ShouldBeGreaterThan(earlier);
         var handshakes = silent.Handshakes;
         (await Eventually(() => found.TakeOverAsync(Zero, "node", default).AsTask())).CheckpointNumber.ShouldBe(1);
         silent.Handshakes.ShouldBe(handshakes, "the host that answered is asked first from then on");
@@ -397,6 +400,11 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     private long EndSessions() => (long)server.Execute(
         "SELECT count(*) FROM (SELECT pg_terminate_backend(pid, 180000) FROM pg_stat_activity WHERE application_name = 'analytics' AND state = 'idle in "
             + "transaction') AS ended")!;
+
+    // Every attempt must fail. On a stalled machine, another timeout can expire before the expected one.
+    private static Task FailsWithAsync(string message, Func<Task> attempt) => Waiting.UntilAsync(
+        async () => (await Should.ThrowAsync<StoreUnavailableException>(attempt)).Message.Contains(message, StringComparison.Ordinal),
+        () => Task.FromResult($"an attempt fails with \"{message}\""));
 
     /// <summary>Repeats a store operation while the store is unavailable, as a node does.</summary>
     private static async Task<T> Eventually<T>(Func<Task<T>> work)

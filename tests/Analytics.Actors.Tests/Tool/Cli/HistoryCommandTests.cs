@@ -40,7 +40,6 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     private readonly EmbeddedBroker broker = LiveNode.StartBroker(Pipeline);
     private readonly long firstMs = (DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / 3_600_000 - Hours - 3) * 3_600_000;
     private LiveNode node = null!;
-    private TimeSpan minTimeout = Waiting.Timeout;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -129,16 +128,16 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
 
     [Fact]
     [Trait("Tier", "Full")]
-    public async Task A_locked_journal_fails_forget_with_a_message_about_what_was_deleted()
+    public async Task A_failing_journal_fails_forget_with_a_message_about_what_was_deleted()
     {
-        minTimeout = TimeSpan.Zero;
         await FillAsync("A");
         using (var writer = SqliteSession.Open(JournalPath, TestTimeouts.Sqlite, readOnly: false))
         {
-            writer.Run("BEGIN IMMEDIATE");
+            writer.Run("CREATE TRIGGER refuse BEFORE DELETE ON history_journal BEGIN SELECT RAISE(ABORT, 'refused'); END");
             var run = await CommandRun.AtAsync(node, "station", "A", "forget", "--yes");
             run.Code.ShouldBe(1);
             run.Error.ShouldStartWith("The state of station \"A\" was deleted, but deleting its history failed: ");
+            writer.Run("DROP TRIGGER refuse");
         }
 
         await node.WaitUntilAsync("a repeated forget", async () =>
@@ -219,7 +218,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
 
     private async Task StartAsync(PipelineConfiguration pipeline)
     {
-        node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder), pipeline, dependencies => dependencies with { MinQueryTimeout = minTimeout },
+        node = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder), pipeline,
             Module("ahead", kw => new { next = (int[])[kw + 101, kw + 102, kw + 103] }), Module("latest", kw => new { negated = -kw, note = "=<b>1</b>" }),
             Module("plain", kw => new { kw }));
         await node.StartAsync();

@@ -324,7 +324,7 @@ public class StationFleetTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Performance")]
     public void Five_thousand_records_a_second_cost_a_small_part_of_a_core()
     {
         // Take the best of several runs, because the first runs include JIT compilation.

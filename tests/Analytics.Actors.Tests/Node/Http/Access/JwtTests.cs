@@ -81,7 +81,7 @@ public sealed class JwtTests : IDisposable
         (string Name, string Token, string Message)[] wrong =
         [
             ("expired", issuer.Token("eva", "analytics:steer", ("exp", now - 301)), "The token expired at"),
-            ("not valid yet", issuer.Token("eva", "analytics:steer", ("nbf", now + 360)), "The token is not valid before"),
+            ("not valid yet", issuer.Token("eva", "analytics:steer", ("nbf", now + 3_600)), "The token is not valid before"),
             ("for ever", issuer.Token("eva", "analytics:steer", ("exp", null)), "The token has no expiration"),
             ("of another issuer", issuer.Token("eva", "analytics:steer", ("iss", "https://other.example.org/")),
                 "The issuer 'https://other.example.org/' is invalid"),

@@ -108,9 +108,10 @@ public sealed class FollowProperties : IAsyncLifetime, IDisposable
         await ToggleNodeAsync();
         await RestartBrokerAsync();
         await BeginAsync();
-        using var group = new PositionLookup(KafkaClientOptions.ForEmbeddedBroker(proxy!.Address), ShardSettings.PositionsGroupOf(LiveNode.Group));
-        var partitions = (await group.PartitionCountsAsync())["frames"];
-        await group.CommitAsync([.. Enumerable.Range(0, partitions).Select(number => new PartitionOffset(new("frames", number), 1_000))], "");
+        using var admin = new TopicAdmin(KafkaClientOptions.ForEmbeddedBroker(proxy!.Address), timeout: Waiting.Timeout);
+        var partitions = Enumerable.Range(0, (await admin.GetPartitionCountAsync("frames")).ShouldNotBeNull());
+        await admin.SetCommittedAsync(
+            ShardSettings.PositionsGroupOf(LiveNode.Group), [.. partitions.Select(number => new PartitionOffset(new("frames", number), 1_000))]);
 
         await UntilAsync(() => State!.HasReader);
         State!.Applied!.Offset.ShouldBe(0);
@@ -219,7 +220,7 @@ public sealed class FollowProperties : IAsyncLifetime, IDisposable
     private async Task<EmbeddedBroker> StartBrokerWithNewIdAsync()
     {
         var started = LiveNode.StartBroker(PipelineFiles.Valid(Pipeline));
-        using var lookup = new PositionLookup(KafkaClientOptions.ForEmbeddedBroker(started.BootstrapServers), "none");
+        using var lookup = new PositionLookup(KafkaClientOptions.ForEmbeddedBroker(started.BootstrapServers), "none", timeout: Waiting.Timeout);
         if (clusterIds.Add((await lookup.ClusterIdAsync()).ShouldNotBeNull())) return started;
         using (started) return await StartBrokerWithNewIdAsync();
     }
