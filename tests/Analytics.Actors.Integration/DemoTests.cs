@@ -104,22 +104,19 @@ public class DemoTests
         DemoReports.CheckSimulatedFleet(await RunUntilAsync(Signal.Terminate, line => Progress(line, "dead letters") >= 20, "--stations", "200", "--rate", "200"));
 
     [Fact]
-    public async Task Ctrl_C_stops_a_demo_gracefully_with_its_report()
-    {
-        using var folder = new TestFolder();
-        await RunUntilAsync(Signal.Interrupt, line => Progress(line, "uploads") > 0, "--stations", "50", "--pipeline", Pipeline(folder));
-    }
-
-    [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
-    public async Task The_dashboard_listens_on_the_given_port()
+    public async Task A_demo_serves_its_dashboard_on_the_given_port_and_Ctrl_C_stops_it_with_its_report()
     {
         using var folder = new TestFolder();
         using var port = new ReservedPort();
-        using var demo = AnalyticsProcess.Start(folder.Path, ["demo", "--duration", "10min", "--stations", "5", "--port", $"{port.Number}"]);
-        (await demo.LineAsync(line => line.Contains("dashboard http", StringComparison.Ordinal), StartLimit)).ShouldContain($"127.0.0.1:{port.Number}/");
-        demo.Send(Signal.Interrupt);
-        await demo.ExitAsync(EndLimit);
+        string? dashboard = null;
+        await RunUntilAsync(Signal.Interrupt, HasUploads, "--stations", "50", "--port", $"{port.Number}", "--pipeline", Pipeline(folder));
+        dashboard.ShouldNotBeNull().ShouldContain($"127.0.0.1:{port.Number}/");
+
+        bool HasUploads(string line)
+        {
+            if (line.Contains("dashboard http", StringComparison.Ordinal)) dashboard = line;
+            return Progress(line, "uploads") > 0;
+        }
     }
 
     [SharedDataFact]
@@ -134,12 +131,11 @@ public class DemoTests
     }
 
     /// <summary>
-    /// Returns the pipeline for tests of the demo command itself. A thorough run uses the shipped pipeline. The default tier disables the
-    /// Python modules, whose worker processes take most of a short demo's CPU time.
+    /// Returns the pipeline for tests of the demo command itself. It disables the Python modules, whose worker processes take
+    /// most of a short demo's CPU time.
     /// </summary>
     private static string Pipeline(TestFolder folder)
     {
-        if (TestOptions.IsThorough) return Path.Combine(AppContext.BaseDirectory, "cluster-config", "pipeline.json");
         var pipeline = ShippedPipeline.Read();
         foreach (var (_, module) in pipeline["modules"]!.AsObject())
         {

@@ -9,9 +9,10 @@ internal static class CommittedOutputs
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     /// <summary>Stops the nodes and reads every partition to its end, because a repeat can follow the last expected output.</summary>
-    public static async Task StopAndReadAllAsync(Cluster cluster)
+    /// <param name="running">The nodes that still run. The default is all nodes.</param>
+    public static async Task StopAndReadAllAsync(Cluster cluster, IReadOnlyList<Cluster.ClusterNode>? running = null)
     {
-        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
+        await Task.WhenAll((running ?? cluster.Nodes).Select(node => node.StopAsync()));
         using var admin = new KafkaAdmin(cluster.Bootstrap);
         foreach (var topic in (string[])[Cluster.Evaluation, Cluster.Guidance, Cluster.DeadLetters])
         {

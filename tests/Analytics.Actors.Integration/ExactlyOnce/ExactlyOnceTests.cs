@@ -16,77 +16,15 @@ namespace Analytics.Actors.Integration.ExactlyOnce;
 
 /// <summary>
 /// Runs nodes with <c>kafka.exactlyOnce</c> on three Kafka brokers and PostgreSQL, and judges only what a consumer reads.
-/// ANALYTICS_FAULTS sets the number of faults, and ANALYTICS_SEED their timing.
+/// <see cref="FaultTests"/> injects the faults of machines.
 /// </summary>
+[Collection(ReplicatedKafkaTests.Name)]
 [Trait(Tier.Trait, Tier.Full)]
 public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer database, ITestOutputHelper output)
-    : IClassFixture<ReplicatedKafka>, IClassFixture<PostgreSqlServer>
 {
     private const string On = "kafka.exactlyOnce=true", Off = "kafka.exactlyOnce=false";
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
-
-    private static readonly Fault[] Faults =
-        [Fault.Freeze, Fault.BrokerKill, Fault.CrashAfterCommit, Fault.Kill, Fault.Kill, Fault.CrashBeforeCommit, Fault.Kill];
-
-    private enum Fault { Kill, Freeze, BrokerKill, CrashAfterCommit, CrashBeforeCommit }
-
-    [RealKafkaFact]
-    public async Task Each_upload_is_read_once_and_in_order_when_nodes_freeze_and_nodes_and_brokers_are_killed()
-    {
-        var random = new Random(TestOptions.Seed);
-        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
-        await using var cluster = await StartAsync();
-        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 600, perSecond: 60);
-        Cluster.ClusterNode[] nodes = [cluster.StartNode("node-1"), cluster.StartNode("node-2")];
-        var takeovers = 0;
-        for (var number = 0; number < TestOptions.Number("ANALYTICS_FAULTS", 3); number++)
-        {
-            await cluster.SettledAsync(Limit, nodes);
-            await FlowsAsync(cluster, random.Next(10, 60));
-            var (fault, first) = (Faults[number % Faults.Length], random.Next(2));
-            var (victim, other) = (nodes[first], nodes[1 - first]);
-            if (fault != Fault.BrokerKill) takeovers += (await victim.RunningShardsAsync()).Count;
-            switch (fault)
-            {
-                case Fault.Freeze:
-                    victim.Process.Send(Signal.Stop);
-                    await cluster.SettledAsync(Limit, other);
-                    await FlowsAsync(cluster, 20);
-                    victim.Process.Send(Signal.Continue);
-                    break;
-                case Fault.BrokerKill:
-                    // Every broker leads output partitions, and some coordinate a transactional id.
-                    var broker = random.Next(1, 4);
-                    await kafka.Server.KillAsync(broker);
-                    try
-                    {
-                        await FlowsAsync(cluster, 40);
-                    }
-                    finally
-                    {
-                        await kafka.Server.RestartAsync(broker);
-                    }
-
-                    await admin.InSyncAsync(Cluster.Evaluation, 1, 2, 3);
-                    break;
-                default:
-                    await victim.EndAsync(Signal.Kill);
-                    if (fault != Fault.Kill)
-                    {
-                        var point = fault == Fault.CrashAfterCommit ? CrashPoint.TransactionAfterCommit : CrashPoint.OutboxSent;
-                        await CrashAsync(cluster, victim.Name, $"{point}:{random.Next(1, 30)}");
-                    }
-
-                    cluster.StartNode(victim.Name);
-                    break;
-            }
-        }
-
-        await cluster.SettledAsync(Limit, nodes);
-        await JudgeAsync(cluster, feed);
-        output.WriteLine($"{takeovers} shards were taken over from a killed or frozen node");
-    }
 
     [RealKafkaFact]
     public async Task A_crash_after_each_step_of_the_protocol_repeats_no_upload_and_no_dead_letter()
@@ -106,7 +44,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         {
             sent.AddRange(await records.SendAsync(index % Cluster.Partitions, 3));
             await records.SendTextAsync(index % Cluster.Partitions, "not JSON");
-            await CrashAsync(cluster, "node-1", point);
+            await cluster.CrashAsync("node-1", point);
         }
 
         await cluster.SettledAsync(Limit, cluster.StartNode("node-1"));
@@ -127,7 +65,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         await using var cluster = await StartAsync();
         using var records = new CountedRecords(cluster);
         var sent = await records.SendAsync(0, 12);
-        await CrashAsync(cluster, "node-1", CrashPoint.TransactionAfterCommit);
+        await cluster.CrashAsync("node-1", CrashPoint.TransactionAfterCommit);
         await Wait.UntilAsync(() => cluster.Reader.CountOf(Cluster.Evaluation) > 0, Limit, cluster.State);
         var upload = cluster.Reader.Records.First(record => record.Topic == Cluster.Evaluation);
         TailQuery query = new(new TopicPartition(upload.Topic, upload.Partition), 0, new HashSet<string> { upload.Origin! });
@@ -163,7 +101,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         await using var cluster = await StartAsync();
         using var records = new CountedRecords(cluster);
         var sent = (await records.SendAsync(0)).ToList();
-        await CrashAsync(cluster, "node-1", CrashPoint.TransactionAfterCommit);
+        await cluster.CrashAsync("node-1", CrashPoint.TransactionAfterCommit);
         await records.WaitUploadedAsync(sent);
         var upload = cluster.Reader.Records.Single(record => record.Topic == Cluster.Evaluation);
         await admin.TrimAsync(upload.Topic, upload.Partition, upload.Offset + 1);
@@ -183,7 +121,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         foreach (var (node, setting) in new[] { (nodes[1], On), (nodes[0], Off) })
         {
             await cluster.SettledAsync(Limit, nodes);
-            await FlowsAsync(cluster, 10);
+            await cluster.FlowsAsync(10);
             (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
             cluster.StartNode(node.Name, more: setting);
         }
@@ -201,7 +139,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         await admin.ConfigureAsync(Cluster.Guidance, "min.insync.replicas", "3");
         await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 10_000, perSecond: 5);
         var node = cluster.StartNode("node-1");
-        await FlowsAsync(cluster, 5);
+        await cluster.FlowsAsync(5);
 
         await kafka.Server.KillAsync(3);
         try
@@ -261,7 +199,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         for (var run = 0; run < 10; run++)
         {
             var setting = run % 2 == 0 ? On : Off;
-            await CrashAsync(cluster, "node-1", $"{CrashPoint.OutboxSent}:200", setting);
+            await cluster.CrashAsync("node-1", $"{CrashPoint.OutboxSent}:200", setting);
             var (killed, records) = (Stopwatch.StartNew(), feed.Count);
             var node = cluster.StartNode("node-1", more: setting);
             // The feed counts a record only after its acknowledgement, so a few more uploads can precede the kill.
@@ -273,15 +211,6 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
         var (on, off) = (seconds[On].Order().ElementAt(2), seconds[Off].Order().ElementAt(2));
         output.WriteLine($"median from a kill until new uploads: {on:0.00} s with the option, {off:0.00} s without");
         (on - off).ShouldBeLessThanOrEqualTo(2);
-    }
-
-    private static Task FlowsAsync(Cluster cluster, int uploads) =>
-        cluster.UploadedAsync(cluster.Reader.CountOf(Cluster.Guidance) + uploads, Limit);
-
-    private static async Task CrashAsync(Cluster cluster, string name, string point, params string[] settings)
-    {
-        var node = cluster.StartNode(name, point, more: settings);
-        (await node.Process.ExitAsync(Limit)).ShouldBe(137, cluster.State());
     }
 
     private Task<Cluster> StartAsync() => Cluster.StartOnAsync(kafka.Server, settings: [On, $"store.url={database.NewSchema()}"]);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage;
@@ -11,14 +10,11 @@ namespace Analytics.Actors.Integration.Faults;
 
 /// <summary>
 /// Kills a node process at a named crash point while records flow, and its successor at the next point. Afterwards the database and the
-/// outputs must contain every record exactly once. The default tier uses one point of each stage on PostgreSQL, and a thorough run uses all
-/// points. The points inside the store are also tested on SQLite. ANALYTICS_CRASHES=10 uses all points ten times, each time at a later moment.
+/// outputs must contain every record exactly once. All points are tested on PostgreSQL, and those inside the store also on SQLite.
+/// ANALYTICS_CRASHES=10 uses all points ten times, each time at a later moment.
 /// </summary>
-public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
+public class CrashPointTests(ITestOutputHelper output)
 {
-    /// <summary>The number of runs, each with its own broker and node, that execute in parallel.</summary>
-    private const int AtOnce = 2;
-
     /// <summary>The maximum number of start attempts. A start can fail if the database times out on a busy machine.</summary>
     private const int StartAttemptsMax = 3;
 
@@ -29,42 +25,19 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
 
     private static readonly string[] StorePoints = [CrashPoint.CheckpointAfterFence, CrashPoint.CheckpointBeforeCommit, CrashPoint.TakeoverAfterEpoch];
 
-    private static readonly string[] OnePointPerStage =
-        [CrashPoint.ModuleRunning, CrashPoint.CheckpointAfterCommit, CrashPoint.OutboxSent, CrashPoint.HandoverBeforeRelease, CrashPoint.TakeoverAfterReading];
+    /// <summary>The crash points of a run, separated by spaces, its round, and whether it uses SQLite.</summary>
+    public static IEnumerable<object[]> Runs => Enumerable.Range(0, TestOptions.Number("ANALYTICS_CRASHES", 1)).SelectMany(round =>
+        CrashPoint.Names.OrderBy(IsStartupPoint).Chunk(PointsPerRun).Select(points => new object[] { string.Join(' ', points), round, false })
+            .Append([string.Join(' ', StorePoints), round, true]));
 
-    [Fact]
+    [Theory]
+    [MemberData(nameof(Runs))]
     [Trait(Tier.Trait, Tier.Full)]
-    public async Task A_node_that_dies_at_any_crash_point_loses_and_duplicates_nothing()
+    public async Task A_node_that_dies_at_any_crash_point_loses_and_duplicates_nothing(string points, int round, bool isSqlite)
     {
-        var rounds = TestOptions.Number("ANALYTICS_CRASHES", 1);
-        var selected = TestOptions.IsThorough || rounds > 1 ? CrashPoint.Names : OnePointPerStage;
-        var runs = Enumerable.Range(0, rounds).SelectMany(round =>
-            selected.OrderBy(IsStartupPoint).Chunk(PointsPerRun).Select(points => (Points: points, Round: round, Sqlite: false))
-            .Append((Points: StorePoints, Round: round, Sqlite: true)));
-        var failures = new List<string>();
-        await Parallel.ForEachAsync(runs, new ParallelOptions { MaxDegreeOfParallelism = AtOnce }, async (run, _) =>
-        {
-            List<string> crashes = [];
-            var took = Stopwatch.StartNew();
-            string outcome, wrong;
-            try
-            {
-                var verdict = await CrashAtAsync(run.Points, run.Round, run.Sqlite, crashes);
-                (outcome, wrong) = ($"{verdict}", verdict.Wrong);
-            }
-            catch (Exception failure)
-            {
-                outcome = wrong = $"{failure}";
-            }
-
-            var name = $"{(run.Sqlite ? "SQLite" : "PostgreSQL")}, round {run.Round + 1}, {took.Elapsed.TotalSeconds:0} s, died {string.Join(", ", crashes)}";
-            lock (failures)
-            {
-                output.WriteLine($"{name}: {outcome}");
-                if (wrong.Length > 0) failures.Add($"{name}: {wrong}");
-            }
-        });
-        string.Join('\n', failures).ShouldBe("");
+        var verdict = await CrashAtAsync(points.Split(' '), round, isSqlite);
+        output.WriteLine($"{verdict}");
+        verdict.Wrong.ShouldBe("");
     }
 
     [Theory]
@@ -81,10 +54,9 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
         foreach (var name in CrashPoint.Names) node.Errors.ShouldContain(name);
     }
 
-    /// <param name="crashes">Receives each crash with the number of records sent by then, so that a wrong record can be traced to a node.</param>
-    private async Task<Verdict> CrashAtAsync(IReadOnlyList<string> points, int round, bool isSqlite, List<string> crashes)
+    private async Task<Verdict> CrashAtAsync(IReadOnlyList<string> points, int round, bool isSqlite)
     {
-        var address = isSqlite ? "" : server.NewSchema();
+        var address = isSqlite ? "" : PostgreSqlServer.Shared.CreateDatabase();
         string? file = null;
         await using var cluster = await Cluster.StartAsync(1, (folder, _) => isSqlite ? $"store.path={file = folder.File("node.db")}" : $"store.url={address}");
         Verdict verdict;
@@ -108,7 +80,7 @@ public class CrashPointTests(PostgreSqlServer server, ITestOutputHelper output) 
                 }
 
                 exit.ShouldBe(128 + (int)Signal.Kill, $"{point}: {dying.Process.State()}");
-                crashes.Add($"at {point} after {feed.Count} records");
+                output.WriteLine($"died at {point} after {feed.Count} records");
             }
 
             var node = cluster.StartNode("node-1");

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Integration.Faults;
 public class FatalCallTests
 {
     // Each retry costs one node restart.
-    private static readonly int Retries = TestOptions.IsThorough ? 4 : 1;
+    private const int Retries = 2;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(180);
 
     [Fact]

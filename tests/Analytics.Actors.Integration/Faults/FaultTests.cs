@@ -1,186 +1,178 @@
 using System.Diagnostics;
-using System.Globalization;
+using Analytics.Actors.Integration.ExactlyOnce;
+using Analytics.Actors.Integration.Kafka;
 using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.PostgreSql;
+using Analytics.Actors.Tests;
 using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Faults;
 
 /// <summary>
-/// Injects faults into three nodes, three brokers and PostgreSQL, each a process, while records flow. Afterwards every station and every batch
-/// must match the input. The default tier injects three faults, and a thorough run injects one fault of each kind. ANALYTICS_FAULTS sets the
-/// number of faults, ANALYTICS_SEED their order, and ANALYTICS_FREEZES the number of frozen owners.
+/// Injects faults into nodes, three Kafka brokers and PostgreSQL while records flow. Afterwards every station and every batch must match the
+/// input. ANALYTICS_FAULTS sets the number of faults in the tests with a random order, and ANALYTICS_SEED selects that order.
 /// </summary>
+[Collection(ReplicatedKafkaTests.Name)]
 [Trait(Tier.Trait, Tier.Full)]
-public class FaultTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
+public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database, ITestOutputHelper output)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
+    private static readonly TimeSpan Limit = Waiting.Timeout;
 
-    private static readonly Fault[] ByPriority = [Fault.DatabaseCrash, Fault.Kill, Fault.DatabaseStop, Fault.BrokerDown, Fault.Freeze, Fault.Restart];
+    private static readonly Fault[] MainFaults = [Fault.Kill, Fault.Freeze, Fault.JoinAndLeave, Fault.BrokerKill, Fault.DatabaseCrash];
+
+    private readonly Random random = new(TestOptions.Seed);
 
     private enum Fault
     {
-        /// <summary>Sends SIGKILL to a node and restarts it.</summary>
+        /// <summary>Sends SIGKILL to a node, and restarts it after the other nodes have taken over.</summary>
         Kill,
-        /// <summary>Sends SIGSTOP to a node, and SIGCONT after other nodes have taken over.</summary>
+        /// <summary>Sends SIGKILL to a node, and restarts it before the cluster has detected the failure.</summary>
+        KillAndRestart,
+        /// <summary>Sends SIGSTOP to a node, and SIGCONT after the other nodes have taken over.</summary>
         Freeze,
-        /// <summary>Sends SIGTERM to a node and restarts it.</summary>
+        /// <summary>Sends SIGTERM to a node, and restarts it.</summary>
         Restart,
+        /// <summary>Starts another node, and stops it gracefully once it runs shards.</summary>
+        JoinAndLeave,
+        /// <summary>Sends SIGKILL to a broker, and restarts it. Every broker leads partitions, and some coordinate a transactional id.</summary>
+        BrokerKill,
         /// <summary>Stops PostgreSQL gracefully.</summary>
         DatabaseStop,
         /// <summary>Stops PostgreSQL as in a crash.</summary>
         DatabaseCrash,
-        /// <summary>Stops a broker, which makes the partitions that it leads unavailable.</summary>
-        BrokerDown,
+        /// <summary>Kills a node, and then its successor just after that has sent outputs.</summary>
+        CrashAfterSend,
+        /// <summary>Kills a node, and then its successor just after a commit. With exactly-once output, this is the commit of a transaction.</summary>
+        CrashAfterCommit,
     }
 
-    [Fact]
-    public async Task Every_record_counts_once_when_processes_are_killed_frozen_or_restarted()
+    [RealKafkaFact]
+    public Task Every_record_counts_once_with_at_least_once_output() => RunAsync(isExactlyOnce: false, nodeCount: 2, MainFaults);
+
+    [RealKafkaFact]
+    public Task Every_upload_is_read_once_and_in_order_with_exactly_once_output() => RunAsync(isExactlyOnce: true, nodeCount: 2, MainFaults);
+
+    [RealKafkaFact]
+    [Trait(Tier.Trait, Tier.Extended)]
+    public Task At_least_once_output_survives_all_faults_in_a_random_order() => RunAsync(isExactlyOnce: false, nodeCount: 3, DrawFaults());
+
+    [RealKafkaFact]
+    [Trait(Tier.Trait, Tier.Extended)]
+    public Task Exactly_once_output_survives_all_faults_in_a_random_order() => RunAsync(isExactlyOnce: true, nodeCount: 3, DrawFaults());
+
+    private async Task RunAsync(bool isExactlyOnce, int nodeCount, IReadOnlyList<Fault> faults)
     {
-        var count = TestOptions.Number("ANALYTICS_FAULTS", TestOptions.IsThorough ? 6 : 3);
-        var seed = TestOptions.Seed;
-        var random = new Random(seed);
         var run = Stopwatch.StartNew();
-        var faults = Draw(count, random);
-        var takeovers = new List<double>();
-        var address = server.NewSchema();
+        var address = database.NewSchema();
         await using var audit = await CommitAudit.StartAsync(address);
-        await using var cluster = await Cluster.StartAsync(3, (_, node) => $"store.url={address};Application Name={node}");
-        await using var feed = new NumberedFeed(cluster, seed);
-        foreach (var name in new[] { "node-1", "node-2", "node-3" }) cluster.StartNode(name);
-        await cluster.UploadedAsync(20, Limit);
-        await cluster.SettledAsync(Limit, cluster.Nodes);
-        output.WriteLine($"seed {seed}: {string.Join(", ", faults)}");
+        await using var cluster = await Cluster.StartOnAsync(
+            kafka.Server, settings: [$"kafka.exactlyOnce={(isExactlyOnce ? "true" : "false")}", $"store.url={address}"]);
+        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 600);
+        List<Cluster.ClusterNode> nodes = [.. Enumerable.Range(1, nodeCount).Select(number => cluster.StartNode($"node-{number}"))];
+        await cluster.SettledAsync(Limit, nodes);
         foreach (var fault in faults)
         {
-            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{run.Elapsed.TotalSeconds:0} s: {fault}, after {feed.Count} records"));
-            await feed.MoreAsync(random.Next(5, 40));
-            var victim = cluster.Nodes[random.Next(cluster.Nodes.Count)];
-            await cluster.StartedAsync(victim);
-            var others = cluster.Nodes.Where(node => node != victim).ToList();
-            switch (fault)
-            {
-                case Fault.Kill:
-                    await victim.EndAsync(Signal.Kill);
-                    // Half of the time, the node restarts before the cluster detects the failure.
-                    if (random.Next(2) == 0) takeovers.Add(await TakenOverAsync(cluster, others));
-                    cluster.StartNode(victim.Name);
-                    break;
-                case Fault.Freeze:
-                    victim.Process.Send(Signal.Stop);
-                    takeovers.Add(await TakenOverAsync(cluster, others));
-                    await feed.MoreAsync(random.Next(5, 20));
-                    victim.Process.Send(Signal.Continue);
-                    break;
-                case Fault.Restart:
-                    await victim.StopAsync();
-                    cluster.StartNode(victim.Name);
-                    break;
-                case Fault.DatabaseStop or Fault.DatabaseCrash:
-                    await Task.Run(() => server.Stop(fault == Fault.DatabaseStop ? "fast" : "immediate"));
-                    try
-                    {
-                        await feed.MoreAsync(random.Next(5, 60));
-                    }
-                    finally
-                    {
-                        // The other test of this class needs the server, even if this test fails.
-                        await Task.Run(server.Start);
-                    }
-
-                    break;
-                case Fault.BrokerDown:
-                    var broker = random.Next(1, 4);
-                    await cluster.BrokerDownAsync(broker);
-                    await feed.MoreAsync(random.Next(5, 40));
-                    await cluster.BrokerUpAsync(broker);
-                    break;
-            }
+            await cluster.FlowsAsync(random.Next(5, 40));
+            output.WriteLine($"{run.Elapsed.TotalSeconds:0} s: {fault}, after {feed.Count} records");
+            await InjectAsync(fault, cluster, nodes, feed, isExactlyOnce);
 
             // One time in three, the next fault is injected before the cluster has recovered from this one.
-            if (random.Next(3) > 0) await cluster.SettledAsync(Limit, cluster.Nodes);
+            if (random.Next(3) > 0) await cluster.SettledAsync(Limit, nodes);
         }
 
-        await cluster.SettledAsync(Limit, cluster.Nodes);
+        await cluster.SettledAsync(Limit, nodes);
         await feed.EndAsync();
         var verdict = await Verdict.OfUploadsAsync(cluster, feed.Count);
-        await Task.WhenAll(cluster.Nodes.Select(node => node.StopAsync()));
-        await using (var store = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address))) await verdict.VerifyStoreAsync(cluster, store);
+        await CommittedOutputs.StopAndReadAllAsync(cluster, nodes);
+        await using (var store = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address), PostgreSqlServer.Patient))
+            await verdict.VerifyStoreAsync(cluster, store);
         var commits = await audit.ReadAsync();
-        output.WriteLine(
-            $"{count} faults ({string.Join(", ", faults.CountBy(fault => fault).OrderBy(kind => kind.Key).Select(kind => $"{kind.Value} {kind.Key}"))}) "
-                + $"in {run.Elapsed.TotalSeconds:0} s");
-        output.WriteLine($"{verdict}; {commits}");
-        output.WriteLine($"until others ran all shards of a killed or frozen node: {Describe(takeovers)}");
+        output.WriteLine($"{faults.Count} faults in {run.Elapsed.TotalSeconds:0} s: {verdict}; {commits}");
         verdict.Wrong.ShouldBe("");
         commits.Stale.ShouldBe(0);
+        if (isExactlyOnce) CommittedOutputs.Faults(cluster).ShouldBeEmpty();
     }
 
-    [Fact]
-    public async Task A_frozen_owner_that_thaws_commits_nothing_stale_and_rejoins_by_itself()
+    private async Task InjectAsync(Fault fault, Cluster cluster, List<Cluster.ClusterNode> nodes, NumberedFeed feed, bool isExactlyOnce)
     {
-        var count = TestOptions.Number("ANALYTICS_FREEZES", TestOptions.IsThorough ? 2 : 1);
-        var run = Stopwatch.StartNew();
-        var takeovers = new List<double>();
-        var rejoins = new List<double>();
-        var address = server.NewSchema();
-        await using var audit = await CommitAudit.StartAsync(address);
-        await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
-        await using var feed = new NumberedFeed(cluster, 1);
-        cluster.StartNode("node-1");
-        cluster.StartNode("node-2");
-        await cluster.UploadedAsync(20, Limit);
-        for (var round = 0; round < count; round++)
+        var victim = nodes[random.Next(nodes.Count)];
+        var others = nodes.FindAll(node => node != victim);
+        await cluster.StartedAsync(victim);
+        switch (fault)
         {
-            await cluster.SettledAsync(Limit, cluster.Nodes);
-            await feed.MoreAsync(10 + round % 7);
-            var (owner, other) = (cluster.Nodes[round % 2], cluster.Nodes[1 - round % 2]);
-            owner.Process.Send(Signal.Stop);
-            takeovers.Add(await TakenOverAsync(cluster, [other]));
-            await feed.MoreAsync(5);
-            owner.Process.Send(Signal.Continue);
-            var thawed = Stopwatch.StartNew();
-            // The thawed node may still report its shards from before the freeze. Its report is current once the other node has released some shards.
-            await Wait.UntilAsync(async () => (await other.RunningShardsAsync()).Count < Cluster.Shards, Limit, cluster.State);
-            await cluster.SettledAsync(Limit, cluster.Nodes);
-            rejoins.Add(thawed.Elapsed.TotalSeconds);
+            case Fault.Kill or Fault.KillAndRestart:
+                await victim.EndAsync(Signal.Kill);
+                if (fault == Fault.Kill) await cluster.SettledAsync(Limit, others);
+                cluster.StartNode(victim.Name);
+                break;
+            case Fault.CrashAfterSend or Fault.CrashAfterCommit:
+                await victim.EndAsync(Signal.Kill);
+                var commit = isExactlyOnce ? CrashPoint.TransactionAfterCommit : CrashPoint.CheckpointAfterCommit;
+                await cluster.CrashAsync(victim.Name, $"{(fault == Fault.CrashAfterSend ? CrashPoint.OutboxSent : commit)}:{random.Next(1, 30)}");
+                cluster.StartNode(victim.Name);
+                break;
+            case Fault.Freeze:
+                await cluster.SettledAsync(Limit, nodes);
+                victim.Process.Send(Signal.Stop);
+                await cluster.SettledAsync(Limit, others);
+                await cluster.FlowsAsync(20);
+                victim.Process.Send(Signal.Continue);
+                break;
+            case Fault.Restart:
+                await victim.StopAsync();
+                cluster.StartNode(victim.Name);
+                break;
+            case Fault.JoinAndLeave:
+                var guest = cluster.StartNode("guest");
+                await cluster.SettledAsync(Limit, [.. nodes, guest]);
+                await guest.StopAsync();
+                break;
+            case Fault.BrokerKill:
+                await KillBrokerAsync(random.Next(1, 4), cluster);
+                break;
+            case Fault.DatabaseStop or Fault.DatabaseCrash:
+                await StopDatabaseAsync(fault == Fault.DatabaseStop ? "fast" : "immediate", feed);
+                break;
+        }
+    }
+
+    private async Task KillBrokerAsync(int broker, Cluster cluster)
+    {
+        await kafka.Server.KillAsync(broker);
+        try
+        {
+            await cluster.FlowsAsync(40);
+        }
+        finally
+        {
+            await kafka.Server.RestartAsync(broker);
         }
 
-        await feed.EndAsync();
-        var verdict = await Verdict.OfUploadsAsync(cluster, feed.Count);
-        var fenced = cluster.Nodes.Sum(node => node.Logged("ShardFenced: "));
-        var ended = cluster.Nodes.Sum(
-            node => node.Logged("Cannot write a checkpoint to the store") + node.Logged("The outcome of a checkpoint commit is unknown"));
-        foreach (var node in cluster.Nodes) await node.StopAsync();
-        await using (var store = new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address))) await verdict.VerifyStoreAsync(cluster, store);
-        var commits = await audit.ReadAsync();
-        output.WriteLine(
-            $"{count} owners frozen and thawed in {run.Elapsed.TotalSeconds:0} s: {commits}; of what thawed owners tried to commit {fenced} checkpoints "
-                + $"were fenced, {ended} transactions had been ended by the database");
-        output.WriteLine($"until the other ran all shards: {Describe(takeovers)}; from the thaw until it had shards again: {Describe(rejoins)}");
-        output.WriteLine($"{verdict}");
-        verdict.Wrong.ShouldBe("");
-        commits.Stale.ShouldBe(0);
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        await admin.InSyncAsync(Cluster.Evaluation, 1, 2, 3);
     }
 
-    private static async Task<double> TakenOverAsync(Cluster cluster, IReadOnlyList<Cluster.ClusterNode> others)
+    private async Task StopDatabaseAsync(string mode, NumberedFeed feed)
     {
-        var took = Stopwatch.StartNew();
-        await cluster.SettledAsync(Limit, others);
-        return took.Elapsed.TotalSeconds;
+        await Task.Run(() => database.Stop(mode));
+        try
+        {
+            await feed.MoreAsync(random.Next(5, 60));
+        }
+        finally
+        {
+            await Task.Run(database.Start);
+        }
     }
 
-    // Each kind comes once in a random order, followed by random kinds. A short run leaves out the kinds that other tests also cover.
-    private static List<Fault> Draw(int count, Random random)
+    // Each kind comes once in a random order, followed by random kinds.
+    private List<Fault> DrawFaults()
     {
         var kinds = Enum.GetValues<Fault>();
-        var drawn = kinds.ToArray();
-        random.Shuffle(drawn);
-        var further = Enumerable.Range(0, Math.Max(0, count - drawn.Length)).Select(_ => kinds[random.Next(kinds.Length)]);
-        return [.. drawn.Where(ByPriority.Take(count).Contains), .. further];
+        random.Shuffle(kinds);
+        var count = TestOptions.Number("ANALYTICS_FAULTS", kinds.Length);
+        return [.. Enumerable.Range(0, count).Select(index => kinds[index < kinds.Length ? index : random.Next(kinds.Length)])];
     }
-
-    private static string Describe(List<double> seconds) => seconds.Count == 0 ? "none" : string.Create(
-        CultureInfo.InvariantCulture, $"{seconds.Count} times, median {seconds.Order().ElementAt(seconds.Count / 2):0.0} s, at most {seconds.Max():0.0} s");
 }

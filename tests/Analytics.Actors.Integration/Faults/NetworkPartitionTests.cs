@@ -10,7 +10,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// <summary>
 /// Tests network partitions, with three nodes, the broker and PostgreSQL each on its own host. A node loses the broker, the database, both, or the
 /// other nodes, or stops receiving from one node. The cluster must continue without the node, the node must rejoin by itself, and every record must
-/// be applied once. The default is five partitions. Set ANALYTICS_CUTS=20 for more, including other kinds.
+/// be applied once. The long test has five partitions. Set ANALYTICS_CUTS=20 for more, including other kinds.
 /// </summary>
 [Trait(Tier.Trait, Tier.Full)]
 public class NetworkPartitionTests(ITestOutputHelper output)
@@ -47,10 +47,15 @@ public class NetworkPartitionTests(ITestOutputHelper output)
     }
 
     [HostsFact]
-    public async Task The_shards_of_a_partitioned_node_fail_over_and_the_node_rejoins_by_itself()
+    public Task The_shards_of_a_partitioned_node_fail_over_and_the_node_rejoins_by_itself() => RunAsync([Cut.Nodes], count: 1);
+
+    [HostsFact]
+    [Trait(Tier.Trait, Tier.Extended)]
+    public Task The_cluster_recovers_from_partitions_between_nodes_broker_and_database() =>
+        RunAsync(Enum.GetValues<Cut>(), TestOptions.Number("ANALYTICS_CUTS", KindsByDefault));
+
+    private async Task RunAsync(Cut[] kinds, int count)
     {
-        var count = TestOptions.Number("ANALYTICS_CUTS", KindsByDefault);
-        var kinds = Enum.GetValues<Cut>();
         var run = Stopwatch.StartNew();
         using var network = new HostNetwork([Cluster.BrokerHost, Cluster.OperatorHost, Database, .. Names]);
         using var server = PostgreSqlServer.StartIn(network.Namespace(Database), $"{network.Address(Database)}");

@@ -28,6 +28,7 @@ internal sealed class NumberedFeed : IAsyncDisposable
     private readonly HashSet<int> waiting = [];
     private int written;
     private int numbers;
+    private int awaited;
 
     /// <param name="waitingMax">The feed pauses while this many records wait for their last upload. Otherwise a busy machine would never catch up.</param>
     /// <param name="perSecond">The total record rate of all partitions, or null for a low default rate.</param>
@@ -42,10 +43,11 @@ internal sealed class NumberedFeed : IAsyncDisposable
     /// <summary>The number of records in the topic up to the last acknowledged ones. It includes the duplicates that retries have written.</summary>
     public int Count => Volatile.Read(ref written);
 
-    /// <summary>Waits until this many further records are acknowledged.</summary>
+    /// <summary>Waits until this many further records are acknowledged. The feed sends them even if it would pause otherwise.</summary>
     public Task MoreAsync(int records)
     {
         var target = Count + records;
+        Volatile.Write(ref awaited, target);
         return Wait.UntilAsync(() => Count >= target, Limit, () => $"{target} records are sent, {Count} are; {State()}").AsSetupAsync();
     }
 
@@ -77,7 +79,7 @@ internal sealed class NumberedFeed : IAsyncDisposable
         {
             while (await timer.WaitForNextTickAsync(stop.Token))
             {
-                if (Count - cluster.Reader.CountOf(Cluster.Guidance) >= waitingMax) continue;
+                if (Count >= Volatile.Read(ref awaited) && Count - cluster.Reader.CountOf(Cluster.Guidance) >= waitingMax) continue;
                 var stations = Enumerable.Range(0, StationsPerPartition).Where(_ => random.Next(5) < 2).DefaultIfEmpty(0).ToList();
                 var items = stations.Select(station => string.Create(
                     CultureInfo.InvariantCulture, $$"""{"stationId":"station-{{partition}}-{{station}}","n":{{Interlocked.Increment(ref numbers)}}}"""));

@@ -8,11 +8,11 @@ namespace Analytics.Actors.Integration.Faults;
 
 /// <summary>
 /// Starts and stops node processes while records flow. No record may be lost or applied twice, and shards that do not move must not pause.
-/// The cluster grows from one node to three, or to six in a thorough run, and shrinks again. ANALYTICS_REBALANCES sets the number of such
+/// The cluster grows from one node to six, and shrinks again. ANALYTICS_REBALANCES sets the number of such
 /// rounds, and ANALYTICS_SEED selects the moments at which nodes join and leave.
 /// </summary>
 [Trait(Tier.Trait, Tier.Full)]
-public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
+public class RebalanceTests(ITestOutputHelper output)
 {
     private const int NodesMax = 6;
 
@@ -24,36 +24,36 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     [Fact]
-    public Task Nodes_join_and_leave_at_any_moment_and_every_record_counts_once() => GrowAndShrinkAsync(TestOptions.IsThorough ? NodesMax : 3);
+    public Task Nodes_join_and_leave_at_any_moment_and_every_record_counts_once() => GrowAndShrinkAsync();
 
     [Fact]
     [Trait(Tier.Trait, Tier.Performance)]
     public async Task Shards_that_do_not_move_keep_their_latency_while_nodes_join_and_leave()
     {
-        var pauses = await GrowAndShrinkAsync(NodesMax);
+        var pauses = await GrowAndShrinkAsync();
 
         pauses.Others.Order().ElementAt(pauses.Others.Count * 9 / 10).ShouldBeLessThan(WaitMax);
     }
 
     /// <summary>Grows and shrinks the cluster, asserts that every record was applied once, and returns how long records waited.</summary>
-    private async Task<Pauses> GrowAndShrinkAsync(int peakNodes)
+    private async Task<Pauses> GrowAndShrinkAsync()
     {
         var rounds = TestOptions.Number("ANALYTICS_REBALANCES", 1);
         var seed = TestOptions.Seed;
         var random = new Random(seed);
         var run = Stopwatch.StartNew();
-        var address = server.NewSchema();
+        var address = PostgreSqlServer.Shared.CreateDatabase();
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
         cluster.ToleratesPauses = true;
         await using var feed = new NumberedFeed(cluster, seed);
-        var stopped = Enumerable.Range(1, peakNodes).Select(number => string.Create(CultureInfo.InvariantCulture, $"node-{number}")).ToList();
+        var stopped = Enumerable.Range(1, NodesMax).Select(number => string.Create(CultureInfo.InvariantCulture, $"node-{number}")).ToList();
         List<Cluster.ClusterNode> nodes = [];
         await StartOneAsync();
         await cluster.SettledAsync(Limit, nodes);
         for (var round = 0; round < rounds; round++)
         {
-            while (nodes.Count < peakNodes)
+            while (nodes.Count < NodesMax)
             {
                 await feed.MoreAsync(random.Next(1, 40));
                 await StartOneAsync();
@@ -75,7 +75,7 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
         await feed.EndAsync();
         output.WriteLine(
             string.Create(CultureInfo.InvariantCulture,
-                $"{rounds} rounds from one node to {peakNodes} and back in {run.Elapsed.TotalSeconds:0} s, seed {seed}"));
+                $"{rounds} rounds from one node to {NodesMax} and back in {run.Elapsed.TotalSeconds:0} s, seed {seed}"));
         return await Pauses.OfRunAsync(cluster, nodes, feed.Count, address, audit, output);
 
         async Task StartOneAsync()
@@ -94,7 +94,7 @@ public class RebalanceTests(PostgreSqlServer server, ITestOutputHelper output) :
     {
         const int Shards = 64;
         const int StablePolls = 10;
-        var address = server.NewSchema();
+        var address = PostgreSqlServer.Shared.CreateDatabase();
         await using var audit = await CommitAudit.StartAsync(address, Shards);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}", shards: Shards);
         cluster.ToleratesPauses = true;

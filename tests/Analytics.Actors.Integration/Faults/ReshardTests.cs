@@ -12,7 +12,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// graceful stop, and every record must be applied once.
 /// </summary>
 [Trait(Tier.Trait, Tier.Extended)]
-public class ReshardTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
+public class ReshardTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
@@ -21,11 +21,9 @@ public class ReshardTests(PostgreSqlServer server, ITestOutputHelper output) : I
     [InlineData("PostgreSQL")]
     public async Task Resharding_loses_and_duplicates_nothing(string kind)
     {
-        var address = server.NewSchema();
-        // The application name distinguishes the nodes' connections from those of tests in other schemas.
-        var name = $"Application Name=node-{Guid.NewGuid():n}";
+        var address = PostgreSqlServer.Shared.CreateDatabase();
         await using var cluster =
-            await Cluster.StartAsync(1, (folder, _) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address};{name}", shards: 4);
+            await Cluster.StartAsync(1, (folder, _) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address}", shards: 4);
         await using var feed = new NumberedFeed(cluster, 1);
         var node = cluster.StartNode("node-1");
         await cluster.StartedAsync(node);
@@ -46,7 +44,7 @@ public class ReshardTests(PostgreSqlServer server, ITestOutputHelper output) : I
         await node.StopAsync();
         await using ICheckpointStore store = kind == "SQLite"
             ? new SqliteCheckpointStore(cluster.Database)
-            : new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse($"{address};{name}"));
+            : new PostgreSqlCheckpointStore(PostgreSqlAddress.Parse(address));
         await verdict.VerifyStoreAsync(cluster, store, resharded: 3);
         output.WriteLine($"{verdict}");
         verdict.Wrong.ShouldBe("");

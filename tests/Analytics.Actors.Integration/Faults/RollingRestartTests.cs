@@ -11,7 +11,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// shards over gracefully. ANALYTICS_ROLLS sets the number of rolling restarts.
 /// </summary>
 [Trait(Tier.Trait, Tier.Extended)]
-public class RollingRestartTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
+public class RollingRestartTests(ITestOutputHelper output)
 {
     /// <summary>
     /// The longest allowed pause of a shard, in seconds. A published build stays below two seconds. The test build is JIT-compiled at startup and shares
@@ -48,7 +48,7 @@ public class RollingRestartTests(PostgreSqlServer server, ITestOutputHelper outp
     {
         var rolls = TestOptions.Number("ANALYTICS_ROLLS", 1);
         var run = Stopwatch.StartNew();
-        var address = server.NewSchema();
+        var address = PostgreSqlServer.Shared.CreateDatabase();
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
         cluster.ToleratesPauses = true;

@@ -1,3 +1,4 @@
+using System.Net.NetworkInformation;
 using System.Text.Json.Nodes;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Integration.Support;
@@ -13,25 +14,45 @@ namespace Analytics.Actors.Integration.Faults;
 /// Runs nodes of a released version and then current nodes, on the same brokers and store. ANALYTICS_TEST_RELEASE names the analytics.dll of each
 /// release, as tests/build-release.sh prints it. The tests are skipped if it is not set.
 /// </summary>
-[Trait("Tier", "Full")]
-public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
+[Trait(Tier.Trait, Tier.Full)]
+public class UpgradeTests(ITestOutputHelper output)
 {
     private const string Station = "station-0-0";
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
-    public static IEnumerable<object[]> Cases => ReleaseTheoryAttribute.Programs
+    public static IEnumerable<object[]> Cases => Releases.Programs
         .SelectMany(program => new object[][] { [program, "PostgreSQL", true], [program, "SQLite", true], [program, "SQLite", false] });
 
-    /// <param name="isKilled">True to kill the release's nodes, false to stop them gracefully.</param>
+    [ReleaseFact]
+    public Task A_killed_node_of_the_last_release_is_continued_on_SQLite() => UpgradeAsync(Releases.Programs[^1], "SQLite", isKilled: true);
+
     [ReleaseTheory]
     [MemberData(nameof(Cases))]
-    public async Task Records_left_in_flight_by_an_earlier_release_count_once_after_an_upgrade(string release, string kind, bool isKilled)
+    [Trait(Tier.Trait, Tier.Extended)]
+    public Task Records_left_in_flight_by_an_earlier_release_count_once_after_an_upgrade(string release, string kind, bool isKilled) =>
+        UpgradeAsync(release, kind, isKilled);
+
+    [ReleaseFact]
+    public Task A_rolling_upgrade_under_traffic_counts_every_record_once() => RollAsync(killsFirst: true);
+
+    [ReleaseFact]
+    [Trait(Tier.Trait, Tier.Extended)]
+    public Task A_graceful_rolling_upgrade_counts_every_record_once() => RollAsync(killsFirst: false);
+
+    // The failure detector of a release cannot be lengthened, so a stalled machine removes a node too.
+    [ReleaseFact]
+    [Trait(Tier.Trait, Tier.Performance)]
+    public async Task A_rolling_upgrade_removes_no_running_node() =>
+        (await RollAsync(killsFirst: true)).Where(line => line.Contains("MemberRemoved: ", StringComparison.Ordinal)).ShouldBeEmpty();
+
+    /// <param name="isKilled">True to kill the release's nodes, false to stop them gracefully.</param>
+    private async Task UpgradeAsync(string release, string kind, bool isKilled)
     {
         var program = Path.GetFullPath(release, SharedData.Checkout ?? Environment.CurrentDirectory);
         File.Exists(program).ShouldBeTrue($"ANALYTICS_TEST_RELEASE names {program}, which does not exist");
         var end = isKilled ? Signal.Kill : Signal.Terminate;
-        var address = server.NewSchema();
+        var address = PostgreSqlServer.Shared.CreateDatabase();
         await using var cluster = await Cluster.StartAsync(1,
             (folder, node) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address};Application Name={node}");
         if (IsFirstRelease(program))
@@ -73,20 +94,20 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
     /// node takes the port of its predecessor.
     /// </summary>
     /// <param name="killsFirst">True to kill the first node. The other nodes of 978e3610 then try to reopen their relay connections to its port.</param>
-    [ReleaseTheory]
-    [InlineData(true)]
-    public async Task A_rolling_upgrade_under_traffic_counts_every_record_once(bool killsFirst)
+    /// <returns>The log lines of all nodes.</returns>
+    private async Task<List<string>> RollAsync(bool killsFirst)
     {
-        var program = Path.GetFullPath(ReleaseTheoryAttribute.Programs[^1], SharedData.Checkout ?? Environment.CurrentDirectory);
-        var address = server.NewSchema();
+        var program = Path.GetFullPath(Releases.Programs[^1], SharedData.Checkout ?? Environment.CurrentDirectory);
+        var address = PostgreSqlServer.Shared.CreateDatabase();
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
         var pipeline = JsonNode.Parse(await File.ReadAllTextAsync(cluster.Pipeline))!;
         foreach (var (_, module) in pipeline["modules"]!.AsObject()) module!["history"] = "1d";
         await File.WriteAllTextAsync(cluster.Pipeline, pipeline.ToJsonString());
         await using var feed = new NumberedFeed(cluster, 1, 100);
-        var firstPort = FreePorts.Find(3);
-        var settings = Enumerable.Range(1, 3).ToDictionary(
-            number => $"node-{number}", number => new[] { "cluster.host=127.0.0.1", $"cluster.port={firstPort + number - 1}", "cluster.relay=true" });
+        using ReservedPort first = new(), second = new(), third = new();
+        var ports = new Dictionary<string, int> { ["node-1"] = first.Number, ["node-2"] = second.Number, ["node-3"] = third.Number };
+        var settings = ports.ToDictionary(
+            node => node.Key, node => new[] { "cluster.host=127.0.0.1", $"cluster.port={node.Value}", "cluster.relay=true" });
         var storedResults = 0;
         foreach (var (name, more) in settings) cluster.StartNode(name, program: program, more: more);
         await AwaitResultsAsync();
@@ -107,15 +128,16 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
         output.WriteLine($"{verdict}");
         verdict.Wrong.ShouldBe("");
         foreach (var node in cluster.Nodes)
-        {
             node.AllLines.Count(line => line.Contains("\"event\":\"Relay", StringComparison.Ordinal)).ShouldBeLessThan(10, node.Name);
-            // A node logs this event only about itself, so a killed process does not log its removal.
-            node.AllLines.Where(line => line.Contains("MemberRemoved: ", StringComparison.Ordinal)).ShouldBeEmpty(node.Name);
-        }
+        return [.. cluster.Nodes.SelectMany(node => node.AllLines)];
 
         async Task AwaitResultsAsync()
         {
             await cluster.SettledAsync(Limit, cluster.Nodes);
+            // A node that cannot share its port with the reservation takes another port.
+            await Wait.UntilAsync(
+                () => !ports.Values.Except(IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port)).Any(),
+                Limit, () => $"the nodes listen on their reserved ports; {cluster.State()}");
             await cluster.UploadedAsync(feed.Count + 20, Limit);
             // The history must advance in a mixed cluster, and nodes of both versions must read what the others have written.
             foreach (var node in cluster.Nodes)
@@ -128,22 +150,6 @@ public class UpgradeTests(PostgreSqlServer server, ITestOutputHelper output) : I
         }
     }
 
-    [ReleaseTheory]
-    [InlineData(false)]
-    [Trait(Tier.Trait, Tier.Extended)]
-    public Task A_graceful_rolling_upgrade_counts_every_record_once(bool killsFirst) => A_rolling_upgrade_under_traffic_counts_every_record_once(killsFirst);
-
     // Every later release has the node in a separate library.
     private static bool IsFirstRelease(string program) => !File.Exists(Path.Combine(Path.GetDirectoryName(program)!, "Analytics.Actors.Node.dll"));
-}
-
-/// <summary>A theory that is skipped if there is no release to upgrade from.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-internal sealed class ReleaseTheoryAttribute : TheoryAttribute
-{
-    public ReleaseTheoryAttribute() => Skip = Programs.Count == 0 ? "needs an earlier release: set ANALYTICS_TEST_RELEASE to its analytics.dll" : null;
-
-    /// <summary>The paths in the variable, which colons separate. A relative path starts at the root of the checkout.</summary>
-    public static IReadOnlyList<string> Programs { get; } =
-        (Environment.GetEnvironmentVariable("ANALYTICS_TEST_RELEASE") ?? "").Split(Path.PathSeparator, StringSplitOptions.RemoveEmptyEntries);
 }

@@ -3,18 +3,18 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests a user's first steps on their own Kafka: send a record, read the result, and restart everything later.</summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Extended)]
 public sealed class SendAndResultsTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Extended)]
-    public Task A_restarted_node_waits_for_three_brokers() => A_record_is_sent_its_result_is_read_and_a_restarted_node_waits_for_the_brokers(3);
+    public Task A_record_is_sent_its_result_is_read_and_a_restarted_node_waits_for_the_broker() => SendReadAndRestartAsync(brokers: 1);
 
-    [RealKafkaTheory]
-    [InlineData(1)]
-    public async Task A_record_is_sent_its_result_is_read_and_a_restarted_node_waits_for_the_brokers(int brokers)
+    [RealKafkaFact]
+    public Task A_restarted_node_waits_for_three_brokers() => SendReadAndRestartAsync(brokers: 3);
+
+    private static async Task SendReadAndRestartAsync(int brokers)
     {
         await using var kafka = await KafkaServer.StartAsync(brokers: brokers);
         await using var cluster = await Cluster.StartOnAsync(kafka);

@@ -74,8 +74,9 @@ internal sealed partial class Cluster : IAsyncDisposable
 
     private Cluster(KafkaServer kafka, string pipeline, IReadOnlyList<string> settings)
     {
-        (this.kafka, this.settings, shards) = (kafka, settings, Shards);
-        store = _ => settings.FirstOrDefault(setting => setting.StartsWith("store.url=", StringComparison.Ordinal)) ?? $"store.path={Database}";
+        var url = settings.FirstOrDefault(setting => setting.StartsWith("store.url=", StringComparison.Ordinal));
+        (this.kafka, this.settings, shards) = (kafka, [.. settings.Where(setting => setting != url)], Shards);
+        store = name => url is null ? $"store.path={Database}" : $"{url};Application Name={name}";
         File.WriteAllText(Pipeline, pipeline);
         Bootstrap = kafka.Bootstrap;
     }
@@ -176,6 +177,13 @@ internal sealed partial class Cluster : IAsyncDisposable
         return found;
     }
 
+    /// <summary>Starts a node, and waits until it has died at the crash point.</summary>
+    public async Task CrashAsync(string name, string point, params IReadOnlyList<string> more)
+    {
+        var node = StartNode(name, point, more: more);
+        (await node.Process.ExitAsync(Waiting.Timeout)).ShouldBe(128 + (int)Signal.Kill, State());
+    }
+
     /// <summary>Changes the number of shards while no node runs. Returns the command's output.</summary>
     public async Task<string> ReshardAsync(int count)
     {
@@ -220,6 +228,9 @@ internal sealed partial class Cluster : IAsyncDisposable
     /// <summary>Waits until the last module has produced this many uploads, which shows that records are processed end to end.</summary>
     public Task UploadedAsync(int uploads, TimeSpan limit) => Wait.UntilAsync(
         () => Reader.CountOf(Guidance) >= uploads, limit, () => $"{uploads} uploads to {Guidance}; {State()}");
+
+    /// <summary>Waits for this many further uploads of the last module.</summary>
+    public Task FlowsAsync(int uploads) => UploadedAsync(Reader.CountOf(Guidance) + uploads, Waiting.Timeout);
 
     public Task CreateTopicAsync(string name, int partitions) =>
         broker!.AskAsync($"topic {name} {Text(partitions)}", line => line == $"topic {name} has {Text(partitions)} partitions", StartLimit);

@@ -20,9 +20,6 @@ internal static class Tier
 /// <summary>The size and the seed of the fault tests, read from the environment.</summary>
 internal static class TestOptions
 {
-    /// <summary>Whether fault tests run at their full size. <c>test.sh --full</c> sets ANALYTICS_THOROUGH=1.</summary>
-    public static bool IsThorough { get; } = Environment.GetEnvironmentVariable("ANALYTICS_THOROUGH") == "1";
-
     /// <summary>The seed of all random choices. It is fixed unless ANALYTICS_SEED is set.</summary>
     public static int Seed => Number("ANALYTICS_SEED", 1);
 

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Tests.Storage;
 
 /// <summary>
 /// A PostgreSQL server for tests, created with the installed binaries in a temporary folder, on a free loopback port. Each test uses its own schema
-/// in the single database. The server stops when this object is disposed or the process exits.
+/// or database. The server stops when this object is disposed or the process exits.
 /// </summary>
 public sealed class PostgreSqlServer : IDisposable
 {
@@ -18,6 +18,8 @@ public sealed class PostgreSqlServer : IDisposable
     internal const string ConnectTimeout = "Timeout=180";
 
     private const string User = "postgres";
+    private static readonly Lazy<PostgreSqlServer> SharedServer = new(() => new PostgreSqlServer());
+
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("analytics-pg-");
     private readonly string binaries = FindBinaries();
     private readonly ReservedPort reserved = new();
@@ -40,6 +42,9 @@ public sealed class PostgreSqlServer : IDisposable
         Start();
     }
 
+    /// <summary>One server for all tests that never stop it. Each of these tests calls <see cref="CreateDatabase"/>.</summary>
+    public static PostgreSqlServer Shared => SharedServer.Value;
+
     /// <summary>Starts a server in a network namespace. This process reaches the server through its Unix socket.</summary>
     /// <param name="host">The address to listen on. Any host in 198.18.0.0/15 may connect.</param>
     public static PostgreSqlServer StartIn(string networkNamespace, string host) => new(host, networkNamespace);
@@ -61,6 +66,14 @@ public sealed class PostgreSqlServer : IDisposable
 
     public string NewSchema() => Schema($"test_{Guid.NewGuid():n}");
 
+    /// <summary>Returns the connection string of a new database. Unlike a schema, it hides the test's sessions from the stores of other tests.</summary>
+    public string CreateDatabase()
+    {
+        var name = $"test_{Guid.NewGuid():n}";
+        Execute($"CREATE DATABASE {name} TEMPLATE template0");
+        return Address(host, Port, name);
+    }
+
     /// <summary>Creates a schema and returns a factory of stores for it. All stores share one application name, by which a store detects other nodes.</summary>
     internal Func<PostgreSqlCheckpointStore> NewDatabase()
     {
@@ -80,7 +93,7 @@ public sealed class PostgreSqlServer : IDisposable
     }
 
     public void Start() => RunServerTool("pg_ctl", "start", "-w", "-t", "180", "-s", "-D", Data, "-l", LogFile, "-o",
-        $"-p {Port} -c listen_addresses={host} -c unix_socket_directories={folder.FullName} -c max_connections=60 -c log_min_messages=warning");
+        $"-p {Port} -c listen_addresses={host} -c unix_socket_directories={folder.FullName} -c max_connections=150 -c log_min_messages=warning");
 
     /// <param name="mode">"fast" for an administrative shutdown, or "immediate" to simulate a crash.</param>
     public void Stop(string mode) => RunServerTool("pg_ctl", "stop", "-w", "-t", "180", "-s", "-D", Data, "-m", mode);
@@ -112,8 +125,8 @@ public sealed class PostgreSqlServer : IDisposable
     /// <summary>The connection string by which this process reaches the server, even in a network namespace.</summary>
     public string Administration => Address(networkNamespace is null ? host : folder.FullName, Port);
 
-    private static string Address(string host, int port) =>
-        string.Create(CultureInfo.InvariantCulture, $"Host={host};Port={port};Username={User};Database=postgres;SSL Mode=Disable");
+    private static string Address(string host, int port, string database = "postgres") =>
+        string.Create(CultureInfo.InvariantCulture, $"Host={host};Port={port};Username={User};Database={database};SSL Mode=Disable");
 
     // Debian installs the server's programs outside PATH, in one folder per version.
     private static string FindBinaries()

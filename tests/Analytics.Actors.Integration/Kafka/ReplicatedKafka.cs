@@ -1,6 +1,7 @@
 using Analytics.Actors.Integration.Support;
+using Analytics.Actors.Tests.Storage;
 
-namespace Analytics.Actors.Integration.ExactlyOnce;
+namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Three brokers that end abandoned transactions and expire idle transactional ids within seconds.</summary>
 public sealed class ReplicatedKafka : IAsyncLifetime
@@ -24,4 +25,11 @@ public sealed class ReplicatedKafka : IAsyncLifetime
     {
         if (server is not null) await server.DisposeAsync();
     }
+}
+
+/// <summary>The tests that share three brokers and a PostgreSQL server. They run sequentially, and restart each server that they stop.</summary>
+[CollectionDefinition(Name)]
+public sealed class ReplicatedKafkaTests : ICollectionFixture<ReplicatedKafka>, ICollectionFixture<PostgreSqlServer>
+{
+    public const string Name = "three Kafka brokers";
 }
