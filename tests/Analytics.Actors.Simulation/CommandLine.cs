@@ -5,7 +5,7 @@ namespace Analytics.Actors.Simulation;
 
 /// <summary>
 /// The command line of the simulator. <c>--seeds N</c> runs seeds. <c>--torture</c> grows a cluster from 1 to 6 nodes and shrinks it again.
-/// <c>--bugs [N]</c> checks that the simulator finds all planted bugs, or a fixed sample of N bugs. <c>--sample K</c> selects another sample.
+/// <c>--bugs</c> checks that the simulator finds the planted bugs, and <c>--rates</c> prints in how many seeds each bug shows.
 /// An option such as <c>--telemetry</c> selects one <see cref="WorkloadKind"/>, or the planted bugs that use it.
 /// Exit codes: 0 success, 2 bad arguments, 3 crash, 4 wrong data, 5 no progress.
 /// </summary>
@@ -15,7 +15,8 @@ internal static class CommandLine
         "[--telemetry | --forecasts | --warm | --handlers | --liveness | --reliability | --sessions | --transactions | --backlog]";
 
     private const string Usage = $"--seeds N [--seed S] [--minutes M] [--nodes K] [--bug NAME] {Workloads} [--all] "
-        + $"| --torture [--seeds N] [--seed S] | --bugs [N] [--sample K] {Workloads} [--seeds N] [--seed S] [--nodes K]";
+        + "| --torture [--seeds N] [--seed S] "
+        + $"| (--bugs | --rates) [--bug NAME | --one-per-invariant] {Workloads} [--seeds N] [--seed S] [--nodes K]";
 
     // One seed in this many is run twice, and both runs must produce the same trace.
     private const int RepeatEvery = 50;
@@ -28,7 +29,8 @@ internal static class CommandLine
         try
         {
             var options = Options.Read(args);
-            return options.HuntsBugs ? Hunt(options) : options.Tortures ? RebalanceTorture.RunAll(options.First, options.Seeds, Console.Out)
+            return options.SearchesBugs ? Search(options)
+                : options.Tortures ? RebalanceTorture.RunAll(options.First, options.Seeds, Console.Out)
                 : RunSeeds(options);
         }
         catch (FormatException wrong)
@@ -114,40 +116,14 @@ internal static class CommandLine
         return line.Contains(" healing", StringComparison.Ordinal) || line.Contains("backup", StringComparison.Ordinal);
     });
 
-    // Every planted bug must be found. The number of seeds needed measures the quality of the simulator.
-    private static int Hunt(Options options)
+    private static int Search(Options options)
     {
-        var all = PlantedBugs.All.Where(make => options.Workload is null || make().Workload == options.Workload).ToList();
-        var hunted = all.ToList();
-        if (options.BugCount is { } count && count < all.Count)
-        {
-            // The list is grouped by component, so evenly spaced bugs cover different components.
-            hunted = Enumerable.Range(0, count).Select(index => all[(index * all.Count / count + options.Sample % all.Count) % all.Count]).ToList();
-        }
-
-        var most = options.HasSeeds ? options.Seeds : 6_000;
-        var needed = new int?[hunted.Count];
-        var next = -1;
-        Parallel.For(0, Environment.ProcessorCount, _ =>
-        {
-            while (Interlocked.Increment(ref next) is var index && index < hunted.Count)
-            {
-                var bug = hunted[index]();
-                var seeds = Enumerable.Range(options.First, most);
-                var found = PlantedBugs.KnownSeedsOf(bug.Name).Intersect(seeds).Union(seeds)
-                    .Select(seed => Simulator.Run(seed, hunted[index](), options.Nodes))
-                    .FirstOrDefault(result => result.Verdict != Verdict.Right);
-                needed[index] = found is null ? null : found.Seed - options.First + 1;
-                var what = found is null ? $"NOT FOUND in {most} seeds" : $"found by seed {found.Seed}: {found.Findings[0].Text.Split('\n')[0]}";
-                lock (needed) Console.WriteLine($"{bug.Name} (breaks {bug.Breaks}): {(what.Length > 300 ? what[..300] + " ..." : what)}");
-            }
-        });
-
-        var sorted = needed.OfType<int>().Order().ToList();
-        Console.WriteLine(
-            $"{sorted.Count} of {hunted.Count} planted bugs "
-                + $"found{(sorted.Count > 0 ? $"; seeds needed: median {sorted[sorted.Count / 2]}, most {sorted[^1]}" : "")}");
-        return sorted.Count == hunted.Count ? 0 : (int)Verdict.WrongData;
+        var bugs = PlantedBugs.All.Where(make => options.Workload is null || make().Workload == options.Workload)
+            .Where(make => options.Bug is null || make().Name == options.Bug);
+        if (options.IsOnePerInvariant) bugs = bugs.DistinctBy(make => make().Invariant);
+        return options.MeasuresRates
+            ? BugSearch.MeasureRates([.. bugs], options.First, options.Seeds, options.Nodes, Console.Out)
+            : BugSearch.FindAll([.. bugs], options.First, options.HasSeeds ? options.Seeds : BugSearch.SeedsMax, options.Nodes, Console.Out);
     }
 
     private sealed class Totals
@@ -195,10 +171,10 @@ internal static class CommandLine
         public int? Nodes { get; private init; }
         public double? Minutes { get; private init; }
         public string? Bug { get; private init; }
-        public bool HuntsBugs { get; private init; }
+        public bool SearchesBugs { get; private init; }
         public bool Tortures { get; private init; }
-        public int? BugCount { get; private init; }
-        public int Sample { get; private init; }
+        public bool MeasuresRates { get; private init; }
+        public bool IsOnePerInvariant { get; private init; }
         public bool ShowsAll { get; private init; }
         public WorkloadKind? Workload { get; private init; }
 
@@ -228,7 +204,7 @@ internal static class CommandLine
                     "--seed" => options with { First = Number(0) },
                     "--nodes" => options with { Nodes = Number(1) },
                     "--minutes" => options with { Minutes = Number(1) },
-                    "--sample" => options with { Sample = Number(0) },
+                    "--one-per-invariant" => options with { IsOnePerInvariant = true },
                     "--torture" => options with { Tortures = true },
                     "--telemetry" or "--forecasts" or "--warm" or "--handlers" or "--liveness" or "--reliability" or "--sessions"
                         or "--transactions" or "--backlog" =>
@@ -237,8 +213,7 @@ internal static class CommandLine
                     "--bug" => options with { Bug = Value() is { } bug && PlantedBugs.Find(bug) is not null
                         ? bug
                         : throw new FormatException($"--bug wants one of {string.Join(", ", PlantedBugs.All.Select(make => make().Name))}") },
-                    "--bugs" => options with { HuntsBugs = true,
-                        BugCount = at + 1 < args.Length && !args[at + 1].StartsWith("--", StringComparison.Ordinal) ? Number(1) : null },
+                    "--bugs" or "--rates" => options with { SearchesBugs = true, MeasuresRates = name == "--rates" },
                     _ => throw new FormatException($"{name} is not an option"),
                 };
             }

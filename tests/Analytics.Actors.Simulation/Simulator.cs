@@ -40,8 +40,8 @@ internal static class Simulator
     private static SimulationResult RunStandard(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
         var world = new World(seed, keepsHistory);
-        var scenario = Scenario.Draw(world.Random, nodes) with { IsTransactional = seed % 4 == 3 };
-        var faults = Faults.Draw(world.Random);
+        var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { IsTransactional = seed % 4 == 3 };
+        var faults = bug.FavorFaults(Faults.Draw(world.Random));
         if (seed % CalmEvery == 5) (scenario, faults) = (scenario with { IsCalm = true, Poisons = 0, Fetching = FetchLimits.Default }, Faults.None);
         if (bug.Workload == WorkloadKind.Transactions)
         {

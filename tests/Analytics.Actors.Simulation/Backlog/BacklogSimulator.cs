@@ -11,10 +11,10 @@ internal static class BacklogSimulator
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
         var world = new World(seed, keepsHistory);
-        var scenario = Scenario.Draw(world.Random, nodes) with { Poisons = 0, IsTransactional = world.Chance(0.25) };
+        var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { Poisons = 0, IsTransactional = world.Chance(0.25) };
         scenario = scenario with { CallsMax = Math.Max(scenario.CallsMax, CallsMin) };
         // The checker needs every record and every result, so the faults that may discard them are left out.
-        var faults = Faults.Draw(world.Random) with
+        var faults = bug.FavorFaults(Faults.Draw(world.Random)) with
         {
             TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallLate = 0, CallHangs = 0, CallReturnsNothing = 0,
         };

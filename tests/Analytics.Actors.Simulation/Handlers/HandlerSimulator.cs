@@ -6,9 +6,9 @@ internal static class HandlerSimulator
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
         var world = new World(seed, keepsHistory);
-        var scenario = Scenario.Draw(world.Random, nodes) with { Poisons = world.Chance(0.25) ? 1 : 0 };
+        var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { Poisons = world.Chance(0.25) ? 1 : 0 };
         // Skipped records and operator commands only change which batches there are, and the standard workload covers them.
-        var faults = Faults.Draw(world.Random) with { TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0 };
+        var faults = bug.FavorFaults(Faults.Draw(world.Random)) with { TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0 };
         var cluster = new Cluster(world, scenario, Simulator.SettingsOf(scenario, HandlerWorkload.PipelineOf(1)), faults, bug)
         {
             Sources = HandlerWorkload.Sources, PipelineOf = HandlerWorkload.PipelineOf,

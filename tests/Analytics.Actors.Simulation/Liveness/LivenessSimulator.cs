@@ -10,9 +10,9 @@ internal static class LivenessSimulator
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
         var world = new World(seed, keepsHistory);
-        var scenario = Scenario.Draw(world.Random, nodes) with { Poisons = 0, CallsMax = world.Random.Next(3, 13) };
+        var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { Poisons = 0, CallsMax = world.Random.Next(3, 13) };
         // The checker needs every record, every result and exact clocks, so the faults that affect them are left out.
-        var faults = Faults.Draw(world.Random) with
+        var faults = bug.FavorFaults(Faults.Draw(world.Random)) with
         {
             TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallReturnsNothing = 0,
             RestoresBackup = false,

@@ -96,5 +96,16 @@ internal record PlantedBug(string Name, string Breaks)
     /// <summary>The workload of the run.</summary>
     public WorkloadKind Workload { get; init; }
 
+    /// <summary>Changes the drawn scenario so that a rare bug shows in more seeds. The workload's own restrictions still apply.</summary>
+    public Func<Scenario, Scenario> FavorScenario { get; init; } = scenario => scenario;
+
+    /// <summary>Changes the drawn faults in the same way.</summary>
+    public Func<Faults, Faults> FavorFaults { get; init; } = faults => faults;
+
+    public string Invariant => Breaks.Split(": ")[0];
+
     public static PlantedBug None => new("none", "");
+
+    /// <summary>Returns the conditions of this bug's runs without the bug.</summary>
+    public PlantedBug Fixed() => None with { Workload = Workload, FavorScenario = FavorScenario, FavorFaults = FavorFaults };
 }

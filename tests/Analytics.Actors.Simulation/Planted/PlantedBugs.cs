@@ -23,22 +23,6 @@ internal static class PlantedBugs
 
     public static Func<PlantedBug>? Find(string name) => All.FirstOrDefault(make => make().Name == name);
 
-    /// <summary>Returns the seed that a search tries first, for a bug that few seeds find. An outdated seed only costs time.</summary>
-    public static int[] KnownSeedsOf(string name) => name switch
-    {
-        "queued-energy-not-stored" => [2424],
-        "claim-before-fence" => [273],
-        "pause-ignored" => [217],
-        "ignore-store" => [196],
-        "silence-without-reading" => [137],
-        "reshard-hears-old-messages" => [124],
-        "beside-transaction" => [123],
-        "answer-of-earlier-epoch" => [105],
-        "tail-before-fence" => [57],
-        "heartbeat-interval-not-stored" => [49],
-        _ => [],
-    };
-
     /// <summary>Creates a bug that changes the contents of a checkpoint.</summary>
     internal static Func<PlantedBug> InCheckpoint(string name, string breaks, Func<ShardCheckpoint, ShardCheckpoint> change) =>
         () => new PlantedBug(name, breaks)

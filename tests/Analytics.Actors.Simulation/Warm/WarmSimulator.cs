@@ -6,9 +6,9 @@ internal static class WarmSimulator
     public static SimulationResult Run(int seed, PlantedBug bug, int? nodes, bool keepsHistory)
     {
         var world = new World(seed, keepsHistory);
-        var scenario = Scenario.Draw(world.Random, nodes) with { Poisons = 0, IsTransactional = world.Chance(0.25) };
+        var scenario = bug.FavorScenario(Scenario.Draw(world.Random, nodes)) with { Poisons = 0, IsTransactional = world.Chance(0.25) };
         // The checker needs every record, every result and one boundary per partition, so the faults that may discard them are left out.
-        var faults = Faults.Draw(world.Random) with
+        var faults = bug.FavorFaults(Faults.Draw(world.Random)) with
         {
             TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallFails = 0, CallLate = 0, CallHangs = 0, CallReturnsNothing = 0,
             RestoresBackup = false,

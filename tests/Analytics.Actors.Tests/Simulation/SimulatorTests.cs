@@ -64,6 +64,21 @@ public class SimulatorTests
         found.Findings.ShouldContain(finding => finding.Concerns.Count > 0);
     }
 
+    [Fact]
+    [Trait("Tier", "Component")]
+    public void A_search_rejects_a_bug_that_no_seed_shows_and_a_failure_that_the_bug_did_not_cause()
+    {
+        var harmless = new PlantedBug("harmless", "events-once: nothing");
+        var neverStarts = harmless with { FavorScenario = scenario => scenario with { Nodes = 0 } };
+        using var output = new StringWriter();
+
+        BugSearch.FindAll([() => harmless, () => neverStarts], first: 1, seeds: 1, nodes: null, output).ShouldBe((int)Verdict.WrongData);
+
+        output.ToString().ShouldContain("not found in 1 seeds");
+        output.ToString().ShouldContain("also fails without the bug");
+        output.ToString().ShouldContain("0 of 2 planted bugs found");
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -20,18 +20,16 @@ public partial class InvariantTests
     public void Every_planted_bug_names_an_invariant()
     {
         var invariants = ReadInvariants();
-        Bugs().Where(bug => !invariants.Contains(InvariantOf(bug))).Select(bug => bug.Name)
+        Bugs().Where(bug => !invariants.Contains(bug.Invariant)).Select(bug => bug.Name)
             .ShouldBeEmpty("Start the description of each bug with the name of an invariant in docs/architecture.md and a colon.");
     }
 
     [Fact]
     public void Every_invariant_that_the_simulator_can_check_has_a_planted_bug() =>
-        ReadInvariants().Except(Bugs().Select(InvariantOf))
+        ReadInvariants().Except(Bugs().Select(bug => bug.Invariant))
             .ShouldBe(WithoutPlantedBug, ignoreOrder: true, $"Plant a bug for each new invariant, or update {nameof(WithoutPlantedBug)}.");
 
     private static IEnumerable<PlantedBug> Bugs() => PlantedBugs.All.Select(make => make());
-
-    private static string InvariantOf(PlantedBug bug) => bug.Breaks.Split(": ")[0];
 
     private static List<string> ReadInvariants() =>
     [
