@@ -3,15 +3,26 @@ name: CI
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 permissions:
   contents: read
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
+    # A push or a pull request runs the gate. A nightly or manual run adds the suites of "test.sh --full", each in its own job.
+    strategy:
+      fail-fast: false
+      matrix:
+        part: >-
+          ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
+          && '["--ci", "--suite faults", "--suite properties", "--suite manual", "--suite packaging", "--suite benchmarks"]'
+          || '["--ci"]') }}
     # The scripts install Debian packages. The tests of systemd, full disks and network partitions need root and namespaces.
     container:
       image: debian:12
@@ -35,7 +46,15 @@ jobs:
         with:
           path: .run/kafka
           key: kafka-${{ hashFiles('tests/get-kafka.sh') }}
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ matrix.part }}
+      # The folder is empty unless a test has failed or was flaky.
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: test-results-${{ strategy.job-index }}
+          path: .run/test-results
+          include-hidden-files: true
+          if-no-files-found: ignore
   # This job needs Docker and kubectl, which only the runner itself has.
   containers:
     runs-on: ubuntu-24.04

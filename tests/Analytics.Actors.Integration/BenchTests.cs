@@ -7,7 +7,7 @@ namespace Analytics.Actors.Integration;
 /// Runs the Kafka benchmarks at a tiny scale. Each scenario compares what its nodes applied and uploaded with what it produced, and fails if a record
 /// is lost or duplicated. Speed is not checked.
 /// </summary>
-[Trait(Tier.Trait, Tier.Extended)]
+[Trait(Suite.Trait, Suite.Benchmarks)]
 public class BenchTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);

@@ -56,7 +56,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
     }
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     public async Task Blocked_calls_do_not_raise_the_latency_of_other_stations()
     {
         await using var run = await BlockedRun.StartAsync();

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Integration;
 /// Runs the <c>broker</c> and <c>node</c> commands as processes. Records flow while a broker goes down and while the node is killed. Afterwards, the
 /// database and the output topics must reflect every record exactly once.
 /// </summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Suite.Trait, Suite.Faults)]
 public class BrokerAndNodeTests
 {
     private const string Param = "SCHEDULE-STATION-PARAM";

@@ -5,7 +5,7 @@ using Analytics.Actors.Tests;
 namespace Analytics.Actors.Integration;
 
 /// <summary>Runs the <c>demo</c> command for long enough to measure its latency.</summary>
-[Trait(Tier.Trait, Tier.Performance)]
+[Trait(Suite.Trait, Suite.Performance)]
 public class DemoLatencyTests
 {
     private const int LatencyMsMax = 2_000;

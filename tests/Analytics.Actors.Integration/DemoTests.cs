@@ -15,7 +15,7 @@ public class DemoTests
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(180);
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task A_dropped_and_a_duplicated_record_are_reported_and_fail_the_run()
     {
         using var folder = new TestFolder();
@@ -26,7 +26,7 @@ public class DemoTests
     }
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task The_demo_passes_with_additional_modules_that_fail_are_slow_or_have_no_code()
     {
         using var folder = new TestFolder();
@@ -53,7 +53,7 @@ public class DemoTests
     }
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task Killing_one_of_three_nodes_loses_and_duplicates_nothing()
     {
         using var folder = new TestFolder();
@@ -71,7 +71,7 @@ public class DemoTests
     }
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task A_demo_that_is_killed_leaves_no_node_behind()
     {
         using var folder = new TestFolder();
@@ -99,7 +99,7 @@ public class DemoTests
     }
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task Two_hundred_simulated_stations_lose_and_duplicate_nothing_until_SIGTERM() =>
         DemoReports.CheckSimulatedFleet(await RunUntilAsync(Signal.Terminate, line => Progress(line, "dead letters") >= 20, "--stations", "200", "--rate", "200"));
 
@@ -120,7 +120,7 @@ public class DemoTests
     }
 
     [SharedDataFact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Suite.Trait, Suite.Properties)]
     public async Task Real_data_are_neither_lost_nor_duplicated()
     {
         using var folder = new TestFolder();

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Integration;
 /// <summary>Checks that <c>export</c> writes the inputs that a live node builds from the same random records.</summary>
 /// <remarks>Two things depend on the wall clock. The order between partitions is controlled by sending each record after the previous one has been
 /// processed. The values of <c>age_seconds</c> are excluded, and its topics are compared.</remarks>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public class ExportParityTests
 {
     private const int Records = 150, Stations = 4;

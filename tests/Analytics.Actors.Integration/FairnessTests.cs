@@ -36,7 +36,7 @@ public class FairnessTests(ITestOutputHelper log)
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(180);
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task A_fresh_record_overtakes_most_of_a_backlog()
     {
         var pipeline = Pipeline(calls: true);
@@ -65,7 +65,7 @@ public class FairnessTests(ITestOutputHelper log)
 
     /// <param name="calls">Whether every record of the backlog also triggers a module.</param>
     [Theory]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Fresh_records_are_applied_in_time_despite_a_backlog_of_a_million_records(bool calls)

@@ -17,7 +17,7 @@ public class HangingModuleTests(ITestOutputHelper log)
     [Theory]
     [InlineData(BusyLoop)]
     [InlineData(Sleep)]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task Other_modules_return_results_while_a_module_hangs(string hang)
     {
         await using var run = await StartAsync(hang);
@@ -31,7 +31,7 @@ public class HangingModuleTests(ITestOutputHelper log)
     }
 
     [Theory]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     [InlineData(BusyLoop)]
     [InlineData(Sleep)]
     public async Task A_hanging_module_does_not_raise_the_latency_of_other_modules(string hang)

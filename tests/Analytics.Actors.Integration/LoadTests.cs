@@ -22,7 +22,7 @@ namespace Analytics.Actors.Integration;
 /// memory at these two points differs by a few megabytes, whereas a leak of one megabyte per second would add more than forty. evaluation_model and
 /// station_guidance are called every 20 s here instead of for every record. With the default pipeline, each order and each device record causes two
 /// or three uploads, and the test would measure the embedded broker.</remarks>
-[Trait(Tier.Trait, Tier.Performance)]
+[Trait(Suite.Trait, Suite.Performance)]
 public class LoadTests(ITestOutputHelper output)
 {
     private const int Stations = 1_000;

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Integration;
 /// Replays sixty days of the Melbourne stations through a complete node, with a restart in the middle of the push of day 30. Every window and upload
 /// is compared with values computed from the files without the code under test.
 /// </summary>
-[Trait(Tier.Trait, Tier.Extended)]
+[Trait(Suite.Trait, Suite.Properties)]
 public class MelbourneTests
 {
     private const string Realtime = "SCHEDULE-STATION-REALTIME-DATA";

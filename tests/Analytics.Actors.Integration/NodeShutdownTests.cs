@@ -3,7 +3,7 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration;
 
 /// <summary>Tests how a node process exits when a command from another process makes it leave or declares it down.</summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public class NodeShutdownTests
 {
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(120);

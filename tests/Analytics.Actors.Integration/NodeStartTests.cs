@@ -12,7 +12,7 @@ public class NodeStartTests
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(120);
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task Unreachable_brokers_are_named_in_the_error()
     {
         using var folder = new TestFolder();
@@ -50,7 +50,7 @@ public class NodeStartTests
     [InlineData("a directory", "")]
     [InlineData("below a file", "file/node.db")]
     [InlineData("no database", "file")]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task An_unwritable_store_is_named_in_the_error(string what, string path)
     {
         using var folder = new TestFolder();

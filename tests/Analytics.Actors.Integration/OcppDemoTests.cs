@@ -4,7 +4,7 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration;
 
 /// <summary>Runs <c>demo --ocpp</c> as a process.</summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public class OcppDemoTests
 {
     [Fact]
@@ -31,6 +31,7 @@ public class OcppDemoTests
 
     // Whether a dropped frame changes the energy depends on the time of day, so the ledger's own tests cover wrong energy.
     [Fact]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task Frames_that_the_node_drops_fail_the_demo()
     {
         using var folder = new TestFolder();

@@ -16,7 +16,7 @@ public class PythonWorkerTests(ITestOutputHelper log)
     private static readonly TimeSpan ReadLimit = TimeSpan.FromSeconds(180);
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task Results_of_killed_workers_are_neither_lost_nor_duplicated()
     {
         await using var run = await PythonRun.StartAsync(
@@ -64,7 +64,7 @@ public class PythonWorkerTests(ITestOutputHelper log)
     }
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task Changed_code_is_reloaded_while_the_node_runs_but_only_if_it_loads()
     {
         await using var run =

@@ -41,7 +41,7 @@ public class SampleTests
     }
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task An_application_exits_with_a_failure_when_its_node_cannot_continue()
     {
         using var folder = new TestFolder();

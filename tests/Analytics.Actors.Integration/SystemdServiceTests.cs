@@ -6,7 +6,7 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration;
 
 /// <summary>Tests a node under a service manager: its notifications to systemd, and its handling of a reload request.</summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public class SystemdServiceTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);

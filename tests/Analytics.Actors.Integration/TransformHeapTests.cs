@@ -32,7 +32,7 @@ public class TransformHeapTests
         new("compressed", "value", "0", 50_000_000, "too-large"),
     ];
 
-    [Fact, Trait(Tier.Trait, Tier.Extended)]
+    [Fact, Trait(Suite.Trait, Suite.Faults)]
     public async Task Each_record_ends_as_a_result_or_a_dead_letter()
     {
         using var folder = new TestFolder();

@@ -9,17 +9,15 @@ usage() {
 Build the packages for this platform and install the tool. Generate a Python module and a C# module, and run both with their tests.
 Then run check-wheel.sh. All files are in a temporary directory, which is deleted afterwards.
 
-Usage: check-packages.sh [--build FOLDER] [--venv FOLDER]
+Usage: check-packages.sh [--build FOLDER]
 
   --build  Output directory of build.sh for the current sources [default: build first]
-  --venv   Install the wheel in this virtual environment, and keep it.
 END
 }
-build='' venv=''
+build=''
 while [ $# -gt 0 ]; do
   case $1 in
     --build) build=$(readlink -f "${2:?--build requires a folder}"); shift ;;
-    --venv) venv=$(readlink -f "${2:?--venv requires a folder}"); shift ;;
     *) help_or_refuse "$1" ;;
   esac
   shift
@@ -32,8 +30,7 @@ require_command python3 python3
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-runtime=linux-x64
-[ "$(uname -m)" = aarch64 ] && runtime=linux-arm64
+runtime=$(native_runtime)
 demo=(demo --duration 3s --stations 20)
 
 # Use a separate package cache, because previously cached packages may have the same version as the new ones.
@@ -110,7 +107,7 @@ check "the workshop tool has a notice for each library" tool_has_notices analyti
 check "forward a benchmark to the workshop tool" has "records" analytics bench decode --runs 1
 check "use ASP.NET Core MVC in the C# module" use_mvc_in_module
 unset NUGET_PACKAGES
-venv=${venv:-$work/venv}
+venv=$work/venv
 "$root/tests/packaging/check-wheel.sh" "$work/packages" "$venv" || failed=1
 echo '{"realTimeData": [{"stationId": "S1", "sendTime": "2025-11-04T10:00:00Z", "gunPower": {"gunNo": ["01"], "outputPowerPerGunMax": [60]}}]}' >one.jsonl
 check "run that module with the wheel" has "status: 200" "$venv/bin/analytics" modules try top_power --records one.jsonl

@@ -73,7 +73,6 @@ check "the wheel has the version of the NuGet packages" has_version
 check "the wheel has a notice for each library" wheel_has_notices
 check "the wheel has every assembly of .NET and ASP.NET Core" has_frameworks
 check "send an e-mail" has "To: ops@example.com" alone python -B "$root/tests/packaging/check_mail.py" "$venv/bin/analytics"
-check "run the demo" has passed alone analytics demo --duration 3s --stations 20
 check "run the first command of the README" run_first_command
 check "copy the samples" has sessions.csv alone analytics samples
 check "write a report for a sample" has "106 sessions" alone analytics report --records sessions.csv

@@ -1,5 +1,7 @@
 # Functions for the scripts that check an installed package. Source this file; do not run it.
 
+native_runtime() { [ "$(uname -m)" = aarch64 ] && echo linux-arm64 || echo linux-x64; }
+
 has() { # has TEXT COMMAND...: the command must succeed and print TEXT
   local text=$1 said code=0
   shift

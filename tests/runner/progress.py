@@ -1,6 +1,6 @@
 """Reads the output of `dotnet test`, and prints the failed tests and a periodic count of all results.
 
-Usage: dotnet test ... --logger "console;verbosity=normal" | progress.py TITLE
+Usage: dotnet test ... --logger "console;verbosity=normal" | progress.py
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ RESULT = re.compile(r"  (Passed|Failed|Skipped) \S")
 LAST_LINES = 40
 
 
-def main(title: str) -> None:
+def main() -> None:
     counts: Counter[str] = Counter()
     started = time.monotonic()
     finished = threading.Event()
 
     def report() -> None:
         seconds = time.monotonic() - started
-        print(f"   {title} after {seconds:.0f} s: {counts['Passed']} passed; {counts['Failed']} failed; {counts['Skipped']} skipped", flush=True)
+        print(f"   after {seconds:.0f} s: {counts['Passed']} passed; {counts['Failed']} failed; {counts['Skipped']} skipped", flush=True)
 
     def report_periodically() -> None:
         while not finished.wait(INTERVAL_SECONDS):
@@ -55,4 +55,4 @@ def main(title: str) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main()

@@ -1,6 +1,6 @@
-"""Prints the summary of a run of test.sh and exits with 1 if anything failed.
+"""Prints the summary of a run of test.sh and exits with 1 if anything failed. Deletes the results unless a test failed or was flaky.
 
-Usage: summarize.py RESULTS TIER SECONDS
+Usage: summarize.py RESULTS SECONDS NOT_RUN
 
 If ANALYTICS_ALLOWED_SKIPS names a file, a skipped test is a failure unless a line of that file is its reason.
 
@@ -8,58 +8,52 @@ The folder RESULTS holds the file `steps` with one line per step: its id, a tab 
 
 - ID.log: its output. A line "skipped  WHAT: WHY" reports a skipped check, and so does the verbose output of unittest.
 - ID.exit: its exit code and its duration in seconds.
-- ID.trx: its test results, if the id starts with "tests-".
+- ID.trx and ID.output: the results and the whole output of `dotnet test`, if the id is "tests-NAME" or "repeat-METHOD".
+
+The folders `logs` and `logs-of-repeats` have a folder for each test that has started a node or another process.
 """
 
 from __future__ import annotations
 
 import os
 import re
+import shutil
 import sys
 from collections import defaultdict
 from dataclasses import dataclass, field
 from pathlib import Path
-from xml.etree import ElementTree
 
-TRX = {"": "http://microsoft.com/schemas/VisualStudio/TeamTest/2010"}
+from excerpts import check_excerpt, test_excerpt
+from trx import TestResult, read_run
+
 UNITTEST_SKIP = re.compile(r"\((?P<name>\S+)\)(?:\n.*)? \.\.\. skipped ['\"](?P<reason>.*)['\"]$", re.MULTILINE)
 NO_REASON = "no reason given"
 
-# CI keeps only the end of the output, so the summary repeats the start of each failure's message.
-MESSAGE_LINES = 8
-
-FULL = "long tests, analyzers, linters, the manual, deployment files, packaging, systemd, network namespaces, real Kafka, upgrades (./test.sh --full)"
-EXTENDED = "extended tests, longer fault tests, more simulator seeds, the installation from a Git URL (./test.sh --full)"
-PERFORMANCE = "tests that assert a time or a rate (./test.sh --performance)"
-NOT_RUN = {
-    "quick": ["component tests, integration tests, Python tests, the simulator (./test.sh)", FULL, PERFORMANCE],
-    "default": [FULL, PERFORMANCE],
-    "ci": [EXTENDED, PERFORMANCE],
-    "full": [PERFORMANCE],
-    "performance": ["tests that do not assert a time or a rate (./test.sh --full)"],
-}
+# Further failures are listed without their details.
+DETAILED_MAX = 10
 
 
 @dataclass
 class Summary:
+    results: Path
     passed: int = 0
-    failed: list[str] = field(default_factory=list)
-    messages: dict[str, list[str]] = field(default_factory=dict)
+    failed: list[tuple[str, list[str]]] = field(default_factory=list)
+    flaky: list[tuple[str, list[str]]] = field(default_factory=list)
     skipped_by_reason: dict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
     test_seconds: list[tuple[float, str]] = field(default_factory=list)
     step_seconds: list[tuple[int, str]] = field(default_factory=list)
 
-    def add_step(self, results: Path, step: str, title: str) -> None:
-        exit_file = results / f"{step}.exit"
+    def add_step(self, step: str, title: str) -> None:
+        exit_file = self.results / f"{step}.exit"
         if not exit_file.exists():
-            self.failed.append(f"{title}: did not finish")
+            self.failed.append((f"{title}: did not finish", []))
             return
         exit_code, seconds = map(int, exit_file.read_text().split())
         self.step_seconds.append((seconds, title))
         if step.startswith("tests-"):
-            self.add_tests(results / f"{step}.trx", title, exit_code)
-        else:
-            self.add_check(results / f"{step}.log", title, exit_code)
+            self.add_tests(self.results / f"{step}.trx", title, exit_code)
+        elif not step.startswith("repeat-"):
+            self.add_check(self.results / f"{step}.log", title, exit_code)
 
     def add_check(self, log: Path, title: str, exit_code: int) -> None:
         text = log.read_text(encoding="utf-8", errors="replace")
@@ -70,8 +64,7 @@ class Summary:
             name, _, reason = skip.partition(": ")
             self.skipped_by_reason[reason or NO_REASON].append(name)
         if exit_code != 0:
-            self.failed.append(f"{title}: exit code {exit_code}")
-            self.messages[self.failed[-1]] = log_excerpt(lines)
+            self.failed.append((f"{title}: exit code {exit_code}", check_excerpt(log)))
         elif not skips or any(line.startswith("ok ") for line in lines):
             self.passed += 1
 
@@ -84,54 +77,47 @@ class Summary:
         for _ in range(len(skips), int(total[1]) if total else 0):
             self.skipped_by_reason[NO_REASON].append(f"one of the {title}")
         if re.search(r"^Ran 0 tests", output, re.MULTILINE):
-            self.failed.append(f"{title}: no test was found")
+            self.failed.append((f"{title}: no test was found", []))
 
     def add_tests(self, trx: Path, title: str, exit_code: int) -> None:
-        tests = ElementTree.parse(trx).findall("Results/UnitTestResult", TRX) if trx.exists() else []
-        failed_before = len(self.failed)
-        for test in tests:
-            name = test.attrib["testName"].removeprefix("Analytics.Actors.")
-            if test.attrib["outcome"] == "NotExecuted":
-                reason = test.findtext("Output/ErrorInfo/Message", "", TRX) or test.findtext("Output/StdOut", "", TRX)
-                self.skipped_by_reason[reason.strip() or NO_REASON].append(name)
+        run = read_run(trx)
+        for test in run.tests:
+            if test.is_skipped:
+                self.skipped_by_reason[test.message.strip() or NO_REASON].append(test.name)
                 continue
-            hours, minutes, seconds = map(float, test.get("duration", "0:0:0").split(":"))
-            self.test_seconds.append((3600 * hours + 60 * minutes + seconds, name))
-            if test.attrib["outcome"] == "Passed":
-                self.passed += 1
+            self.test_seconds.append((test.seconds, test.name))
+            if test.is_failed:
+                self.add_failed_test(test)
             else:
-                self.failed.append(name)
-                self.messages[name] = error_excerpt(test)
-        # A crash of the test host leaves a result file in which no test has failed.
-        if not tests or (exit_code != 0 and len(self.failed) == failed_before):
-            self.failed.append(f"{title}: exit code {exit_code} after {len(tests)} tests")
-            log = trx.with_suffix(".log")
-            if log.exists():
-                self.messages[self.failed[-1]] = log_excerpt(log.read_text(encoding="utf-8", errors="replace").splitlines())
+                self.passed += 1
+        is_unexplained = exit_code != 0 and not any(test.is_failed for test in run.tests)
+        if not run.tests or not run.is_complete or is_unexplained:
+            self.failed.append((f"{title}: exit code {exit_code} after {len(run.tests)} tests", check_excerpt(trx.with_suffix(".output"))))
+
+    def add_failed_test(self, test: TestResult) -> None:
+        details = test_excerpt(test, self.results / "logs")
+        repeat = read_run(self.results / f"repeat-{test.method}.trx")
+        if test.is_timeout and repeat.is_complete and {again.outcome for again in repeat.tests} == {"Passed"}:
+            self.passed += 1
+            self.flaky.append((test.name, details))
+            return
+        for again in [again for again in repeat.tests if again.is_failed][:1]:
+            details += ["The repeat failed too:", *test_excerpt(again, self.results / "logs-of-repeats")]
+        self.failed.append((test.name, details))
 
     def reject_skips(self, allowed: Path) -> None:
         reasons = allowed.read_text(encoding="utf-8").splitlines()
         for reason, names in self.skipped_by_reason.items():
             if reason not in reasons:
-                self.failed.append(f"unexpected skip: {reason}")
-                self.messages[self.failed[-1]] = [f"Skipped tests: {len(names)}. Provide what they need, or add the reason to {allowed}."]
-
-    def failure_lines(self) -> list[str]:
-        return [line for name in self.failed for line in (name, *(f"    {detail}" for detail in self.messages.get(name, [])))]
+                remedy = f"Skipped tests: {len(names)}. Provide what they need, or add the reason to {allowed}."
+                self.failed.append((f"unexpected skip: {reason}", [remedy]))
 
 
-def error_excerpt(test: ElementTree.Element) -> list[str]:
-    """Returns the first lines of a failed test's message, and the innermost stack frame in a test project without its folders."""
-    message = [line.rstrip() for line in test.findtext("Output/ErrorInfo/Message", "", TRX).splitlines() if line.strip()]
-    frames = [frame for frame in test.findtext("Output/ErrorInfo/StackTrace", "", TRX).splitlines() if "/tests/" in frame]
-    return message[:MESSAGE_LINES] + [f"at {frame.rpartition('/')[2]}" for frame in frames[:1]]
-
-
-def log_excerpt(lines: list[str]) -> list[str]:
-    """Returns the lines from the first failed check on, or else the last lines."""
-    lines = [line.rstrip() for line in lines if line.strip()]
-    first = next((number for number, line in enumerate(lines) if line.startswith("FAILED")), max(0, len(lines) - MESSAGE_LINES))
-    return lines[first:first + MESSAGE_LINES]
+def with_details(failures: list[tuple[str, list[str]]]) -> list[str]:
+    lines = []
+    for number, (name, details) in enumerate(failures):
+        lines += [name, *(f"    {detail}" for detail in details if number < DETAILED_MAX)]
+    return lines
 
 
 def duration(seconds: float) -> str:
@@ -142,14 +128,13 @@ def print_section(heading: str, lines: list[str]) -> None:
     if lines:
         print(f"{heading}:")
         for line in lines:
-            print(f"  {line[:200]}")
+            print(f"  {line[:300]}")
 
 
-def main(results: Path, tier: str, total_seconds: int) -> int:
-    summary = Summary()
+def main(results: Path, total_seconds: int, not_run: str) -> int:
+    summary = Summary(results)
     for line in (results / "steps").read_text(encoding="utf-8").splitlines():
-        step, title = line.split("\t")
-        summary.add_step(results, step, title)
+        summary.add_step(*line.split("\t"))
     if allowed := os.environ.get("ANALYTICS_ALLOWED_SKIPS"):
         summary.reject_skips(Path(allowed))
 
@@ -158,10 +143,15 @@ def main(results: Path, tier: str, total_seconds: int) -> int:
     print_section("Longest tests", [f"{duration(seconds)} {name}" for seconds, name in longest[:15]])
     steps = [*summary.step_seconds, (total_seconds, "total")]
     print_section("Steps (some run side by side)", [f"{duration(seconds)} {title}" for seconds, title in steps])
-    print_section("Failed", summary.failure_lines())
     for reason, names in summary.skipped_by_reason.items():
         print_section(f"Skipped ({reason})", sorted(names))
-    print_section("Not part of this run", NOT_RUN[tier])
+    print(f"Not part of this run: {not_run}")
+    print_section("Flaky (timed out, and then passed alone)", with_details(summary.flaky))
+    print_section("Failed", with_details(summary.failed))
+    if summary.failed or summary.flaky or os.environ.get("ANALYTICS_KEEP_RESULTS") == "1":
+        print(f"The results and logs are in {results}")
+    else:
+        shutil.rmtree(results)
 
     skipped = sum(map(len, summary.skipped_by_reason.values()))
     print(f"{summary.passed} passed, {len(summary.failed)} failed, {skipped} skipped")
@@ -169,4 +159,4 @@ def main(results: Path, tier: str, total_seconds: int) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1]), sys.argv[2], int(sys.argv[3])))
+    sys.exit(main(Path(sys.argv[1]), int(sys.argv[2]), sys.argv[3]))

@@ -7,11 +7,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from fake_results import write_step, write_tests
+
 SCRIPT = Path(__file__).resolve().parent / "summarize.py"
-TRX = """<TestRun xmlns="http://microsoft.com/schemas/VisualStudio/TeamTest/2010"><Results>
-<UnitTestResult testName="Runs" outcome="Passed" duration="00:00:01"/>
-<UnitTestResult testName="OnKafka" outcome="NotExecuted"><Output><ErrorInfo><Message>needs Kafka</Message></ErrorInfo></Output></UnitTestResult>
-</Results></TestRun>"""
 CHECK = "ok       scripts\nskipped  compose files: docker is missing\n"
 UNITTEST = "test_fit (test_model.Tests.test_fit) ... skipped 'needs NumPy'\ntest_sum (test_model.Tests.test_sum) ... ok\n\nOK (skipped=1)\n"
 SKIPS = {"needs Kafka": "OnKafka", "docker is missing": "compose files", "needs NumPy": "test_model.Tests.test_fit"}
@@ -19,18 +17,16 @@ SKIPS = {"needs Kafka": "OnKafka", "docker is missing": "compose files", "needs 
 
 def summarize(allowed=None, python=UNITTEST):
     with tempfile.TemporaryDirectory() as folder:
-        results = Path(folder)
-        steps = {"tests-unit": "", "deploy": CHECK, "python": python}
-        (results / "steps").write_text("".join(f"{step}\t{step}\n" for step in steps))
-        (results / "tests-unit.trx").write_text(TRX)
-        for step, log in steps.items():
-            (results / f"{step}.log").write_text(log)
-            (results / f"{step}.exit").write_text("0 1")
+        results = Path(folder, "results")
+        results.mkdir()
+        write_tests(results, "tests-unit", [("Runs", "Passed", ""), ("OnKafka", "NotExecuted", "needs Kafka")])
+        write_step(results, "deploy", CHECK)
+        write_step(results, "python", python)
         environment = {name: value for name, value in os.environ.items() if name != "ANALYTICS_ALLOWED_SKIPS"}
         if allowed is not None:
             (results / "allowed").write_text("\n".join(["# A comment", "", *allowed]))
             environment["ANALYTICS_ALLOWED_SKIPS"] = str(results / "allowed")
-        return subprocess.run([sys.executable, SCRIPT, results, "full", "3"], env=environment, capture_output=True, text=True)
+        return subprocess.run([sys.executable, "-B", SCRIPT, results, "3", "nothing"], env=environment, capture_output=True, text=True)
 
 
 class SummaryTests(unittest.TestCase):

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Integration.Backlog;
 
 /// <summary>Starts nodes on a backlog of <see cref="BacklogCases"/>, and expects the results of live traffic.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class BacklogOrderTests(SharedKafka kafka, ITestOutputHelper output)
 {
     [RealKafkaFact]

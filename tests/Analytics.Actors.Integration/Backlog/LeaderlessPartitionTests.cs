@@ -4,7 +4,7 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration.Backlog;
 
 /// <summary>Checks that an unavailable partition delays its related topics only for a limited time.</summary>
-[Trait(Tier.Trait, Tier.Extended)]
+[Trait(Suite.Trait, Suite.Faults)]
 public sealed class LeaderlessPartitionTests
 {
     // A shard waits 30 s for the partition. The rest is a margin for a busy machine.

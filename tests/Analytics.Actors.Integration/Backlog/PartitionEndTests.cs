@@ -5,7 +5,7 @@ namespace Analytics.Actors.Integration.Backlog;
 
 /// <summary>Checks that a backlog does not wait for offsets that have no readable record.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class PartitionEndTests(SharedKafka kafka)
 {
     [RealKafkaFact]

@@ -19,7 +19,7 @@ namespace Analytics.Actors.Integration.ExactlyOnce;
 /// <see cref="FaultTests"/> injects the faults of machines.
 /// </summary>
 [Collection(ReplicatedKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer database, ITestOutputHelper output)
 {
     private const string On = "kafka.exactlyOnce=true", Off = "kafka.exactlyOnce=false";
@@ -59,6 +59,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task A_recovery_waits_for_a_leader_that_does_not_respond()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
@@ -95,6 +96,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
 
     // Retention has removed the evidence of a commit, which is a documented limit.
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task The_check_finds_the_repeat_if_a_committed_upload_is_deleted_before_the_recovery()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
@@ -112,7 +114,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task The_option_is_switched_on_and_off_node_by_node()
     {
         await using var cluster = await StartAsync();
@@ -131,7 +133,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task A_partition_without_enough_replicas_holds_only_its_own_outputs()
     {
         using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
@@ -190,7 +192,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     }
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     public async Task Outputs_resume_after_a_kill_at_most_two_seconds_later_than_by_default()
     {
         Dictionary<string, List<double>> seconds = new() { [On] = [], [Off] = [] };

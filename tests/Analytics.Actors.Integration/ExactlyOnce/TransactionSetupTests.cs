@@ -8,7 +8,7 @@ namespace Analytics.Actors.Integration.ExactlyOnce;
 
 /// <summary>Tests what <c>kafka.exactlyOnce</c> needs from the brokers, and what a node reports if it is missing.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class TransactionSetupTests(SharedKafka kafka)
 {
     private const string User = SharedKafka.User, On = "kafka.exactlyOnce=true", Outputs = "MODULE-OUTPUT-", Ids = $"{Cluster.Group}.outputs.";
@@ -55,6 +55,7 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task Brokers_that_cannot_coordinate_transactions_hold_the_outputs()
     {
         await using var single = await KafkaServer.StartAsync(settings: ["transaction.state.log.replication.factor=3"]);

@@ -32,7 +32,7 @@ public class CrashPointTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Runs))]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task A_node_that_dies_at_any_crash_point_loses_and_duplicates_nothing(string points, int round, bool isSqlite)
     {
         var verdict = await CrashAtAsync(points.Split(' '), round, isSqlite);
@@ -44,7 +44,7 @@ public class CrashPointTests(ITestOutputHelper output)
     [InlineData("checkpoint")]
     [InlineData("checkpoint.after-fence:0")]
     [InlineData("checkpoint.after-fence:1:2")]
-    [Trait(Tier.Trait, Tier.Full)]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task An_invalid_crash_point_is_rejected_with_the_list_of_valid_names(string value)
     {
         using var folder = new TestFolder();

@@ -4,7 +4,7 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration.Faults;
 
 /// <summary>Tests a call that exhausts memory. Such a call can kill its node, and then the node that takes over its shard.</summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Suite.Trait, Suite.Faults)]
 public class FatalCallTests
 {
     // Each retry costs one node restart.

@@ -15,7 +15,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// input. ANALYTICS_FAULTS sets the number of faults in the tests with a random order, and ANALYTICS_SEED selects that order.
 /// </summary>
 [Collection(ReplicatedKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database, ITestOutputHelper output)
 {
     private static readonly TimeSpan Limit = Waiting.Timeout;
@@ -55,11 +55,11 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
     public Task Every_upload_is_read_once_and_in_order_with_exactly_once_output() => RunAsync(isExactlyOnce: true, nodeCount: 2, MainFaults);
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public Task At_least_once_output_survives_all_faults_in_a_random_order() => RunAsync(isExactlyOnce: false, nodeCount: 3, DrawFaults());
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public Task Exactly_once_output_survives_all_faults_in_a_random_order() => RunAsync(isExactlyOnce: true, nodeCount: 3, DrawFaults());
 
     private async Task RunAsync(bool isExactlyOnce, int nodeCount, IReadOnlyList<Fault> faults)

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Integration.Faults;
 
 /// <summary>Freezes the owner of shards until another node has taken over. ANALYTICS_FREEZES sets the number of rounds.</summary>
-[Trait(Tier.Trait, Tier.Extended)]
+[Trait(Suite.Trait, Suite.Faults)]
 public class FrozenOwnerTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);

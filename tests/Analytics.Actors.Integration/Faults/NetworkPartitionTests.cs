@@ -12,7 +12,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// other nodes, or stops receiving from one node. The cluster must continue without the node, the node must rejoin by itself, and every record must
 /// be applied once. The long test has five partitions. Set ANALYTICS_CUTS=20 for more, including other kinds.
 /// </summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public class NetworkPartitionTests(ITestOutputHelper output)
 {
     private const string Database = "database";
@@ -50,7 +50,7 @@ public class NetworkPartitionTests(ITestOutputHelper output)
     public Task The_shards_of_a_partitioned_node_fail_over_and_the_node_rejoins_by_itself() => RunAsync([Cut.Nodes], count: 1);
 
     [HostsFact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public Task The_cluster_recovers_from_partitions_between_nodes_broker_and_database() =>
         RunAsync(Enum.GetValues<Cut>(), TestOptions.Number("ANALYTICS_CUTS", KindsByDefault));
 

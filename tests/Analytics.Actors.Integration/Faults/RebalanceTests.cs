@@ -11,7 +11,6 @@ namespace Analytics.Actors.Integration.Faults;
 /// The cluster grows from one node to six, and shrinks again. ANALYTICS_REBALANCES sets the number of such
 /// rounds, and ANALYTICS_SEED selects the moments at which nodes join and leave.
 /// </summary>
-[Trait(Tier.Trait, Tier.Full)]
 public class RebalanceTests(ITestOutputHelper output)
 {
     private const int NodesMax = 6;
@@ -24,10 +23,11 @@ public class RebalanceTests(ITestOutputHelper output)
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     [Fact]
+    [Trait(Suite.Trait, Suite.Faults)]
     public Task Nodes_join_and_leave_at_any_moment_and_every_record_counts_once() => GrowAndShrinkAsync();
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     public async Task Shards_that_do_not_move_keep_their_latency_while_nodes_join_and_leave()
     {
         var pauses = await GrowAndShrinkAsync();
@@ -89,7 +89,7 @@ public class RebalanceTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task Sixty_four_shards_are_spread_evenly_and_a_fourth_node_takes_only_its_share()
     {
         const int Shards = 64;

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// Runs nodes, a broker and the <c>store reshard</c> command as processes while records flow. The shard count changes after a kill and after a
 /// graceful stop, and every record must be applied once.
 /// </summary>
-[Trait(Tier.Trait, Tier.Extended)]
+[Trait(Suite.Trait, Suite.Faults)]
 public class ReshardTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);

@@ -10,7 +10,6 @@ namespace Analytics.Actors.Integration.Faults;
 /// Restarts all node processes one after the other while records flow. No record may be lost or applied twice, and the nodes must hand their
 /// shards over gracefully. ANALYTICS_ROLLS sets the number of rolling restarts.
 /// </summary>
-[Trait(Tier.Trait, Tier.Extended)]
 public class RollingRestartTests(ITestOutputHelper output)
 {
     /// <summary>
@@ -24,6 +23,7 @@ public class RollingRestartTests(ITestOutputHelper output)
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
 
     [Fact]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task A_rolling_restart_hands_every_shard_over_gracefully()
     {
         var pauses = await RollAsync(nodes: 2, recordsPerSecond: 40);
@@ -34,7 +34,7 @@ public class RollingRestartTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     public async Task A_rolling_restart_of_three_nodes_pauses_no_shard_for_long()
     {
         var pauses = await RollAsync(nodes: 3, RecordsPerSecond);

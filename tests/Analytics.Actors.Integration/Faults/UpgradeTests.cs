@@ -14,7 +14,7 @@ namespace Analytics.Actors.Integration.Faults;
 /// Runs nodes of a released version and then current nodes, on the same brokers and store. ANALYTICS_TEST_RELEASE names the analytics.dll of each
 /// release, as tests/build-release.sh prints it. The tests are skipped if it is not set.
 /// </summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public class UpgradeTests(ITestOutputHelper output)
 {
     private const string Station = "station-0-0";
@@ -29,7 +29,7 @@ public class UpgradeTests(ITestOutputHelper output)
 
     [ReleaseTheory]
     [MemberData(nameof(Cases))]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public Task Records_left_in_flight_by_an_earlier_release_count_once_after_an_upgrade(string release, string kind, bool isKilled) =>
         UpgradeAsync(release, kind, isKilled);
 
@@ -37,12 +37,12 @@ public class UpgradeTests(ITestOutputHelper output)
     public Task A_rolling_upgrade_under_traffic_counts_every_record_once() => RollAsync(killsFirst: true);
 
     [ReleaseFact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public Task A_graceful_rolling_upgrade_counts_every_record_once() => RollAsync(killsFirst: false);
 
     // The failure detector of a release cannot be lengthened, so a stalled machine removes a node too.
     [ReleaseFact]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     public async Task A_rolling_upgrade_removes_no_running_node() =>
         (await RollAsync(killsFirst: true)).Where(line => line.Contains("MemberRemoved: ", StringComparison.Ordinal)).ShouldBeEmpty();
 

@@ -8,7 +8,6 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Kills real Kafka brokers under load. Their data survives on their disks or on other replicas.</summary>
-[Trait(Tier.Trait, Tier.Full)]
 public class BrokerCrashTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
@@ -17,10 +16,11 @@ public class BrokerCrashTests(ITestOutputHelper output)
     private static readonly TimeSpan BackWithin = TimeSpan.FromSeconds(8);
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Faults)]
     public Task A_broker_that_is_killed_comes_back_with_its_data_and_every_record_counts_once() => KillAndRestartAsync(resumesWithin: Limit);
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     public Task Uploads_resume_within_seconds_after_a_killed_broker_is_back() => KillAndRestartAsync(resumesWithin: BackWithin);
 
     private async Task KillAndRestartAsync(TimeSpan resumesWithin)
@@ -36,7 +36,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
     }
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task Killing_each_of_three_brokers_in_turn_loses_and_duplicates_nothing()
     {
         await using var kafka = await KafkaServer.StartAsync(brokers: 3);
@@ -55,7 +55,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
     }
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task Records_that_replace_a_truncated_log_end_after_an_unclean_leader_election_are_read()
     {
         await using var kafka = await KafkaServer.StartAsync(brokers: 3, settings: ["unclean.leader.election.enable=true"]);

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests partition logs that changed after a node read them: retention trimmed the log, or the topic was deleted and re-created.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class ChangedLogTests(SharedKafka kafka)
 {
     internal const string SkipsGaps = """

@@ -4,7 +4,7 @@ namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Runs the demo with all its checks on the newest Kafka version and on the oldest version that users run.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public class DemoOnKafkaTests(SharedKafka shared)
 {
     [RealKafkaFact]
@@ -15,7 +15,7 @@ public class DemoOnKafkaTests(SharedKafka shared)
     }
 
     [OldKafkaFact]
-    [Trait(Tier.Trait, Tier.Extended)]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task A_demo_runs_twice_on_the_oldest_supported_Kafka()
     {
         await using var kafka = await KafkaServer.StartAsync(RealKafka.Old);

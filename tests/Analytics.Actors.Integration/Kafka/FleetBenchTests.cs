@@ -5,7 +5,7 @@ using Analytics.Actors.Tests.Storage;
 namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Runs <c>bench fleet</c> at a tiny scale. Speed is not checked.</summary>
-[Trait(Tier.Trait, Tier.Extended)]
+[Trait(Suite.Trait, Suite.Benchmarks)]
 public class FleetBenchTests(PostgreSqlServer database) : IClassFixture<PostgreSqlServer>
 {
     [RealKafkaFact]

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests the result history against what only a real broker does: ACLs, added partitions and re-created topics.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class HistoryOnKafkaTests(SharedKafka kafka)
 {
     private const string User = SharedKafka.User;

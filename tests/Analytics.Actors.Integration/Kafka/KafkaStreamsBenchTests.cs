@@ -4,7 +4,7 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Lints the Java sources of <c>bench kafka-streams</c>, and runs the scenario at a tiny scale. Speed is not checked.</summary>
-[Trait(Tier.Trait, Tier.Extended)]
+[Trait(Suite.Trait, Suite.Benchmarks)]
 public class KafkaStreamsBenchTests
 {
     [KafkaStreamsFact]

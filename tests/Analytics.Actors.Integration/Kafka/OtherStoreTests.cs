@@ -4,7 +4,7 @@ namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests a node that uses the name of an existing cluster but a different database.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class OtherStoreTests(SharedKafka kafka)
 {
     [RealKafkaFact]

@@ -5,7 +5,7 @@ namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests output topics that an operator creates or deletes, or that the nodes create.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class OutputTopicTests(SharedKafka kafka)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
@@ -17,7 +17,7 @@ public sealed class OutputTopicTests(SharedKafka kafka)
     public Task Pending_results_are_sent_after_an_operator_recreates_a_deleted_topic() => DeleteAndRecreateAsync(sendsWithin: Limit);
 
     [RealKafkaFact]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     public Task A_recreated_topic_receives_its_pending_results_within_seconds() => DeleteAndRecreateAsync(sendsWithin: TakenUpWithin);
 
     private async Task DeleteAndRecreateAsync(TimeSpan sendsWithin)
@@ -46,6 +46,7 @@ public sealed class OutputTopicTests(SharedKafka kafka)
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task Created_topics_use_the_replication_factor_of_other_topics_and_lower_factors_are_reported()
     {
         await using var three = await KafkaServer.StartAsync(brokers: 3, settings: ["default.replication.factor=1"]);

@@ -9,7 +9,7 @@ namespace Analytics.Actors.Integration.Kafka;
 /// Tests batches above the fetch size. A real broker returns one only if no earlier partition of the request has records.
 /// </summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class OversizedBatchTests(SharedKafka kafka)
 {
     private const int SmallRecords = 2_000, LargeRecords = 3;

@@ -13,7 +13,7 @@ namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests how nodes and offline commands find history on a real broker: with other timestamp units, in compacted topics and in new partitions.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class PastRecordLookupTests(SharedKafka kafka)
 {
     private const long HourMs = 3_600_000;

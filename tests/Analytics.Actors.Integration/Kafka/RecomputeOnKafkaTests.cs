@@ -12,7 +12,7 @@ namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests the parts of <c>recompute</c> that need a real broker: the lookup by time, retention, and the size limit of a topic.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class RecomputeOnKafkaTests(SharedKafka kafka)
 {
     private const long HourMs = 3_600_000;

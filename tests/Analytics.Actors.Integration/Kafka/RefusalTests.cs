@@ -7,7 +7,7 @@ namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests requests that a broker rejects: records that are too large or too old, and reads and writes that the ACLs deny.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class RefusalTests(SharedKafka kafka)
 {
     private const string User = SharedKafka.User;

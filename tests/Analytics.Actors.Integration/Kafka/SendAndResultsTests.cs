@@ -3,7 +3,7 @@ using Analytics.Actors.Integration.Support;
 namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Tests a user's first steps on their own Kafka: send a record, read the result, and restart everything later.</summary>
-[Trait(Tier.Trait, Tier.Extended)]
+[Trait(Suite.Trait, Suite.Faults)]
 public sealed class SendAndResultsTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);

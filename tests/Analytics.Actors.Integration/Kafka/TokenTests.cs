@@ -7,7 +7,7 @@ using Analytics.Actors.Kafka.Authentication;
 namespace Analytics.Actors.Integration.Kafka;
 
 /// <summary>Checks that clients authenticate to a real broker with a token from a file.</summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Suite.Trait, Suite.Faults)]
 public class TokenTests
 {
     [RealKafkaFact]

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Integration.Kafka;
 /// Tests source records written in Kafka transactions. Only committed records are applied, and transaction markers are not treated as records.
 /// </summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public sealed class TransactionTests(SharedKafka kafka)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);

@@ -10,28 +10,19 @@ namespace Analytics.Actors.Integration.Manual;
 [SupportedOSPlatform("linux")]
 public class ManualCommandTests
 {
-    [Theory]
-    [InlineData("README.md")]
-    public async Task The_commands_of_a_page_run_as_printed(string page)
-    {
-        var steps = ManualPage.Parse(ManualPage.Read(page));
-        steps.OfType<CommandStep>().ShouldContain(command => command.Output != null);
-        using var machine = new ReaderMachine(page);
-        await machine.FollowAsync(steps);
-    }
+    [Fact]
+    public Task The_commands_of_the_README_run_as_printed() => FollowAsync("README.md");
 
-    [Theory, Trait("Tier", "Full")]
+    /// <summary>The model tutorial needs the Debian package python3-sklearn, which <c>test.sh --suite manual</c> installs.</summary>
+    [Theory, Trait(Suite.Trait, Suite.Manual)]
+    [InlineData("README.md")]
     [InlineData("docs/quickstart.md")]
     [InlineData("docs/tutorial.md")]
     [InlineData("docs/raw-telemetry.md")]
     [InlineData("docs/recipes.md")]
-    public Task The_commands_of_a_long_page_run_as_printed(string page) => The_commands_of_a_page_run_as_printed(page);
-
-    /// <summary>The model tutorial needs the Debian package python3-sklearn, which <c>test.sh --full</c> installs.</summary>
-    [Theory, Trait(Tier.Trait, Tier.Extended)]
     [InlineData("docs/log-tutorial.md")]
     [InlineData("docs/model-tutorial.md")]
-    public Task The_commands_of_the_longest_pages_run_as_printed(string page) => The_commands_of_a_page_run_as_printed(page);
+    public Task The_commands_of_a_page_run_as_printed(string page) => FollowAsync(page);
 
     [Theory]
     [InlineData("```sh\necho 1\n```\n```text\n2\n```")]
@@ -64,4 +55,12 @@ public class ManualCommandTests
     [InlineData("first ...", "first line\nsecond", false)]
     public void Only_variable_values_and_marked_omissions_may_differ(string printed, string actual, bool matches) =>
         PrintedOutput.Matches(printed, actual).ShouldBe(matches);
+
+    private static async Task FollowAsync(string page)
+    {
+        var steps = ManualPage.Parse(ManualPage.Read(page));
+        steps.OfType<CommandStep>().ShouldContain(command => command.Output != null);
+        using var machine = new ReaderMachine(page);
+        await machine.FollowAsync(steps);
+    }
 }

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Integration.Manual;
 [SupportedOSPlatform("linux")]
 internal sealed class ReaderMachine : IDisposable
 {
-    // The full tier installs the wheel in this virtual environment.
+    // The suite "manual" installs the wheel in this virtual environment.
     private static readonly string? Venv = Environment.GetEnvironmentVariable("ANALYTICS_TEST_VENV");
 
     private readonly TestFolder home = new();

@@ -4,7 +4,7 @@ using Analytics.Actors.Kafka;
 namespace Analytics.Actors.Integration.Reliability;
 
 /// <summary>Stops a node process and then a real Kafka broker for three times <c>offlineAfter</c>, while the chargers keep sending.</summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Suite.Trait, Suite.Faults)]
 public class DowntimeTests
 {
     private static readonly TimeSpan Downtime = 3 * Alerts.OfflineAfter;

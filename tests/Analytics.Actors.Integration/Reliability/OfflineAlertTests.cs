@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Integration.Reliability;
 
 /// <summary>Measures on a running node how long the alert for a silent charger takes. No record of that charger can cause the alert.</summary>
-[Trait(Tier.Trait, Tier.Full)]
+[Trait(Tier.Trait, Tier.Gate)]
 public class OfflineAlertTests(ITestOutputHelper output)
 {
     private const string Silent = "CP1";
@@ -21,7 +21,7 @@ public class OfflineAlertTests(ITestOutputHelper output)
         (await DisconnectAndReconnectAsync(isPassivated)).ShouldBeGreaterThanOrEqualTo(TimeSpan.Zero);
 
     [Fact]
-    [Trait(Tier.Trait, Tier.Performance)]
+    [Trait(Suite.Trait, Suite.Performance)]
     public async Task A_silent_charger_is_reported_within_a_minute() =>
         (await DisconnectAndReconnectAsync(isPassivated: true)).ShouldBeLessThan(TimeSpan.FromMinutes(1));
 

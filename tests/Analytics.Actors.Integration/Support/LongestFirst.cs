@@ -1,5 +1,3 @@
-using Analytics.Actors.Integration.Backlog;
-using Analytics.Actors.Integration.ExactlyOnce;
 using Analytics.Actors.Integration.Faults;
 using Analytics.Actors.Integration.Kafka;
 using Analytics.Actors.Integration.Reliability;
@@ -12,9 +10,8 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Long =
     [
-        nameof(ExactlyOnceTests), nameof(BrokerCrashTests), RealKafkaTests.Name, nameof(NetworkPartitionTests), nameof(CrashPointTests), nameof(BenchTests), nameof(DemoTests),
-        "ManualCommandTests", nameof(FaultTests), nameof(DowntimeTests), nameof(DemoOnKafkaTests), nameof(RebalanceTests), nameof(SendAndResultsTests),
-        nameof(TransformHeapTests), nameof(FatalCallTests), nameof(BrokerAndNodeTests), nameof(MelbourneTests), nameof(LeaderlessPartitionTests),
+        ReplicatedKafkaTests.Name, RealKafkaTests.Name, nameof(BrokerCrashTests), nameof(BenchTests), nameof(UpgradeTests), nameof(CrashPointTests),
+        nameof(NetworkPartitionTests), nameof(DemoTests), nameof(RebalanceTests), nameof(SendAndResultsTests), nameof(DowntimeTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) => testCollections.OrderBy(Place);

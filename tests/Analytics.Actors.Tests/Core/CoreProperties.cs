@@ -52,7 +52,7 @@ public class CoreProperties
     }).Check(Config(60));
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void The_number_of_stations_in_memory_changes_neither_the_state_nor_the_uploads() => Prop.ForAll(Scenarios, scenario =>
     {
         var calm = Run(scenario, 4, null, []);
@@ -91,7 +91,7 @@ public class CoreProperties
     }).Check(Config(60));
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Without_crashes_no_order_of_events_makes_an_outcome_late() => Prop.ForAll(Scenarios, scenario =>
     {
         var node = Execute(scenario, 4, scenario.Seed, []);
@@ -102,7 +102,7 @@ public class CoreProperties
     }).Check(Config(40));
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void The_same_events_give_the_same_checkpoints_byte_for_byte() => Prop.ForAll(Scenarios, scenario =>
     {
         var checkpoints = new[] { 1, 2 }.Select(_ => Execute(scenario, 2, scenario.Seed, [scenario.Crash]).Checkpoints.Select(Describe).ToList()).ToList();
@@ -111,7 +111,7 @@ public class CoreProperties
     }).Check(Config(30));
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void One_four_and_sixteen_shards_give_the_same_uploads() => Prop.ForAll(Scenarios, scenario =>
     {
         var one = Run(scenario, 1, null, []);
@@ -120,7 +120,7 @@ public class CoreProperties
     }).Check(Config(30));
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void The_order_of_independent_stations_does_not_matter() => Prop.ForAll(Scenarios, scenario =>
     {
         // Each record names one station. The stations are shuffled, and each station's records keep their order.

@@ -28,13 +28,13 @@ public class BackpressureTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_thousand_blocked_partitions_are_not_all_fetched_and_do_not_block_another() =>
         (await ReadPastBlockedPartitionsAsync()).ShouldBeLessThan(BlockedBytes / 2);
 
     // On a slow machine, turns expire before their responses arrive, and further partitions are fetched.
     [Fact]
-    [Trait("Tier", "Performance")]
+    [Trait("Suite", "performance")]
     public async Task A_thousand_blocked_partitions_stay_within_twice_the_limit() =>
         (await ReadPastBlockedPartitionsAsync()).ShouldBeLessThan(2 * LimitKilobytes * 1024L);
 
@@ -119,7 +119,7 @@ public class BackpressureTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_backlog_is_handed_to_the_paced_consumer_and_back_when_it_has_cleared()
     {
         var partition = FetchCounter.Fill(fixture, 1, batches: 300, recordsPerBatch: 100, recordBytes: 10)[0];

@@ -20,7 +20,7 @@ public class BrokerCheckTests(BrokerFixture fixture) : IClassFixture<BrokerFixtu
         (await RefusalAsync("127.0.0.1:1")).ShouldBe("Cannot reach a broker at 127.0.0.1:1: the connection was refused.");
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_check_of_a_silent_server_times_out()
     {
         await using var listener = new Listener((stream, stop) => stream.CopyToAsync(Stream.Null, stop));

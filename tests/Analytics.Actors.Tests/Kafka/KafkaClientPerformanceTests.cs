@@ -5,7 +5,7 @@ using Analytics.Actors.Tests.Workshop.Bench;
 namespace Analytics.Actors.Tests.Kafka;
 
 /// <summary>Time limits for the Kafka clients and the embedded broker.</summary>
-[Trait("Tier", "Performance")]
+[Trait("Suite", "performance")]
 [Collection(IsolatedTests.Name)]
 public sealed class KafkaClientPerformanceTests(BrokerFixture fixture) : IClassFixture<BrokerFixture>
 {

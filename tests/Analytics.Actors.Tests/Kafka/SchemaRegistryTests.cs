@@ -116,7 +116,7 @@ public sealed class SchemaRegistryTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_replay_of_a_derived_dead_letter_is_decoded_for_its_source_and_keeps_key_and_headers()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.Build(

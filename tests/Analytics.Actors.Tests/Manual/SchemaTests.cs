@@ -66,7 +66,7 @@ public abstract partial class SchemaTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Omitting_a_key_is_the_same_as_writing_its_default()
     {
         // A default can depend on other keys, so one context in which it holds is sufficient.

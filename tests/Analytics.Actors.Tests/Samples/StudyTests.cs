@@ -4,7 +4,7 @@ using Analytics.Actors.Workshop.Replay;
 namespace Analytics.Actors.Tests.Samples;
 
 /// <summary>Checks the documented results of the shipped Python modules on the published data.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class StudyTests
 {
     private static readonly StudyRequest Request = new(SharedData.Path("data"), PipelineFiles.Default, _ => { });

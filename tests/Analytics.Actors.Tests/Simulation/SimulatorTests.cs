@@ -11,7 +11,7 @@ public class SimulatorTests
     [InlineData(3)]
     [InlineData(11)]
     [InlineData(29)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_seed_produces_the_same_run_each_time(int seed)
     {
         var first = Simulator.Run(seed, PlantedBug.None, null);
@@ -27,7 +27,7 @@ public class SimulatorTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_cluster_that_grows_to_six_nodes_and_shrinks_to_one_loses_nothing_and_pauses_no_shard_that_stays(int seed)
     {
         var round = RebalanceTorture.Run(seed);
@@ -36,7 +36,7 @@ public class SimulatorTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Each_node_fetches_a_record_once_in_a_calm_run()
     {
         var calm = Simulator.Run(5, PlantedBug.None, 4);
@@ -45,7 +45,7 @@ public class SimulatorTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_seed_of_the_telemetry_workload_is_reproducible()
     {
         var telemetry = PlantedBug.None with { Workload = WorkloadKind.Telemetry };
@@ -56,7 +56,7 @@ public class SimulatorTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_planted_bug_is_found_and_reported_with_the_affected_entities()
     {
         var found = Enumerable.Range(1, 20).Select(seed => Simulator.Run(seed, PlantedBugs.Find("windows-not-stored")!(), null))

@@ -332,7 +332,7 @@ public abstract partial class CheckpointStoreConformance : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task After_random_additions_and_acknowledgements_the_outbox_contains_the_unacknowledged_entries()
     {
         var random = TestSeed.Random(28);

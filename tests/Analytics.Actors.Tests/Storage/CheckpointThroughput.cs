@@ -10,7 +10,7 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Tests.Storage;
 
 /// <summary>Measures group commit throughput with 16 shards and 4,000 small rows per transaction. Most rows are entity updates in random order.</summary>
-[Trait("Tier", "Performance")]
+[Trait("Suite", "performance")]
 [Collection(IsolatedTests.Name)]
 public sealed class CheckpointThroughput(ITestOutputHelper output, PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {

@@ -39,7 +39,7 @@ public abstract class MigrationConformance
 
     [Theory]
     [MemberData(nameof(EarlierVersions))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_database_of_any_earlier_version_is_brought_up_to_date(int version)
     {
         await UseAsync(async session =>

@@ -47,7 +47,7 @@ public sealed partial class ReleasedStoreTests
             result.Json.ToByteArray());
     }
 
-    [Theory, Trait("Tier", "Full")]
+    [Theory, Trait("Tier", "Gate")]
     [MemberData(nameof(WithTelemetry))]
     public async Task Its_history_takes_new_results_and_ignores_repeated_ones(string name)
     {

@@ -24,7 +24,7 @@ public sealed partial class ReleasedStoreTests
     public static TheoryData<string> WithTelemetry =>
         [FourthStopped, FourthKilled, FourthStoppedOnServer, FourthKilledOnServer, SixthStopped, SixthKilled, SixthStoppedOnServer, SixthKilledOnServer];
 
-    [Theory, Trait("Tier", "Full")]
+    [Theory, Trait("Tier", "Gate")]
     [MemberData(nameof(WithTelemetry))]
     public void The_released_store_contains_samples_open_transactions_a_fault_and_private_state(string name)
     {
@@ -45,7 +45,7 @@ public sealed partial class ReleasedStoreTests
         ChargerState ChargerOf(string station) => WindowOf(station, "ocpp-frames#ocpp").Charger;
     }
 
-    [Fact, Trait("Tier", "Full")]
+    [Fact, Trait("Tier", "Gate")]
     public void The_change_log_of_the_killed_node_is_newer_than_its_tables()
     {
         using var released = new ReleasedStore(FourthKilledOnServer, server);
@@ -60,7 +60,7 @@ public sealed partial class ReleasedStoreTests
 
     [Theory]
     [MemberData(nameof(WithTelemetry))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Grids_transactions_faults_and_private_state_continue(string name)
     {
         using var released = new ReleasedStore(name, server);

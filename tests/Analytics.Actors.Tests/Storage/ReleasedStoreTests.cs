@@ -69,7 +69,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(SixthKilled)]
     [InlineData(SixthStoppedOnServer)]
     [InlineData(SixthKilledOnServer)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task All_rows_of_a_released_store_are_readable_after_the_upgrade(string name)
     {
         using var released = new ReleasedStore(name, server);
@@ -119,7 +119,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     [InlineData(SixthKilled)]
     [InlineData(SixthStoppedOnServer)]
     [InlineData(SixthKilledOnServer)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_shards_of_a_released_store_resume_where_they_stopped(string name)
     {
         using var released = new ReleasedStore(name, server);

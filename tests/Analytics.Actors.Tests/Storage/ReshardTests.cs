@@ -35,7 +35,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     [InlineData("memory", 15)]
     [InlineData("sqlite", 5)]
     [InlineData("postgresql", 2)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Resharding_up_and_down_loses_and_duplicates_nothing(string kind, int seeds)
     {
         for (var seed = 1; seed <= seeds; seed++)
@@ -138,7 +138,7 @@ public class ReshardTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
     [Theory]
     [InlineData("sqlite")]
     [InlineData("postgresql")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Resharding_needs_exclusive_access_and_a_node_with_the_old_shard_count_is_refused(string kind)
     {
         using var file = new DatabaseFile();

@@ -16,7 +16,7 @@ namespace Analytics.Actors.Tests.Storage;
 /// Takes a backup while records, outcomes and uploads are in flight, lets the system continue, and then replaces the store with the backup. The topic
 /// logs still contain every record, so nothing may be missing at the end.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class RestoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
     private const int Records = 14;

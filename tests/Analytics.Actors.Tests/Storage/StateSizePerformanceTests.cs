@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Tests.Storage;
 
 /// <summary>Reports takeover times and checkpoint sizes for the scenario of <see cref="StateSizeTests"/>.</summary>
-[Trait("Tier", "Performance")]
+[Trait("Suite", "performance")]
 [Collection(IsolatedTests.Name)]
 public sealed class StateSizePerformanceTests(PostgreSqlServer server, ITestOutputHelper output) : IClassFixture<PostgreSqlServer>
 {

@@ -13,7 +13,7 @@ namespace Analytics.Actors.Tests.Storage;
 /// shard whose stations each hold a full grid of 168 hours.
 /// </summary>
 [Collection(PostgreSqlTests.Name)]
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class StateSizeTests(PostgreSqlServer server)
 {
     private const string Grids = "GRIDS", Meters = "METERS";

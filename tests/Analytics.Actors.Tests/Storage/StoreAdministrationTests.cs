@@ -121,7 +121,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Restoring_a_backup_of_a_running_store_discards_later_checkpoints()
     {
         var (store, before) = await OpenAsync();

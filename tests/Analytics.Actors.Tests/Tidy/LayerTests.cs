@@ -25,7 +25,7 @@ public partial class LayerTests
     [InlineData(typeof(NodeHost))]
     [InlineData(typeof(CommandRoot))]
     [InlineData(typeof(BenchScenarios))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Folders_have_no_cyclic_dependencies(System.Type ofProject)
     {
         var project = string.Join('.', ofProject.Namespace!.Split('.').Take(3));
@@ -35,7 +35,7 @@ public partial class LayerTests
             .ShouldBeEmpty("move what both need into the lower folder, or to a new one below them");
     }
 
-    [Fact, Trait("Tier", "Full")]
+    [Fact, Trait("Tier", "Gate")]
     public void The_subfolders_of_Windows_have_no_cyclic_dependencies()
     {
         var architecture = new ArchLoader().LoadAssemblies(typeof(TopicWindow).Assembly).Build();

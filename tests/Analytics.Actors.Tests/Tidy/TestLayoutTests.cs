@@ -26,9 +26,24 @@ public partial class TestLayoutTests
             .Select(Repository.Relative)
             .ShouldBeEmpty("""Add [Trait("Tier", "Component")] to the class.""");
 
+    [Fact]
+    public void A_step_runs_every_Python_test_and_every_check_script()
+    {
+        var parts = File.ReadAllText(Path.Combine(Repository.Root, "tests/runner/parts.sh"));
+        var scripts = Repository.Files("tests/packaging", "check-*.sh").ToList();
+        var callers = parts + string.Concat(scripts.Select(File.ReadAllText));
+
+        // The tests in src are the templates of generated projects, which the suite "packaging" runs.
+        ((string[])["cluster-config", "deploy", "docs", "tests"]).SelectMany(folder => Repository.Files(folder, "test_*.py"))
+            .Select(file => Repository.Relative(Path.GetDirectoryName(file)!)).Distinct()
+            .Where(folder => !parts.Contains($"python_tests {folder}\n", StringComparison.Ordinal))
+            .Concat(scripts.Select(Repository.Relative).Where(script => !callers.Contains(script, StringComparison.Ordinal)))
+            .ShouldBeEmpty("Add a step to tests/runner/parts.sh.");
+    }
+
     [GeneratedRegex(@"Fixture<(PostgreSqlServer)>|\[(Browser|NumPy)(Fact|Theory)\b")]
     private static partial Regex NeedsPackage();
 
-    [GeneratedRegex(@"^\[.*Trait\(""Tier""", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^\[.*Trait\(""(Tier|Suite)""", RegexOptions.Multiline)]
     private static partial Regex ClassTier();
 }

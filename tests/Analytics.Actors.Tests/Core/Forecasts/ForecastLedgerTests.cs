@@ -23,7 +23,7 @@ public class ForecastLedgerTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Scores_equal_the_reference_however_late_results_arrive_and_whenever_the_node_restarts(int seed)
     {
         var random = new Random(seed);
@@ -157,7 +157,7 @@ public class ForecastLedgerTests(ITestOutputHelper output)
     [InlineData(24, Math.PI, 3_600)]
     [InlineData(180, Math.PI, 160_000)]
     [InlineData(1_000, Math.PI, 170_000)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void The_size_of_a_ledger_is_bounded(int horizon, double value, int bytesMax)
     {
         var result = Constant(value, horizon);

@@ -8,7 +8,7 @@ using Analytics.Actors.Tool.Cli;
 namespace Analytics.Actors.Tests.Core.Handlers;
 
 /// <summary>Tests on a running node how a pending and a failed handler call appear, and the replay of its dead letter.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class HandlerReplayNodeTests : IDisposable
 {
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("handler-");

@@ -55,7 +55,7 @@ public class CallIsolationTests
     [InlineData(2, 0)]
     [InlineData(3, 400)]
     [InlineData(8, 400)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Crashes_fail_only_the_calls_that_cause_them(int executors, int callMsMax)
     {
         for (var seed = 0; seed < 25; seed++)
@@ -74,7 +74,7 @@ public class CallIsolationTests
         Enumerable.Range(0, 25).ShouldContain(seed => Failed(RunUntilRest(seed, 3, false, 0)).Intersect(Healthy).Any());
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Other_calls_run_between_the_turns_of_many_isolated_calls()
     {
         var interleaved = Enumerable.Range(0, 25).SelectMany(seed => RunUntilRest(seed, 3, isCoordinated: true, 400)).Count(process =>

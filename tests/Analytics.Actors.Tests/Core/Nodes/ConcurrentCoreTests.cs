@@ -17,7 +17,7 @@ namespace Analytics.Actors.Tests.Core.Nodes;
 /// Runs several cores on real threads with one instance of the shard settings, starting with empty caches. Each core has other records, and must
 /// produce the same module inputs and stored rows as when it runs alone.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class ConcurrentCoreTests
 {
     private const int Threads = 4, Shards = 2;

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tests.Core.Pipeline;
 /// Deletes each JSON node of the default pipeline, and replaces it with several wrong values. The result must be a valid configuration or a list of
 /// messages, never an exception. The test is exhaustive, so it uses no randomness.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class EveryNodeTests
 {
     private static readonly string[] WrongValues =

@@ -251,7 +251,7 @@ public class WrongPipelineTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Long_module_chains_do_not_overflow_the_stack()
     {
         var modules = Enumerable.Range(0, 20_000).Select(i => $"\"m{i}\": {{ \"topics\": [\"T\"], \"dependsOn\": [\"m{(i + 1) % 20_000}\"] }}");

@@ -12,7 +12,7 @@ namespace Analytics.Actors.Tests.Core.Records;
 /// Checks that no input for one station affects the windows of other stations. A record whose items cannot be separated becomes one dead letter and
 /// changes nothing. The test uses 3,000 records. Set ANALYTICS_MUTATIONS=1000000 for more records, and ANALYTICS_SEED for different ones.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class NeighbourTests
 {
     private const long NowMs = 1_763_000_000_000;

@@ -18,7 +18,7 @@ namespace Analytics.Actors.Tests.Core.Records;
 /// Passes mutated records through the whole path from bytes to module input. No exception may escape, and none may reach the per-record exception
 /// handler either. An <c>internal-error</c> here is a bug to fix at its cause.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class RecordFuzzTests
 {
     private const string Series = """ "keys": "g.no", "keysName": "no", "times": "at", "series": ["g.p"] """;

@@ -40,7 +40,7 @@ public class RecordReaderTests
     private static readonly FieldLocator[] Locators = [.. Paths.Select(paths => new FieldLocator(paths))];
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Random_records_are_split_as_the_reference_reader_splits_them() => CheckSeeds(4_000, random =>
     {
         var topic = random.Pick(Topics);
@@ -51,7 +51,7 @@ public class RecordReaderTests
     }).ShouldBeGreaterThan(500);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Mutated_records_are_split_as_the_reference_reader_splits_them() => CheckSeeds(10_000, random =>
     {
         var topic = random.Pick(Topics);
@@ -64,7 +64,7 @@ public class RecordReaderTests
     }).ShouldBeGreaterThan(300);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Fields_are_found_where_the_JSON_reader_finds_them() => CheckSeeds(10_000, random =>
     {
         var paths = random.Pick(Paths);

@@ -138,7 +138,7 @@ public class RecordSplitterBadInputTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Records_of_ten_megabytes_are_handled()
     {
         const int size = 10_000_000;

@@ -4,7 +4,7 @@ using Analytics.Actors.Tests.Workshop.Bench;
 namespace Analytics.Actors.Tests.Core.Records;
 
 /// <summary>Time limits for splitting malformed records.</summary>
-[Trait("Tier", "Performance")]
+[Trait("Suite", "performance")]
 [Collection(IsolatedTests.Name)]
 public sealed class RecordSplitterPerformanceTests
 {

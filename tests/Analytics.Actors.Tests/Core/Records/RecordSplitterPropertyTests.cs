@@ -27,7 +27,7 @@ public class RecordSplitterPropertyTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Mutated_records_are_split_without_an_exception()
     {
         var mutation = from position in Gen.Choose(0, 1000) from value in Gen.Choose(0, 255) from kind in Gen.Choose(0, 2) select (position, value, kind);

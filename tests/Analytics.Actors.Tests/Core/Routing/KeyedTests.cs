@@ -149,7 +149,7 @@ public class KeyedTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_crash_after_any_step_changes_nothing()
     {
         var whole = NewNode();

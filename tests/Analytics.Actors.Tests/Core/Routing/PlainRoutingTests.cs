@@ -10,7 +10,7 @@ using FsCheck.Fluent;
 namespace Analytics.Actors.Tests.Core.Routing;
 
 /// <summary>Checks that the router's fast path for plain records sends the same events as the splitter, which has no fast path.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class PlainRoutingTests
 {
     private const int Shards = 3, ValueMax = 300;

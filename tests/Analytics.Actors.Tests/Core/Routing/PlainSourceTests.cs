@@ -31,7 +31,7 @@ public class PlainSourceTests
     internal static readonly string[] Stations = ["S1", "S2", "17", "Ä-3", "S\"5"];
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Records_give_the_same_result_on_the_fast_path_and_the_general_path() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
     {
         var random = new Random(seed);

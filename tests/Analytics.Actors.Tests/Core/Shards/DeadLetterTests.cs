@@ -158,7 +158,7 @@ public class DeadLetterTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Dead_letters_of_a_station_are_replayed_once_and_in_order_despite_a_crash_at_any_step()
     {
         CoreNode Execute(params int[] crashes)

@@ -101,7 +101,7 @@ public class DeliveryDefects
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Monthly_data_survives_a_restart()
     {
         using var file = new DatabaseFile();

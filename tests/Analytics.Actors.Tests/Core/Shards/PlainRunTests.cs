@@ -16,7 +16,7 @@ namespace Analytics.Actors.Tests.Core.Shards;
 /// Checks that the fast path for runs of plain records gives the same state and outcomes as the general path. The scenarios include evicted, paused
 /// and forgotten stations, expiring windows, modules with several topics, and restarts with a changed pipeline.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class PlainRunTests
 {
     private const int Shards = 2;

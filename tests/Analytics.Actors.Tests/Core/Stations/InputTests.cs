@@ -230,7 +230,7 @@ public class InputTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Every_topic_expires_by_its_own_ttl()
     {
         var node = new CoreNode(Build(

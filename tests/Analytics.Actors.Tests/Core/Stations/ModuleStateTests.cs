@@ -63,7 +63,7 @@ public class ModuleStateTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Each_call_counts_once_wherever_the_process_crashes()
     {
         for (var step = 1; step <= 90; step++)

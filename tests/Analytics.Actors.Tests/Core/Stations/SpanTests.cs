@@ -104,7 +104,7 @@ public class SpanTests
 
     /// <summary>Checks that every span is delivered once with exactly its entries, for any order within the lateness and any crash point.</summary>
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Spans_survive_crashes_at_any_moment()
     {
         for (var seed = 0; seed < 60; seed++)
@@ -255,7 +255,7 @@ public class SpanTests
     /// and a change of length and lateness.
     /// </summary>
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void No_entry_is_lost_or_in_two_windows()
     {
         for (var seed = 0; seed < 60; seed++)

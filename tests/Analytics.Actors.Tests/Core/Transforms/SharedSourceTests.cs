@@ -224,7 +224,7 @@ public class SharedSourceTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Random_expressions_are_refused_with_a_position_or_route_every_record_independently_of_earlier_records()
     {
         var random = TestSeed.Random(1);

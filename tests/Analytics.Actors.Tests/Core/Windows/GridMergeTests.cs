@@ -198,7 +198,7 @@ public class GridMergeTests
 
     /// <summary>Compares the window with a model table, in which each record first deletes the cells from its first hour to its last.</summary>
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void In_replace_mode_a_record_replaces_all_rows_in_its_time_range()
     {
         var row = from hour in Gen.Choose(0, 9)
@@ -335,7 +335,7 @@ public class GridMergeTests
     /// Compares the window with a model table of the newest value per cell. It also reloads the window after each record, and reverses the record order.
     /// </summary>
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void The_window_holds_the_newest_value_of_every_cell()
     {
         var row = from hour in Gen.Choose(0, 9)

@@ -85,7 +85,7 @@ public class GridReadingTests
 
     /// <summary>Generates typical rows of one record, with occasional irregular rows.</summary>
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Reading_rows_with_a_cached_layout_gives_the_same_rows_as_reading_them_alone()
     {
         var row = from hour in Gen.Choose(0, 15)

@@ -124,7 +124,7 @@ public class MergeWindowTests
 
     /// <summary>Applies items in any order, and also reloads a second window after each item.</summary>
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Each_field_has_the_value_of_the_newest_item_that_contains_it()
     {
         var item = from time in Gen.Choose(0, 30) from members in Gen.Choose(0, 9).NonEmptyListOf() select (time, members: members.Distinct().Take(5).ToList());

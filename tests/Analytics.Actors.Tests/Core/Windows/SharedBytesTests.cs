@@ -80,7 +80,7 @@ public class SharedBytesTests
         }).Check(TestSeed.Config.WithMaxTest(400));
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Windows_with_a_shared_pool_hold_the_same_data_as_separate_windows() =>
         Prop.ForAll(Steps.ArrayOf().ToArbitrary(), steps => Run(steps, shares: true).ShouldBe(Run(steps, shares: false)))
         .Check(TestSeed.Config.WithMaxTest(300));

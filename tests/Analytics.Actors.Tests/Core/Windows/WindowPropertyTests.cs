@@ -80,7 +80,7 @@ public class WindowPropertyTests
         }).Check(TestSeed.Config);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void The_order_of_independent_stations_does_not_matter() =>
         Prop.ForAll(Steps.ArrayOf().ToArbitrary(), steps =>
         {
@@ -91,7 +91,7 @@ public class WindowPropertyTests
         }).Check(TestSeed.Config);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Arbitrary_bytes_are_applied_without_an_exception()
     {
         var bytes = Gen.Frequency((1, ArbMap.Default.GeneratorFor<byte[]>()), (3, Mutated()));

@@ -252,7 +252,7 @@ public class NodeConfigurationTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void An_invalid_value_anywhere_in_the_shipped_files_causes_no_exception()
     {
         using var folder = new ConfigurationFolder();

@@ -7,7 +7,7 @@ using static Analytics.Actors.Tests.Node.History.HistoryRig;
 namespace Analytics.Actors.Tests.Node.History;
 
 /// <summary>Tests the history on PostgreSQL while nodes and the database stop.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class HistoryClusterTests(PostgreSqlServer server) : IClassFixture<PostgreSqlServer>
 {
     [Fact]

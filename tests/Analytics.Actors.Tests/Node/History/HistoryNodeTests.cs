@@ -60,7 +60,7 @@ public sealed class HistoryNodeTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_configuration_version_adds_and_removes_the_history_without_a_restart()
     {
         await using var rig = new HistoryRig();
@@ -81,7 +81,7 @@ public sealed class HistoryNodeTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_forgotten_station_keeps_only_its_later_results()
     {
         await using var rig = new HistoryRig();
@@ -97,7 +97,7 @@ public sealed class HistoryNodeTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Offsets_that_are_ahead_of_an_emptied_journal_are_not_trusted()
     {
         await using var rig = new HistoryRig();
@@ -115,7 +115,7 @@ public sealed class HistoryNodeTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_feeder_deletes_expired_results_of_silent_stations()
     {
         await using var rig = new HistoryRig();

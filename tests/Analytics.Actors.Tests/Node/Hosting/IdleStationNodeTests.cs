@@ -26,7 +26,7 @@ public sealed class IdleStationNodeTests : IDisposable
     [InlineData("raw", Grid, "")]
     [InlineData("METER", Entries, WindowTrigger)]
     [InlineData("raw", Entries, WindowTrigger)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_only_record_of_a_station_gets_a_result(string source, string topic, string trigger)
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.Build(

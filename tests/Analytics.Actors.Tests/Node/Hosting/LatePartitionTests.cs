@@ -15,7 +15,7 @@ using static Analytics.Actors.Tests.Core.SmallPipelines;
 namespace Analytics.Actors.Tests.Node.Hosting;
 
 /// <summary>Tests that <c>start: latest</c> skips no record that is produced after a node has become ready, however late its partition opens.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class LatePartitionTests : IDisposable
 {
     private const int Unavailable = 2;

@@ -24,7 +24,7 @@ public sealed class SourceChannelsTests(BrokerFixture fixture) : IClassFixture<B
     [InlineData(1, false)]
     [InlineData(3, false)]
     [InlineData(2, true)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_backlog_under_backpressure_is_fetched_once_and_divided_evenly(int channels, bool isBehind)
     {
         var stream = isBehind ? FetchStream.Behind : FetchStream.Front;

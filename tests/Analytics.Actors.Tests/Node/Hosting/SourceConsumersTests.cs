@@ -48,7 +48,7 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Every_partition_is_read_to_its_end_under_random_commands_while_schemas_are_fetched(int seed)
     {
         const int Partitions = 6, CommandsMax = 12;

@@ -26,7 +26,7 @@ public sealed class WarmStartTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_restart_keeps_the_boundary_so_history_is_never_called_and_later_records_are()
     {
         var pipeline = Pipeline("latest");
@@ -82,7 +82,7 @@ public sealed class WarmStartTests : IDisposable
     }
 
     [Theory]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     [InlineData("seconds", "[2,3,9]")]
     [InlineData("microseconds", "[2,3,9]")]
     [InlineData("missing", "[1,2,3,9]")]

@@ -16,7 +16,7 @@ namespace Analytics.Actors.Tests.Node.Http;
 /// <summary>
 /// Tests two nodes that share the shards. Either node can show and administer the whole cluster, and reports the nodes that it could not reach.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class ClusterResponseTests : IDisposable
 {
     private const string AdminToken = "steer-0123456789abcdef";

@@ -25,7 +25,7 @@ public sealed class ConfigurationNodeTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Each_record_is_processed_once_while_topics_modules_and_routing_change_under_load()
     {
         var whole = PipelineFiles.Valid(Text(station: "stationId", window: 5, hasExtra: true));
@@ -145,7 +145,7 @@ public sealed class ConfigurationNodeTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_version_that_cannot_be_loaded_yet_is_reported_and_retried()
     {
         using var broker = LiveNode.StartBroker(PipelineFiles.Valid(Text("stationId", 2, false)));
@@ -164,7 +164,7 @@ public sealed class ConfigurationNodeTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_module_with_a_missing_output_topic_is_rejected_and_if_applied_anyway_blocks_only_its_own_results()
     {
         using var broker = LiveNode.StartBroker(PipelineFiles.Valid(Text("stationId", 2, hasExtra: false)));
@@ -230,7 +230,7 @@ public sealed class ConfigurationNodeTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Each_node_loads_a_module_once_for_an_apply_and_runs_that_process()
     {
         var code = Path.Combine(folder.FullName, "counted.py");

@@ -3,7 +3,7 @@ using Analytics.Actors.Tests.Workshop.Bench;
 namespace Analytics.Actors.Tests.Node.Http;
 
 /// <summary>Time limits for the dashboard's API requests, which block the shard loop while they run.</summary>
-[Trait("Tier", "Performance")]
+[Trait("Suite", "performance")]
 [Collection(IsolatedTests.Name)]
 public sealed class DashboardPerformanceTests(Browser browser) : IClassFixture<Browser>
 {

@@ -26,7 +26,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 
     [BrowserTheory]
     [MemberData(nameof(Pages))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Each_page_shows_its_data_fits_the_viewport_and_contacts_only_its_node(string page, string text)
     {
         foreach (var (width, scheme) in new[] { (1_400, "light"), (400, "dark") })
@@ -39,7 +39,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_station_shows_its_power_as_a_time_series_that_is_readable_by_keyboard()
     {
         await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, $"station/{LiveNodeFixture.Plain}");
@@ -51,7 +51,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_list_links_to_a_dead_letter_that_shows_its_payload()
     {
         await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, "dead-letters");
@@ -92,7 +92,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task An_empty_node_shows_empty_states_and_a_page_keeps_its_data_while_the_node_is_unreachable()
     {
         await using var own = await OwnNode.StartAsync(TestModule.Summary("m"));
@@ -115,7 +115,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_healthy_station_begins_with_OK_even_during_a_call_and_a_failing_station_does_not()
     {
         using var release = new ManualResetEventSlim();
@@ -153,7 +153,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     [InlineData(2)]
     [InlineData(21)]
     [InlineData(240)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Overview_charts_have_a_time_axis_with_any_number_of_samples(int samples)
     {
         await using var shown = await browser.OpenAsync(fixture.Node.Server.Address!, "modules");
@@ -176,7 +176,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task No_legend_entry_is_blank_if_guns_series_or_tariff_periods_have_no_name()
     {
         await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Write(writer =>
@@ -208,7 +208,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Short_calls_are_shown_in_microseconds_in_the_dashboard_and_the_CLI()
     {
         await using var own = await OwnNode.StartAsync(new TestModule("m", (_, _) => ModuleResult.Write(writer => writer.WriteNumber("kw", 1))));
@@ -241,7 +241,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
     }
 
     [BrowserFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public Task Many_stations_are_listed_page_by_page_and_found() => BrowseStationsAsync(browser, 5_000, _ => Task.CompletedTask);
 
     /// <param name="stations">A multiple of 5,000.</param>

@@ -5,7 +5,7 @@ using Analytics.Actors.Node.Hosting.Loop;
 namespace Analytics.Actors.Tests.Node.Http;
 
 /// <summary>Tests a node whose shard loop hangs while the rest of the node still responds.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class HungLoopTests
 {
     [Fact]

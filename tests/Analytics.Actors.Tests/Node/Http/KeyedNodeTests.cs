@@ -78,7 +78,7 @@ public sealed class KeyedNodeTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_topic_with_the_wrong_partition_count_is_not_read_and_other_topics_continue()
     {
         var topics = Topics();
@@ -109,7 +109,7 @@ public sealed class KeyedNodeTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_topic_that_is_created_while_nodes_run_is_read_from_its_configured_start()
     {
         var topics = Topics();
@@ -130,7 +130,7 @@ public sealed class KeyedNodeTests : IDisposable
     [Theory]
     [InlineData("stop")]
     [InlineData("earliest")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_recreated_topic_is_read_from_its_first_record(string policy)
     {
         var chosen = Pipeline(policy);

@@ -29,7 +29,7 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
     public void Dispose() => Directory.Delete(folder, true);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Live_scores_equal_those_of_evaluate_and_of_the_reference_although_the_node_restarts()
     {
         var backtest = (await EvaluateAsync())["modules"]![0]!;
@@ -79,7 +79,7 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
     });
 
     [BrowserFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public Task The_module_page_and_the_station_page_show_the_scores() => RunAsync(restartAfter: 0, async node =>
     {
         foreach (var (page, sent) in new[] { ($"module/{Module}", rows), ("station/B", rows.FindAll(row => row.Station == "B")) })
@@ -103,7 +103,7 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
     });
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task After_a_reload_the_scores_of_the_old_version_are_not_shown()
     {
         var declared = JsonNode.Parse(ForecastWorkload.Pipeline)!;

@@ -9,7 +9,7 @@ using Analytics.Actors.Tests.Tool.Cli;
 namespace Analytics.Actors.Tests.Node.Http;
 
 /// <summary>Tests nodes whose folders have different code for a module.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class ModuleRolloutTests : IDisposable
 {
     private const string Working = "def f(station_id, module_input): return {'n': 1}";

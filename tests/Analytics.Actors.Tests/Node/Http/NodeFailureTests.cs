@@ -133,7 +133,7 @@ public sealed class NodeFailureTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_missing_database_file_shows_in_health_and_work_resumes_when_it_returns()
     {
         var pipeline = LiveNode.Pipeline("""{ "pv_prediction": { "topics": ["SCHEDULE-DEVICE-PV"] } }""");

@@ -8,7 +8,7 @@ namespace Analytics.Actors.Tests.Node.Http;
 
 /// <summary>Tests a node that restarts before its brokers, as after a reboot. The node waits and reports the reason in one line.</summary>
 [Collection(IsolatedTests.Name)]
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class NodeRestartTests : IDisposable
 {
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("second-start-");

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Tests.Node.Membership;
 
 /// <summary>Measures the saving that justifies <see cref="ClusterScheduler"/>: the CPU time of an idle single-member Akka cluster.</summary>
-[Trait("Tier", "Performance")]
+[Trait("Suite", "performance")]
 [Collection(IsolatedTests.Name)]
 public sealed class ClusterSchedulerPerformanceTests(ITestOutputHelper output)
 {

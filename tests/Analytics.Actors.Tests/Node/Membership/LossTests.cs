@@ -1,7 +1,7 @@
 namespace Analytics.Actors.Tests.Node.Membership;
 
 /// <summary>Checks that the cluster continues when nodes disappear, or lose their connection to other nodes, the store or the brokers.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class LossTests
 {
     // The limit of 10 s, plus a heartbeat that was already on its way when the store was lost, plus one interval to exceed the limit.

@@ -31,7 +31,7 @@ public class MembershipTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_shard_moves_only_after_it_was_released_and_back_when_its_owner_leaves()
     {
         await using var members = new Members();

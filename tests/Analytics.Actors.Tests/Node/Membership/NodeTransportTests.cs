@@ -108,7 +108,7 @@ public class NodeTransportTests
     [InlineData("GET / HTTP/1.1\r\n\r\n")]
     [InlineData("\u0016\u0003\u0001\u00ff\u00ff")]
     [InlineData("")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_peer_with_another_protocol_is_disconnected_and_does_not_affect_the_cluster(string payload)
     {
         await using var members = new Members();

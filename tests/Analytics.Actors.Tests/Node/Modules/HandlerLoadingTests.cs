@@ -31,7 +31,7 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
     [InlineData("def handler(failed, missing, other=5): return {'all': [failed, len(missing), other]}", """{"all":["T:0:7",1,5]}""")]
     [InlineData("import dataclasses\n@dataclasses.dataclass\nclass Sum:\n    kw: float\ndef handler(b, r): return Sum(float('nan'))", """{"kw":null}""")]
     [InlineData("def handler(b, r): pass", "")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_Python_handler_receives_the_parameters_that_it_declares(string code, string expected)
     {
         folder.Write("h.py", code);
@@ -43,7 +43,7 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
     [InlineData("def handler(batch_id, results, state): pass", "Its other parameters can be failed, missing, revision")]
     [InlineData("def upload(batch_id, results): pass", "h has no attribute handler. Available functions: upload")]
     [InlineData("def handler(batch_id, results)", "SyntaxError")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_handler_that_cannot_be_called_is_refused(string code, string problem)
     {
         folder.Write("h.py", code);
@@ -74,7 +74,7 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
     [Theory]
     [InlineData("python:h:handler", """{"unit":"MW"}""")]
     [InlineData(UserHandler.Code, """{"of":"m T:0:7 2 3 MW","stations":"S1","failed":"S2","total":2}""")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_module_and_its_handler_share_the_settings_and_a_key_of_neither_is_refused(string handler, string expected)
     {
         const string Settings = "import dataclasses\n@dataclasses.dataclass\nclass Settings:\n";

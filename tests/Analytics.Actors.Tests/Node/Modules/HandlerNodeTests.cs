@@ -79,7 +79,7 @@ public sealed class HandlerNodeTests : IAsyncLifetime
     [Theory]
     [InlineData("raises", "ValueError: the site is unknown (upload.py:10, in handler)")]
     [InlineData("kills", "process")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_handler_that_always_fails_leaves_a_dead_letter_that_the_corrected_handler_replays(string station, string reason)
     {
         await cluster.StartNodeAsync();
@@ -98,7 +98,7 @@ public sealed class HandlerNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_call_whose_process_dies_is_repeated_in_a_new_process()
     {
         await cluster.StartNodeAsync();
@@ -121,7 +121,7 @@ public sealed class HandlerNodeTests : IAsyncLifetime
     [Theory]
     [InlineData("\"python:upload:absent\"", "upload has no attribute absent")]
     [InlineData("true", "no batch handler is registered")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Config_apply_refuses_a_handler_that_cannot_run(string handler, string reason)
     {
         await cluster.StartNodeAsync();
@@ -132,7 +132,7 @@ public sealed class HandlerNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Recompute_writes_the_results_without_calling_the_handler_and_does_not_publish()
     {
         await cluster.StartNodeAsync();

@@ -104,7 +104,7 @@ public sealed class OfflineHandlerTests : IAsyncLifetime
     [InlineData("modules", "try", "m")]
     [InlineData("modules", "try", "next")]
     [InlineData("export", "--module", "next", "--out", "-")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Commands_that_need_only_results_do_not_load_the_handler(params string[] words)
     {
         File.Delete(Path.Combine(folder.Root, "modules", "h.py"));

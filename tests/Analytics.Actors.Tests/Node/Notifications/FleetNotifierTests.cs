@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Analytics.Actors.Tests.Node.Notifications;
 
 /// <summary>Tests the path from OCPP frames to a webhook on running nodes.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class FleetNotifierTests
 {
     [Fact]

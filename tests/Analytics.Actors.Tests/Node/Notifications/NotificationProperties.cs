@@ -23,7 +23,7 @@ public sealed class NotificationProperties
     public static TheoryData<int> Runs => [.. Enumerable.Range(0, TestSeed.Scaled(8))];
 
     [Theory, MemberData(nameof(Runs))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task What_the_receiver_has_been_sent_equals_the_state_of_the_fleet(int run)
     {
         var folder = Directory.CreateTempSubdirectory("notifier-");

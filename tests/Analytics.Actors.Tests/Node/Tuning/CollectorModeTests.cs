@@ -25,7 +25,7 @@ public class CollectorModeTests
     [InlineData(2, null, false)]
     [InlineData(4, null, true)]
     [InlineData(4, "0", false)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_node_keeps_its_process_id_arguments_and_diagnostics_with_either_collector(int processors, string? gcServer, bool isServer)
     {
         var folder = Directory.CreateTempSubdirectory("gc \u00e4 ").FullName;

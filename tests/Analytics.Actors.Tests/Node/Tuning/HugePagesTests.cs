@@ -5,13 +5,13 @@ using Analytics.Actors.Node.Tuning;
 namespace Analytics.Actors.Tests.Node.Tuning;
 
 /// <summary>Checks that a large heap is collapsed into huge pages if the operating system leaves that to the process.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class HugePagesTests
 {
     private const int Megabyte = 1024 * 1024;
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Only_a_large_heap_is_collapsed_and_only_once_per_full_collection()
     {
         var pages = new HugePages();

@@ -95,7 +95,7 @@ public sealed class ArrayInputTests
     [InlineData("", "zero")]
     [InlineData(""", "member": "site" """, "linear")]
     [InlineData(""", "member": "site" """, "missing")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_grid_from_a_checkpoint_is_encoded_like_the_window(string member, string fill)
     {
         var topic = Grid.Replace("MEMBER", member, StringComparison.Ordinal) + $", \"fill\": \"{fill}\"";

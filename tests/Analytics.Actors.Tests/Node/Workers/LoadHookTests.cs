@@ -20,7 +20,7 @@ public sealed class LoadHookTests
     [InlineData("def load(station_id, module_input): seen.append(1)", "", "[]")]
     [InlineData("def load(path): seen.append(1)", "", "[]")]
     [InlineData("from other import load", "", "[]")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Only_the_hook_runs_and_it_runs_once(string load, string keys, string expected)
     {
         await using var folder = new ModuleFolder(load + Function).Write("other.py", "def load(settings): raise ValueError()").Use(keys);
@@ -50,7 +50,7 @@ public sealed class LoadHookTests
     [InlineData("async def load(settings): raise SystemExit(3)", "SystemExit: 3 (m.py:1, in load)")]
     [InlineData("def load(settings): __import__('os')._exit(4)", "exited with code 4")]
     [InlineData("import dataclasses\n@dataclasses.dataclass\nclass S:\n    n: int\ndef load(settings: S): pass", "settings.n: is required")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_failing_hook_refuses_a_reload_and_a_new_declaration(string load, string cause)
     {
         await using var folder = new ModuleFolder(Function);
@@ -78,7 +78,7 @@ public sealed class LoadHookTests
     [InlineData(false, false, NewSettings)]
     [InlineData(true, true, NewSettings)]
     [InlineData(true, false, "")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_process_of_a_plan_or_of_an_abandoned_apply_is_not_used(bool prepares, bool expires, string applied)
     {
         var time = new FakeTimeProvider();

@@ -82,7 +82,7 @@ public sealed class ModuleVersionTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_later_process_runs_the_loaded_code_after_a_refused_reload()
     {
         await using var folder = Sample().Use(Keys);
@@ -96,7 +96,7 @@ public sealed class ModuleVersionTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_later_process_that_reads_a_replaced_data_file_has_its_version()
     {
         await using var folder = Sample().Use(Keys);

@@ -54,7 +54,7 @@ public sealed class NumPyModuleTests
     }
 
     [NumPyFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Training_examples_and_the_test_kit_have_the_types_that_the_module_receives()
     {
         await using var folder = new ModuleFolder().Write("pipeline.json", """
@@ -148,7 +148,7 @@ public sealed class NumPyModuleTests
     }
 
     [NumPyFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_node_formats_returned_arrays_as_Python_would()
     {
         await using var folder = new ModuleFolder("""

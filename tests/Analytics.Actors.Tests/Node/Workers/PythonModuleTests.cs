@@ -70,7 +70,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("shims", 1)]
     // A user's own wrapper script must run for each process, because it may prepare the environment.
     [InlineData("bin", 3)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_version_manager_shim_runs_once_and_its_interpreter_is_then_started_directly(string place, int expected)
     {
         var script = Path.Combine(Directory.CreateDirectory(Path.Combine(folder, place)).FullName, "python3");
@@ -111,7 +111,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("raise ValueError('two\\nlines')", "ValueError: two lines (m.py:2, in f)")]
     [InlineData("a = []; a.append(a); return {'a': a}", "ValueError: a is nested more than 64 levels deep")]
     [InlineData("import sys; sys.setrecursionlimit(10 ** 7); a = {}; a['a'] = a; return a", "ValueError: a is nested more than 64 levels deep")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_failed_call_is_reported_in_one_line_with_its_location_in_the_module_code(string body, string expected)
     {
         var module = Load($"def f(station_id, module_input):\n    {body}\n");
@@ -128,7 +128,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [InlineData("f = 5", "TypeError: m:f is not a function")]
     [InlineData("def f(a): pass", "cannot be called with (station_id, module_input)")]
     [InlineData("import os\nos._exit(7)", "the process exited with code 7")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_load_failure_is_reported_with_its_reason(string code, string expected) =>
         (await LoadAsync(code)).ShouldNotBeNull().ShouldContain(expected);
 
@@ -288,7 +288,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Killing_processes_neither_loses_nor_duplicates_calls()
     {
         var module = Load("def f(station_id, module_input): return {'id': station_id}\n", threads: 4, processes: 2);
@@ -347,7 +347,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     [Theory]
     [InlineData("def")]
     [InlineData("async def")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Exit_handlers_run_if_the_channel_closes_right_after_a_reply(string keyword)
     {
         // The thread that writes the reply never continues, so the node always closes the channel first.

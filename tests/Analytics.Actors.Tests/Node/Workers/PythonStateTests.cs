@@ -58,7 +58,7 @@ public sealed class PythonStateTests
     [InlineData("def f(s, i, **others): return {'got': others}", "{}", false)]
     [InlineData("def f(s, i, settings, *, state): return {'got': state}", """{"n":1}""", false)]
     [InlineData("from analytics_actors import State\ndef f(s, i, state: State = None): return {'got': state}", """{"n":1}""", false)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_parameter_with_another_purpose_does_not_receive_the_state(string code, string expected, bool isHinted)
     {
         await using var folder = new ModuleFolder(code);

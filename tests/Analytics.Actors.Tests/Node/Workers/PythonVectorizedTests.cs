@@ -30,11 +30,11 @@ public sealed class PythonVectorizedTests : VectorizedConformance
     private protected override string Code => "python:m:f";
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public Task A_station_that_kills_its_process_fails_alone() => ShouldFailAloneAsync("crash", "the worker process died: the process exited with code 3");
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Neighbors_that_kill_their_processes_do_not_disable_the_module()
     {
         await StartAsync();
@@ -42,7 +42,7 @@ public sealed class PythonVectorizedTests : VectorizedConformance
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_module_that_always_crashes_starts_few_processes()
     {
         await StartAsync();

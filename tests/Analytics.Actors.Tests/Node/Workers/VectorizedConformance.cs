@@ -79,11 +79,11 @@ public abstract class VectorizedConformance : IAsyncLifetime
     [InlineData("unknown", "which is not a station of this call")]
     [InlineData("null", "Return a")]
     [InlineData("hang", "timed out after 10000 ms")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public Task A_station_that_fails_its_group_fails_alone(string bad, string reason) => ShouldFailAloneAsync(bad, reason);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_module_that_always_hangs_costs_a_few_timeouts_and_then_recovers()
     {
         await StartAsync();

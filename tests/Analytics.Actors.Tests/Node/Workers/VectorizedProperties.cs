@@ -10,7 +10,7 @@ using Analytics.Actors.Node.Offline;
 namespace Analytics.Actors.Tests.Node.Workers;
 
 /// <summary>Vectorized and single calls of the same Python code give the same uploads, with state, retries and a dependent module.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed partial class VectorizedProperties
 {
     private const string Code = """

@@ -29,7 +29,7 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     [InlineData(1, 2_000, 64)]
     [InlineData(2, 3, 64)]
     [InlineData(3, 7, 1)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Owners_and_other_readers_see_what_a_store_without_a_log_holds(int seed, int checkpointsMax, int openLogs)
     {
         var random = new Random(seed);
@@ -103,7 +103,7 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Small_checkpoints_write_less_than_40_percent_of_the_wal_of_direct_writes()
     {
         var direct = await WalBytesAsync(await OpenAsync(new ChangeLogLimits { OpenLogs = 0 }), new ShardId(0));
@@ -127,7 +127,7 @@ public sealed class ChangeLogTests(PostgreSqlServer server) : IClassFixture<Post
     [InlineData(1, 600_000, 6)]
     [InlineData(1, 2_000_000, 0)]
     [InlineData(600, 1, 0)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_busy_shard_uses_its_log_unless_a_checkpoint_exceeds_a_limit(int stations, int bytesEach, int logged)
     {
         var store = await OpenAsync();

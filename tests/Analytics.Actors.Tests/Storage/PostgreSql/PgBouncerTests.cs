@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tests.Storage.PostgreSql;
 
 /// <summary>Tests the checkpoint store behind a real PgBouncer.</summary>
 [Collection(PostgreSqlTests.Name)]
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class PgBouncerTests(PostgreSqlServer server) : IDisposable
 {
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("pgbouncer-");

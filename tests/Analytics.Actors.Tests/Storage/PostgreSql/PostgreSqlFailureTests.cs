@@ -9,7 +9,7 @@ namespace Analytics.Actors.Tests.Storage.PostgreSql;
 /// Injects server and network failures at each step of a commit. The reported outcome must match the database or be "unknown". After an unknown
 /// outcome, a takeover reads the actual state.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IAsyncLifetime
 {
     // The NUL terminator distinguishes COMMIT from the READ COMMITTED that starts every transaction.
@@ -62,7 +62,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_commit_without_a_response_is_unknown_after_its_timeout()
     {
         store = await Open(proxy.Port, Impatient);
@@ -96,7 +96,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Operations_on_an_unresponsive_server_time_out()
     {
         store = await Open(proxy.Port, Impatient);
@@ -166,7 +166,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Every_acknowledged_checkpoint_survives_a_server_crash_during_a_commit()
     {
         var entities = new ObservedList<EntityState>([Station("second"), Station("third")], at: 1, () => server.Stop("immediate"));
@@ -301,7 +301,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_TLS_handshake_with_an_unresponsive_server_times_out()
     {
         using var silent = new SilentTls();
@@ -328,7 +328,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_standby_among_several_hosts_is_skipped()
     {
         using var standby = new PostgreSqlServer();

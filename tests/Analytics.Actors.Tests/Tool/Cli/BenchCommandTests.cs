@@ -132,7 +132,7 @@ public sealed class BenchCommandTests
     [InlineData("evaluate", "--data", "measurements")]
     [InlineData("replay")]
     [InlineData("demo", "--data", "measurements")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Without_the_workshop_tool_its_commands_print_how_to_install_it(params string[] arguments)
     {
         var run = await CommandRun.RunAsync(arguments);

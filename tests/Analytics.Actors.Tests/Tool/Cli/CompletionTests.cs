@@ -15,7 +15,7 @@ public class CompletionTests
     [InlineData("analytics dead-letters list --state re", "replayed")]
     [InlineData("analytics send SCHEDULE-CAR-P", "SCHEDULE-CAR-PRICE")]
     [InlineData("analytics results load", "load_prediction")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_next_word_is_completed(string line, string words)
     {
         // The script sets the variables that bash sets before it calls a completion function.
@@ -40,7 +40,7 @@ public class CompletionTests
     [InlineData("analytics cluster ", "down leave show status tail")]
     [InlineData("analytics stations --stal", "--stale")]
     [InlineData("analytics results load", "load_prediction")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Fish_offers_the_next_word(string line, string words)
     {
         var offered = await RunAsync("fish", "--no-config", "-c",
@@ -52,7 +52,7 @@ public class CompletionTests
     [InlineData("analytics clus", "analytics cluster ")]
     [InlineData("analytics stations --stal", "analytics stations --stale ")]
     [InlineData("analytics dead-letters list --state re", "analytics dead-letters list --state replayed ")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Zsh_completes_the_next_word(string line, string whole)
     {
         // Zsh completes only in a terminal, so the script opens a pseudo-terminal and prints the line after pressing Tab.

@@ -99,7 +99,7 @@ public sealed class DeadLetterCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Replay_all_replays_each_dead_letter_once_even_if_it_fails_again()
     {
         var strict = Pipeline("number");

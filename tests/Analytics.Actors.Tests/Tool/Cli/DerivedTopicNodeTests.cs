@@ -63,7 +63,7 @@ public sealed class DerivedTopicNodeTests : IDisposable
     [Theory]
     [InlineData("false")]
     [InlineData("true")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Headers_are_read_from_the_first_record_after_an_applied_change(string keyed)
     {
         var plain = Single($"\"keyed\": {keyed}");
@@ -80,7 +80,7 @@ public sealed class DerivedTopicNodeTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_changed_lookup_file_is_applied_and_a_first_period_is_explained_also_from_the_store()
     {
         const string Text = """

@@ -14,7 +14,7 @@ public class HelpTests
         new(Below(CommandRoot.Root(CliContext.Default, Workbench.Commands)).Select(command => string.Join(' ', HelpText.Names(command))));
 
     [Theory, MemberData(nameof(Commands))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task No_line_of_the_help_of_a_command_is_wider_than_a_terminal(string name)
     {
         var run = await CommandRun.InWorkshopAsync([.. name.Split(' '), "--help"]);

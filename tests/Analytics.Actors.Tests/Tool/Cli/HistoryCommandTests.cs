@@ -114,7 +114,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Forget_deletes_the_history_even_if_the_station_has_no_state()
     {
         await FillAsync("A", "B", "C");
@@ -127,7 +127,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_failing_journal_fails_forget_with_a_message_about_what_was_deleted()
     {
         await FillAsync("A");
@@ -149,7 +149,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     [InlineData("in the backup")]
     [InlineData("ahead")]
     [InlineData("lost")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task After_a_restore_each_result_appears_once_if_the_journal_is(string journal)
     {
         await FillAsync("A");
@@ -181,7 +181,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     }
 
     [BrowserFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_station_page_draws_the_forecasts_of_a_lead_time_against_the_measured_values()
     {
         await FillAsync(Odd);

@@ -14,7 +14,7 @@ public sealed class MemberCommandTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_node_leaves_gracefully_and_another_is_declared_down()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule());

@@ -48,7 +48,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_module_that_raises_is_shown_with_its_line_and_its_traceback()
     {
         await CommandRun.RunAsync("modules", "new", "bad", "--pipeline", pipeline);
@@ -71,7 +71,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Try_runs_a_module_with_the_configured_Python_interpreter_and_call_timeout()
     {
         await CommandRun.RunAsync("modules", "new", "mine", "--pipeline", pipeline);
@@ -96,7 +96,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Watch_calls_the_module_again_when_a_file_is_saved_even_after_an_error()
     {
         await CommandRun.RunAsync("modules", "new", "mine", "--pipeline", pipeline);
@@ -119,7 +119,7 @@ public sealed class ModuleCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_dependent_module_receives_the_upstream_result_for_the_requested_station()
     {
         await File.WriteAllTextAsync(pipeline, """
@@ -165,7 +165,7 @@ public sealed class ModuleCommandTests : IDisposable
     [Theory]
     [InlineData("{ \"topics\": { \"T\": {} }, \"modules\": {} }")]
     [InlineData("{\n  \"topics\": { \"T\": {} },\n  \"modules\": { // mine\n    \"a\": { \"topics\": [\"T\"] },\n  },\n}\n")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_module_entry_can_be_added_to_any_pipeline_layout(string text)
     {
         await File.WriteAllTextAsync(pipeline, text);

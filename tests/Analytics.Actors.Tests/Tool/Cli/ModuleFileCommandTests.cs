@@ -35,7 +35,7 @@ public sealed class ModuleFileCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Watch_repeats_the_call_when_a_data_file_is_saved()
     {
         Queue<(string Written, string? Next)> steps = new([("was not found", "3"), ("scaled: 6", "40"), ("scaled: 80", null)]);

@@ -39,7 +39,7 @@ public sealed class ProjectFolderTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_single_pipeline_is_enough_for_modules_and_nodes()
     {
         var pipeline = Path.Combine(folder, "pipeline.json");
@@ -55,7 +55,7 @@ public sealed class ProjectFolderTests : IDisposable
     }
 
     [Theory]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     [InlineData("config check")]
     [InlineData("config plan pipeline.json")]
     [InlineData("node --config node.json")]
@@ -68,7 +68,7 @@ public sealed class ProjectFolderTests : IDisposable
         (await RunAsync(command.Split(' '))).Output.ShouldContain("run \"analytics config init\"");
 
     [Theory]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     [InlineData(null, "cluster-config/pipeline.json: 22 topics")]
     [InlineData("--ocpp", "10 modules")]
     public async Task Init_creates_a_valid_project(string? option, string summary)
@@ -91,7 +91,7 @@ public sealed class ProjectFolderTests : IDisposable
     }
 
     [Theory]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     [InlineData("config init", "America/Denver", "the zone of this machine")]
     [InlineData("config init --ocpp", "America/Denver", "the zone of this machine")]
     [InlineData("modules new peak_power", "America/Denver", "the zone of this machine")]

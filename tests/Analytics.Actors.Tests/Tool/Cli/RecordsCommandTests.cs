@@ -108,7 +108,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Records_are_filtered_by_station_and_time()
     {
         using (var producer = new PartitionProducer(fixture.Options))

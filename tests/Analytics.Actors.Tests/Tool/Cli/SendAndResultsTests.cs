@@ -77,7 +77,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Files_in_other_encodings_arrive_in_utf_8()
     {
         var topic = fixture.NewTopic(1);
@@ -125,7 +125,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_record_that_cannot_be_sent_is_reported_and_the_others_are_sent()
     {
         var topic = fixture.NewTopic(2);
@@ -159,7 +159,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Uploads_of_every_format_are_listed_newest_first()
     {
         var run = await RunAsync("results", "peak_power");
@@ -203,7 +203,7 @@ public sealed class SendAndResultsTests : IClassFixture<BrokerFixture>, IDisposa
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Results_are_selected_by_time_and_recomputed_results_are_kept_apart()
     {
         static string Upload(string topic, int hour, string extra) => $$"""

@@ -71,7 +71,7 @@ public sealed class StationCommandTests : IDisposable
 
     /// <summary>Earlier releases treated padding as part of a station id.</summary>
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_station_that_was_stored_with_trailing_spaces_in_its_id_can_be_forgotten()
     {
         const string Padded = "CP1  ";
@@ -106,7 +106,7 @@ public sealed class StationCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Passivated_stations_are_listed_and_included_in_the_search_for_stale_stations()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule(topicOptions: "\"start\": \"earliest\""));

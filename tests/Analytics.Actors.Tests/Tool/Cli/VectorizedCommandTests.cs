@@ -33,7 +33,7 @@ public sealed class VectorizedCommandTests : IDisposable
     [Theory]
     [InlineData("1h", 48)]
     [InlineData("6h", 8)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Evaluate_groups_the_stations_of_a_record_and_gives_the_same_scores(string every, int groups)
     {
         await File.WriteAllTextAsync(Pipeline, """

@@ -19,7 +19,7 @@ namespace Analytics.Actors.Tests.Tool.Demo;
 /// For each charger, every daily result must be one of the frequent results, and the last results and the final states must be equal.
 /// All comparisons are of the exact JSON text.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class DailyTriggerTests
 {
     private const string Health = "SOH_model";
@@ -30,7 +30,7 @@ public sealed class DailyTriggerTests
     [Theory]
     [InlineData(5, false)]
     [InlineData(2, true)]
-    [Trait("Tier", "Extended")]
+    [Trait("Suite", "properties")]
     public async Task Daily_calls_reach_the_same_conclusions_as_a_call_for_every_change(int chargers, bool isBacklog)
     {
         var shipped = InputFiles.Pipeline(OcppDemo.PipelineFile);

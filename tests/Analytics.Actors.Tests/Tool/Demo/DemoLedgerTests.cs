@@ -9,7 +9,7 @@ using Analytics.Actors.Tool.Demo.Verification;
 
 namespace Analytics.Actors.Tests.Tool.Demo;
 
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class DemoLedgerTests
 {
     [Fact]
@@ -254,7 +254,7 @@ public class DemoLedgerTests
 
     [Theory]
     [MemberData(nameof(WrongUploads))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_wrong_upload_is_found(string wrong, string fault)
     {
         var run = FlawlessRun.OfFleet();

@@ -59,7 +59,7 @@ public sealed class DemoNodeTests : IAsyncLifetime
         await CheckQueriesFailAsync(Reason);
     }
 
-    [Fact, Trait("Tier", "Full")]
+    [Fact, Trait("Tier", "Gate")]
     public async Task A_failed_loop_fails_all_queries()
     {
         var shards = node.Host.Running!.Shards;
@@ -68,7 +68,7 @@ public sealed class DemoNodeTests : IAsyncLifetime
         await CheckQueriesFailAsync($"Shard {broken.Shard} failed: ");
     }
 
-    [Fact, Trait("Tier", "Full")]
+    [Fact, Trait("Tier", "Gate")]
     public async Task A_node_that_is_asked_to_leave_fails_all_queries()
     {
         (await demo.ChecksumsAsync()).ShouldBeEmpty();

@@ -56,7 +56,7 @@ public sealed class PlantedIncidentTests
         else problems.ShouldHaveSingleItem().ShouldContain(expected);
     }
 
-    [Theory, Trait("Tier", "Full")]
+    [Theory, Trait("Tier", "Gate")]
     [InlineData(0)]
     [InlineData(1)]
     public void The_module_finds_the_planted_incidents_and_each_failed_attempt_has_its_reason(int run)

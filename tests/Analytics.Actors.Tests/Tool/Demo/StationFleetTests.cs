@@ -6,7 +6,7 @@ using Analytics.Actors.Tool.Demo.Fleet;
 
 namespace Analytics.Actors.Tests.Tool.Demo;
 
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class StationFleetTests
 {
     // 2025-11-13 02:13:20 UTC, a Thursday morning in Shenzhen.
@@ -151,7 +151,7 @@ public class StationFleetTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Orders_have_fourteen_fields_and_the_state_of_charge_never_decreases_in_a_session()
     {
         var orders = Run(new FleetOptions { StartMs = StartMs, Stations = 12, RecordsPerSecond = 20, LateEvery = 0 }, 40 * 60_000)
@@ -324,7 +324,7 @@ public class StationFleetTests
     }
 
     [Fact]
-    [Trait("Tier", "Performance")]
+    [Trait("Suite", "performance")]
     public void Five_thousand_records_a_second_cost_a_small_part_of_a_core()
     {
         // Take the best of several runs, because the first runs include JIT compilation.

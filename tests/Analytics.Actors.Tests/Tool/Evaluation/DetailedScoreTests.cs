@@ -18,7 +18,7 @@ public class DetailedScoreTests
     [InlineData(60, 168, 24)]
     [InlineData(60, 30, 60)]
     [InlineData(30, 48, 48)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Scores_equal_a_naive_computation(int minutes, int window, int horizon)
     {
         var (random, perHour) = (TestSeed.Random(window), 60 / minutes);

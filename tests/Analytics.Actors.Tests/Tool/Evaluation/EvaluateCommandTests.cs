@@ -87,7 +87,7 @@ public sealed class EvaluateCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_count_of_dead_letters_follows_the_tables()
     {
         await File.AppendAllTextAsync(PathOf("load.csv"), "0,2025-11-02 00:00:00,1\n");

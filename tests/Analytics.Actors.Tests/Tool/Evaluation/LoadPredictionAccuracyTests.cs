@@ -12,7 +12,7 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Tests.Tool.Evaluation;
 
 /// <summary>Backtests load_prediction on hourly tables of the published data, and prints the figures of docs/reference/module-settings.md.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class LoadPredictionAccuracyTests(ITestOutputHelper output)
 {
     private const string Pipeline = """
@@ -28,7 +28,7 @@ public class LoadPredictionAccuracyTests(ITestOutputHelper output)
     private static string Data => SharedData.Path("data");
 
     [SharedDataFact]
-    [Trait("Tier", "Extended")]
+    [Trait("Suite", "properties")]
     public void Melbourne_in_the_last_fifth_of_the_hours()
     {
         var data = MelbourneLoad.Read(Data, new StudyRequest(Data, "", _ => { }).Melbourne);
@@ -36,7 +36,7 @@ public class LoadPredictionAccuracyTests(ITestOutputHelper output)
     }
 
     [SharedDataFact]
-    [Trait("Tier", "Extended")]
+    [Trait("Suite", "properties")]
     public void The_17_busiest_chargers_of_Boulder_in_the_last_eight_weeks()
     {
         var sessions = MeasuredSession.Boulder(Data).ToList();

@@ -22,11 +22,11 @@ public sealed class SessionLabelTests
     [InlineData("clock", true)]
     [InlineData("period", false)]
     [InlineData("period", true)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Labels_and_scores_equal_a_naive_computation(string triggers, bool isKeyed) => CompareWithNaiveComputation(triggers, isKeyed, rounds: 2);
 
     [Theory]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     [InlineData("clock", false)]
     [InlineData("clock", true)]
     [InlineData("period", false)]

@@ -74,7 +74,7 @@ public sealed class ExportCommandTests : IDisposable
     [Theory]
     [InlineData("timed")]
     [InlineData("strict")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_inputs_equal_those_of_trace_when_data_expires_between_records(string module)
     {
         var (random, hour) = (TestSeed.Random(1), 0);
@@ -97,7 +97,7 @@ public sealed class ExportCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Parquet_has_the_values_of_JSON_Lines_when_fields_appear_late_and_change_type()
     {
         List<string> records = [.. Enumerable.Range(0, 1_100).Select(hour => Load(hour, "s1")), Site(1_100, "s1", "7"), Load(1_100, "s1", hasGuns: true)];
@@ -198,7 +198,7 @@ public sealed class ExportCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_Python_iterator_is_lazy_stops_its_process_and_reports_errors()
     {
         await File.WriteAllLinesAsync(PathOf("records.jsonl"), Enumerable.Range(0, 2_000).Select(hour => Load(hour, "s1")));

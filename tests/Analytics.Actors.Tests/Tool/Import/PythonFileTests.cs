@@ -167,7 +167,7 @@ public class PythonFileTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Expressions_that_exceed_the_evaluation_limit_are_not_evaluated()
     {
         var reports = await PythonReader.ReadAsync(

@@ -94,7 +94,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Single_results_windows_and_dependent_modules_are_published_once()
     {
         foreach (var (module, count) in ((string, int)[])[("single", 8), ("span", 8), ("gathered", 4), ("chained", 4), ("device", 1)])
@@ -112,7 +112,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task An_interrupted_run_publishes_nothing_twice()
     {
         var interrupted = await CommandRun.UntilAsync(false, text => text.Contains("will be published", StringComparison.Ordinal),
@@ -125,7 +125,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_repeat_publishes_the_rest_after_an_interruption_between_two_uploads()
     {
         using var uploads = SpooledUpload.NewSpool();
@@ -147,7 +147,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("examples.jsonl")]
     [InlineData("examples.parquet")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Export_rebuilds_the_private_state_of_a_dependency(string name)
     {
         var run = await cluster.RunAsync("export", "--module", "after", "--since", Time(3), "--out", cluster.PathOf(name));
@@ -159,7 +159,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Private_state_is_rebuilt_from_the_oldest_record()
     {
         var run = await cluster.RunAsync("recompute", "--module", "total", "--since", Time(3), "--station", "S1", "--out", cluster.PathOf("out.jsonl"));
@@ -170,7 +170,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Private_state_is_rebuilt_although_no_call_in_the_range_changes_it()
     {
         var uploads = await cluster.RecomputeAsync("rare", "--since", Time(3), "--station", "S1");
@@ -184,7 +184,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Try_rebuilds_the_input_for_every_kind_of_batch_id()
     {
         ((int)(await TryAsync("chained", "S2", batches[1]))["input"]!["kw"]!).ShouldBe(20);
@@ -197,7 +197,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Mistakes_are_refused_with_their_cause()
     {
         (string Words, string Message)[] mistakes =

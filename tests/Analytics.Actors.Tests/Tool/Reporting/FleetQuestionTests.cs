@@ -102,7 +102,7 @@ public sealed class FleetQuestionTests(BrokerFixture fixture) : IClassFixture<Br
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_lookups_topic_is_read_from_kafka()
     {
         var (frames, sites, brokers) = (fixture.NewTopic(1), fixture.NewTopic(1), fixture.Broker.BootstrapServers);

@@ -42,7 +42,7 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
     }
 
     [Theory]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     [InlineData("15-emqx-rule-envelope")]
     [InlineData("19-citrineos-envelope")]
     [InlineData("20-maeve-envelope")]
@@ -72,7 +72,7 @@ public sealed class ReportCommandTests(BrokerFixture fixture) : IClassFixture<Br
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_kafka_topic_gives_the_same_report_as_its_log()
     {
         var hour = DateTime.UtcNow.AddHours(-5).Ticks / TimeSpan.TicksPerHour * TimeSpan.TicksPerHour;

@@ -30,7 +30,7 @@ public sealed class SessionRevenueTests : IDisposable
     [InlineData("Cost", "3 EUR|4 EUR|EUR 5", 12.0, null)]
     [InlineData("Cost;Currency code", "3;978|4;840|5;978", null, "mixed-currencies")]
     [InlineData("Cost per kWh;Cost center", "0.4;4711|0.4;4711|0.5;4712", null, null)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_revenue_is_the_sum_of_a_column_that_is_certainly_the_cost(string columns, string cells, double? revenue, string? warning)
     {
         var report = await ReportLog.JsonAsync("--records", Table(columns, cells));

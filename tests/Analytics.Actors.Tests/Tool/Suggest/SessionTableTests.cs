@@ -47,14 +47,14 @@ public sealed class SessionTableTests : IDisposable
     public Task A_table_gives_the_load_of_its_sessions(string name) => CheckLoadAsync(name);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Every_layout_gives_the_same_load()
     {
         foreach (var name in Tables.Keys) await CheckLoadAsync(name);
     }
 
     [Theory]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     [InlineData("04-date-and-time-columns", "North Car Park, Town", 0)]
     [InlineData("05-semicolons-in-comma-file", "North Car Park, Town", 0)]
     [InlineData("06-station-name-not-recognized", "TOWN / SITE ST#", 0)]
@@ -76,7 +76,7 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [SharedDataFact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_published_tables_are_recognized()
     {
         (await files.SuggestAsync(SharedData.Path("data", "epfl_l3_sessions.csv"))).ShouldContain("""
@@ -107,7 +107,7 @@ public sealed class SessionTableTests : IDisposable
     [InlineData("station,start,end,energy", "#station,#start,#end,#kwh kWh", "\"3 kWh\" is not a number", null)]
     [InlineData("a,b,c,d", "#station,#start,#cost,#kwh", "For sessions, name the columns with --start, --end or --duration", null)]
     [InlineData("North,2024-01-14T08:00:00,2024-01-14T09:00:00,5", "#station,#start,#end,#kwh", "the table has no header", null)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task An_open_choice_names_the_candidates_and_an_option_settles_it(string header, string format, string message, string? options)
     {
         var file = files.Write("t.csv", header, row => Fill(format, row));
@@ -209,7 +209,7 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_damaged_table_gives_a_valid_pipeline_or_a_message()
     {
         var random = TestSeed.Random(53);

@@ -105,7 +105,7 @@ public sealed class SuggestedPipelineTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Every_written_module_runs_on_the_log()
     {
         var log = files.Write("steve.log", LogFiles.Lines(LogFiles.Steve));

@@ -37,7 +37,7 @@ public class SuggestedTelemetryTests
     [InlineData($$"""{"cp":"S1","message":[2,"@ms","MeterValues",{{MeterValues}}]}""")]
     [InlineData($$"""{"meta":{"chargeBoxId":"S1"},"action":"MeterValues","body":{{MeterValues}}}""",
         """{"meta":{"chargeBoxId":"S1"},"action":"MeterValues","body":{}}""")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Readings_become_power_per_gun(params string[] formats)
     {
         var run = new SuggestionRun([.. Readings(formats)]);

@@ -32,7 +32,7 @@ public class SuggestedTopicTests
 
     /// <summary>Compares the suggestions with the handwritten declarations of the default pipeline.</summary>
     [Theory, MemberData(nameof(OwnTopics))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Suggestions_for_the_default_topics_match_the_default_pipeline(string topic)
     {
         var (text, proposed, inputs) = Propose(topic, [.. Fleet.Value[topic].TakeLast(1_000)]);

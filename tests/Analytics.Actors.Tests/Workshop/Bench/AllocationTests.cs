@@ -10,7 +10,7 @@ namespace Analytics.Actors.Tests.Workshop.Bench;
 /// Background threads can still end that region early. That only adds bytes, so the test uses the smallest of a fixed number of samples.
 /// </summary>
 [Collection(IsolatedTests.Name)]
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class AllocationTests(ITestOutputHelper output)
 {
     private const int WarmUps = 12, Runs = 6, Samples = 3;

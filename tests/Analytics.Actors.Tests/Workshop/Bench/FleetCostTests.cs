@@ -6,7 +6,7 @@ using Analytics.Actors.Workshop.Bench;
 namespace Analytics.Actors.Tests.Workshop.Bench;
 
 /// <summary>Guards the work per frame of the shipped OCPP pipeline. After a deliberate change, record the figures that the failure prints.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class FleetCostTests
 {
     private static readonly Dictionary<string, double> Recorded = new()

@@ -5,7 +5,7 @@ namespace Analytics.Actors.Tests.Workshop.Bench;
 
 /// <summary>Runs the benchmarks that need no Kafka at a small scale. Each benchmark fails by itself if a record was not applied.</summary>
 [Collection(IsolatedTests.Name)]
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class InProcessScenarioTests
 {
     public static TheoryData<string, int> Scenarios => new()

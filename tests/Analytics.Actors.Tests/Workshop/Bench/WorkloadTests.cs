@@ -26,7 +26,7 @@ public sealed class WorkloadTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_record_is_a_function_of_seed_and_number(string name)
     {
         var (forwards, backwards, other) = (Of(name), Of(name), Of(name, seed: 2));

@@ -64,7 +64,7 @@ public sealed class ChargerCaseTests
         warning["detail"]!.ToString().ShouldContain("from 0 to 310 kWh");
     }
 
-    [SharedDataFact, Trait("Tier", "Full")]
+    [SharedDataFact, Trait("Tier", "Gate")]
     public void The_overlapping_transactions_of_the_kwwhat_log_have_their_energy_in_both_views()
     {
         var effects = Trace(ZeroStart, SharedData.Path("data", "kwwhat-ocpp-1.6.csv.gz"));

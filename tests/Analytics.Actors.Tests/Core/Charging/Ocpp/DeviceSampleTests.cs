@@ -19,7 +19,7 @@ public sealed class DeviceSampleTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Both_forms_give_the_same_rows_inputs_warnings_and_dead_letters(bool hasExport)
     {
         var random = TestSeed.Random(hasExport ? 1 : 0);

@@ -55,7 +55,7 @@ public sealed class OcppEnergyTests
     public static TheoryData<string> ChargerNames => [.. Chargers.Keys];
 
     [Theory, MemberData(nameof(ChargerNames))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_session_has_its_energy_with_and_without_results_and_with_restarts_and_repeats(string name)
     {
         foreach (var (hasResults, isDisturbed) in ((bool, bool)[])[(true, false), (false, false), (true, true), (false, true)])

@@ -34,10 +34,10 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
     private enum Verdict { Right, RightTotalWithCause, WrongWithCause, SilentInvisibleReset, WrongWithOtherWarning, Silent, ViewsDisagree }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Hours_and_sessions_are_right_or_a_warning_names_the_cause() => CheckRuns(60);
 
-    [Fact, Trait("Tier", "Full")]
+    [Fact, Trait("Tier", "Gate")]
     public void Hours_and_sessions_of_many_chargers_are_right_or_a_warning_names_the_cause() =>
         CheckRuns(int.TryParse(Environment.GetEnvironmentVariable("ANALYTICS_QUIRK_RUNS"), out var runs) ? runs : 1_000);
 
@@ -64,7 +64,7 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
     [InlineData(Quirks.LostStart)]
     [InlineData(Quirks.LostStop)]
     [InlineData(Quirks.Reset)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Power_samples_and_statuses_correct_a_single_quirk_in_most_runs(Quirks quirk)
     {
         var wrong = from run in Enumerable.Range(0, 50)
@@ -81,10 +81,10 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_restart_after_every_message_changes_no_view_and_no_warning(bool hasReliability) => CheckRestarts(4, hasReliability);
 
-    [Theory, Trait("Tier", "Full")]
+    [Theory, Trait("Tier", "Gate")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_restart_after_every_message_changes_nothing_for_many_chargers(bool hasReliability) =>

@@ -70,7 +70,7 @@ public sealed class OcppReaderTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Damaged_frames_cause_only_documented_dead_letters()
     {
         var (random, charger) = (TestSeed.Random(2), new OcppNode());

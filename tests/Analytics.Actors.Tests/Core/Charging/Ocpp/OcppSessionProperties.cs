@@ -16,7 +16,7 @@ public sealed class OcppSessionProperties
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Generated_sessions_give_the_same_views_in_any_order_with_repeats_and_restarts()
     {
         for (var round = 0; round < 90; round++)
@@ -36,7 +36,7 @@ public sealed class OcppSessionProperties
         }
     }
 
-    [SharedDataFact, Trait("Tier", "Full")]
+    [SharedDataFact, Trait("Tier", "Gate")]
     public void The_published_sessions_of_every_station_give_the_energy_of_each_hour()
     {
         var sessionsMax = TestSeed.Scaled(50);

@@ -97,7 +97,7 @@ public sealed class OcppStatusTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_session_that_was_evicted_by_newer_transactions_is_not_reported_again()
     {
         var charger = new OcppNode().At(1, Session(0));

@@ -14,7 +14,7 @@ namespace Analytics.Actors.Tests.Core.Charging.Reliability;
 public sealed class BacklogAndCostTests
 {
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_silence_that_waits_for_another_partition_outlasts_any_number_of_later_events()
     {
         var options = new CoreNodeOptions { RunLengthMax = 200, Adjust = settings => settings with { ReportsLogEnds = true } };
@@ -37,7 +37,7 @@ public sealed class BacklogAndCostTests
     [InlineData("card")]
     [InlineData("status")]
     [InlineData("reprocessed status")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void The_state_and_the_allocations_of_a_message_stop_growing(string kind)
     {
         var fleet = new FleetNode().At(0, Enumerable.Range(1, 10).Select(gun => Status(0, gun, "Available")));

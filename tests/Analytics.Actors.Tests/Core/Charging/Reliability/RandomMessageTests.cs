@@ -8,7 +8,7 @@ public sealed class RandomMessageTests
     private static readonly string[] Statuses = ["Available", "Preparing", "Occupied", "Charging", "Finishing", "Reserved", "Faulted", "Unavailable", "?"];
     private static readonly string[] Values = ["null", "{}", "[1]", "-1", "1e300", "'x'", "{'status':7}", "{'status':'Invalid'}", "300", "1"];
 
-    [Fact, Trait("Tier", "Full")]
+    [Fact, Trait("Tier", "Gate")]
     public void Restarts_change_nothing_and_the_views_stay_consistent()
     {
         for (var seed = 0; seed < TestSeed.Scaled(24); seed++) Check(seed);

@@ -16,10 +16,10 @@ public sealed class ReliabilityProperties
     private const int Partitions = 3;
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Planted_incidents_are_found_whatever_the_crashes_and_the_lag() => Check(0, 2);
 
-    [Fact, Trait("Tier", "Full")]
+    [Fact, Trait("Tier", "Gate")]
     public void Planted_incidents_of_many_fleets_are_found_whatever_the_crashes_and_the_lag() => Check(2, TestSeed.Scaled(25));
 
     [Theory]

@@ -24,7 +24,7 @@ public sealed class UptimeCaseTests
     }
 
     [Theory, MemberData(nameof(CasesIn), "uptime"), MemberData(nameof(CasesIn), "exports")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_log_gives_its_figures(string folder, string name)
     {
         var expected = JsonNode.Parse(await File.ReadAllTextAsync(Repository.Input(folder, name, "expected.json")))!;

@@ -26,7 +26,7 @@ public sealed class UptimeQuirkProperties(ITestOutputHelper output)
     [Fact]
     public void Uptime_is_right_or_a_warning_names_what_no_message_shows() => CheckRuns(40);
 
-    [Fact, Trait("Tier", "Full")]
+    [Fact, Trait("Tier", "Gate")]
     public void Uptime_of_many_unreliable_chargers_is_right_or_a_warning_names_what_no_message_shows()
     {
         var runs = CheckRuns(int.TryParse(Environment.GetEnvironmentVariable("ANALYTICS_QUIRK_RUNS"), out var count) ? count : 500);
@@ -42,7 +42,7 @@ public sealed class UptimeQuirkProperties(ITestOutputHelper output)
     ];
 
     [Theory, MemberData(nameof(EachQuirk))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Each_quirk_is_handled_in_both_versions_of_OCPP(UptimeQuirks quirks)
     {
         for (var run = 0; run < TestSeed.Scaled(6); run++)

@@ -19,7 +19,7 @@ namespace Analytics.Actors.Tests.Core.Charging.Uptime;
 /// A past month of one fleet has a grid outage, maintenance, and a retired and a renamed charger. The report, the fleet API and the module
 /// must give its true figure. Times are hours since the start of the month.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class OneUptimeTests : IDisposable
 {
     private const long HourMs = 3_600_000;

@@ -22,7 +22,7 @@ public sealed class IncrementalGridTests
 
     [Theory]
     [MemberData(nameof(Cases))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void The_grid_equals_that_of_a_loaded_window_after_every_sample(int seriesBits)
     {
         var random = TestSeed.Random(seriesBits);

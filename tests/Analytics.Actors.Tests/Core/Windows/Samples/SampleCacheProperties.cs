@@ -5,7 +5,7 @@ namespace Analytics.Actors.Tests.Core.Windows.Samples;
 /// <summary>
 /// A window that has aggregated its recent samples period by period must equal a window that aggregates them all at once.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class SampleCacheProperties
 {
     private const long MidnightMs = 1_762_214_400_000, MinuteMs = 60_000, StepMs = 20_000;

@@ -11,7 +11,7 @@ namespace Analytics.Actors.Tests.Core.Windows.Samples;
 /// <summary>
 /// Measures a station whose 8 guns each report an energy register and a noisy power every minute, with 24 hours of lateness.
 /// </summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class SampleCostTests(ITestOutputHelper output)
 {
     private const long MidnightMs = 1_762_214_400_000, MinuteMs = 60_000;

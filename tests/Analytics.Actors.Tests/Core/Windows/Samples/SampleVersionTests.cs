@@ -93,7 +93,7 @@ public class SampleVersionTests
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_full_window_rejects_samples_until_old_samples_leave_the_lateness()
     {
         const int GunCount = 500;

@@ -5,7 +5,7 @@ using NodaTime;
 namespace Analytics.Actors.Tests.Core.Windows.Samples;
 
 /// <summary>Compares sampled grids with a naive reference, for samples in any order, with repeats, versions and restarts.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public class SampledGridProperties
 {
     private const long MinuteMs = 60_000, HourMs = 60 * MinuteMs, MaxGapMs = 20 * MinuteMs;

@@ -45,7 +45,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Each_result_is_stored_once_in_any_order_of_delivery()
     {
         var random = new Random(43);
@@ -228,7 +228,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_sweep_reaches_all_stations_and_deletes_the_modules_that_lost_their_history()
     {
         string[] modules = ["a", "load-2", "load_2", "z", "load"];
@@ -293,7 +293,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Another_actor_system_reads_the_events_with_Akka_Persistence_Query()
     {
         await StoreAsync(clock.Result(89 * Day, 0), clock.Result(2 * Hour, 1) with { Json = LongValue(1) });

@@ -41,7 +41,7 @@ public sealed class ExecutorNodeTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task State_positions_outputs_and_responses_are_the_same_for_any_number_of_executors_and_across_restarts()
     {
         var expected = await ProcessAsync(1);
@@ -113,7 +113,7 @@ public sealed class ExecutorNodeTests : IDisposable
     public Task A_blocked_executor_stops_the_node_and_its_shard_and_record_are_named() => CheckHangAsync(hold => hold.Wait());
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public Task An_endless_loop_stops_the_node_and_its_shard_and_record_are_named() => CheckHangAsync(hold =>
     {
         while (!hold.IsSet) Thread.SpinWait(100);

@@ -58,7 +58,7 @@ public sealed class JwtTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Roles_are_read_from_the_configured_claim()
     {
         using var nested = new Authorizer(new AccessOptions { Jwt = issuer.Options with { Claims = ["realm_access.roles"], AdminValue = "operator" } },
@@ -149,7 +149,7 @@ public sealed class JwtTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_rotated_issuer_key_is_loaded()
     {
         var published = issuer.Jwks;

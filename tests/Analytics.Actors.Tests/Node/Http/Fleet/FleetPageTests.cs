@@ -5,7 +5,7 @@ using Analytics.Actors.Tests.Tidy;
 namespace Analytics.Actors.Tests.Node.Http.Fleet;
 
 /// <summary>Tests the fleet's page, the state timeline and the charts in a real browser.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class FleetPageTests(Browser browser, FleetFixture fixture) : IClassFixture<Browser>, IClassFixture<FleetFixture>
 {
     private const string Markup = FleetFixture.Markup;

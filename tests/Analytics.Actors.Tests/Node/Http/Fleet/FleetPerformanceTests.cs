@@ -13,7 +13,7 @@ namespace Analytics.Actors.Tests.Node.Http.Fleet;
 /// The time limit for the fleet's page with 10,000 passivated chargers. Each has two guns with a history of 400 days, eight sessions per day and an
 /// outage every ten days, and a large row of another topic.
 /// </summary>
-[Trait("Tier", "Performance")]
+[Trait("Suite", "performance")]
 [Collection(IsolatedTests.Name)]
 public sealed class FleetPerformanceTests(Browser browser, ITestOutputHelper output) : IClassFixture<Browser>
 {

@@ -13,7 +13,7 @@ using Google.Protobuf;
 namespace Analytics.Actors.Tests.Node.Http.Fleet;
 
 /// <summary>Tests what remains available while the fleet's read is slow or fails.</summary>
-[Trait("Tier", "Full")]
+[Trait("Tier", "Gate")]
 public sealed class FleetReadTests
 {
     [Fact]

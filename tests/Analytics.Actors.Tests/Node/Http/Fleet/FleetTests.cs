@@ -143,7 +143,7 @@ public sealed class FleetTests(FleetFixture fixture) : IClassFixture<FleetFixtur
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Passivated_stations_count_and_stay_passivated()
     {
         await node.WaitUntilAsync("all stations are passivated", async () => await InMemoryAsync(node) == 0);
@@ -155,7 +155,7 @@ public sealed class FleetTests(FleetFixture fixture) : IClassFixture<FleetFixtur
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task Each_node_lists_the_whole_fleet_and_the_metric_counts_each_gun_once()
     {
         await using var cluster = new ChargerCluster();
@@ -182,7 +182,7 @@ public sealed class FleetTests(FleetFixture fixture) : IClassFixture<FleetFixtur
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_forgotten_charger_leaves_its_site()
     {
         await using var cluster = new ChargerCluster(sites: """{ "CP1": "berlin", "CP2": "berlin" }""");
@@ -204,7 +204,7 @@ public sealed class FleetTests(FleetFixture fixture) : IClassFixture<FleetFixtur
     }
 
     [Fact]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task A_silent_source_is_one_warning_for_the_cluster_until_messages_return()
     {
         await using var cluster = new ChargerCluster(offlineAfter: "3min");

@@ -8,7 +8,7 @@ using Xunit.Abstractions;
 namespace Analytics.Actors.Tests.Node.Http.Fleet;
 
 /// <summary>Measures the fleet page's request for 12 months of 10,000 chargers with two connectors, each with two outages a week.</summary>
-[Trait("Tier", "Performance")]
+[Trait("Suite", "performance")]
 public sealed class FleetYearBenchmark(ITestOutputHelper output)
 {
     private const int Chargers = 10_000, Days = 400;

@@ -51,7 +51,7 @@ public sealed class ChargerIdTests : IDisposable
     }
 
     [Theory, MemberData(nameof(Layouts))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public async Task The_suggested_pattern_finds_the_same_chargers(string layout, string ids)
     {
         var lines = Fleet(layout, ids.Split(','));

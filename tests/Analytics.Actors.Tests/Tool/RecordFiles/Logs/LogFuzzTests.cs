@@ -89,7 +89,7 @@ public sealed class LogFuzzTests : IDisposable
     [InlineData("[2,\\")]
     [InlineData("\\")]
     [InlineData("[2,1,1,")]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void A_long_line_of_one_repeated_piece_is_read(string piece)
     {
         var filler = string.Concat(Enumerable.Repeat(piece, 400_000 / piece.Length));

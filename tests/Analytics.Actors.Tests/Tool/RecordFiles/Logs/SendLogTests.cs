@@ -85,7 +85,7 @@ public sealed class SendLogTests(BrokerFixture fixture) : IClassFixture<BrokerFi
 
     // After a restart, the topic has a run of frames twice, with their original timestamps.
     [Theory, MemberData(nameof(UptimeCaseTests.CasesIn), "uptime", MemberType = typeof(UptimeCaseTests))]
-    [Trait("Tier", "Full")]
+    [Trait("Tier", "Gate")]
     public void Repeated_frames_change_no_figure(string cases, string name)
     {
         var records = LogFiles.Read(new FileSettings(), Directory.GetFiles(Repository.Input(cases, name), "input.*").Single());

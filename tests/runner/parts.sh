@@ -1,0 +1,150 @@
+# The steps of each tier and suite. test.sh sources this file, and calls run_NAME, which fails only if there is nothing to test.
+# shellcheck disable=SC2154
+
+# A test with the trait "Suite" is in that suite. Every other test is in the gate, and its trait "Tier" may keep it out of the shorter tiers.
+gate_filter=$(printf 'Suite!=%s&' "${suites[@]}")'Suite!=performance'
+
+unit_tests() { run_tests "$part unit" Analytics.Actors.Tests "$@"; }
+integration_tests() { run_tests "$part integration" Analytics.Actors.Integration "$@"; }
+
+# The analyzers take half of the build time, so only the gate runs them.
+build() { step build "build" dotnet_build Analytics.Actors.sln -p:RunAnalyzers=false; }
+build_with_analyzers() { step build "build with analyzers" dotnet_build Analytics.Actors.sln; }
+
+# Tests that start the program as a process then use the self-contained build that users install.
+publish() { step publish "self-contained build" deploy/scripts/build.sh && export ANALYTICS_TEST_PROGRAM=$root/.run/build/analytics; }
+
+# Benchmarks start dozens of nodes. A copy of the workshop gets the libraries that the self-contained build has compiled ahead of time.
+precompile_workshop() {
+  local library
+  cp -rT src/Analytics.Actors.Workshop/bin/Release/net10.0 "$work/workshop" || return
+  for library in "$work"/workshop/*.dll; do
+    [ ! -f ".run/build/${library##*/}" ] || cp ".run/build/${library##*/}" "$library" || return
+  done
+  export ANALYTICS_TEST_WORKSHOP=$work/workshop/Analytics.Actors.Workshop.dll
+}
+
+last_release() { printenv ANALYTICS_TEST_RELEASE | grep . || tests/build-release.sh; }
+build_release() { step release "build of the last release" last_release; }
+
+# Both test projects contain cluster tests, whose nodes a compiler would starve. All builds therefore end before the tests begin.
+build_programs() {
+  side_by_side build_release publish
+  precompile_workshop
+  ANALYTICS_TEST_RELEASE=$(tail -n 1 "$results/release.log")
+  export ANALYTICS_TEST_RELEASE
+}
+
+python_tests() { nice -n 19 python3 -B -m unittest discover -v "$1"; }
+
+# The simulator has no timeouts, so it uses the CPU time that other steps leave idle.
+simulate() { nice -n 19 dotnet tests/Analytics.Actors.Simulation/bin/Release/net10.0/Analytics.Actors.Simulation.dll "$@"; }
+
+static_checks() {
+  step deploy "deployment files and shell scripts" tests/packaging/check-deployment.sh
+  step wheel "tests of the wheel's tags" python_tests deploy/wheel
+  step scripts "tests of the Kafka download" python_tests tests
+  step runner "tests of the test runner" python_tests tests/runner
+  step website "the manual as a website" tests/packaging/check-website.sh
+  step lint "linters for Python and JavaScript" .ci/lint/run.sh
+}
+
+run_quick() {
+  build || return
+  # These tests never wait, so more threads than processors would only slow them.
+  unit_tests "$gate_filter&Tier!=Gate&Tier!=Component" "xUnit.MaxParallelThreads=$(nproc)"
+  return 0
+}
+
+default_simulation() { step seeds "simulator: 12 seeds" simulate --seeds 12; }
+default_tests() {
+  unit_tests "$gate_filter&Tier!=Gate"
+  integration_tests "$gate_filter&Tier!=Gate"
+}
+run_default() {
+  install_components
+  build || return
+  side_by_side default_simulation default_tests
+  return 0
+}
+
+gate_simulation() {
+  step python "tests of the shipped Python modules" python_tests cluster-config/modules
+  step seeds "simulator: 36 seeds" simulate --seeds 36
+  step bugs "simulator: one planted bug per invariant" simulate --bugs --one-per-invariant
+}
+gate_tests() {
+  unit_tests "$gate_filter"
+  integration_tests "$gate_filter"
+}
+run_gate() {
+  install_for_long_tests
+  side_by_side static_checks build_with_analyzers
+  build || return
+  build_programs
+  side_by_side gate_simulation gate_tests
+  return 0
+}
+
+run_faults() {
+  install_for_long_tests
+  build || return
+  build_programs
+  integration_tests Suite=faults
+  return 0
+}
+
+long_simulation() {
+  step more-seeds "simulator: 300 further seeds" simulate --seeds 300 --seed 37
+  step all-bugs "simulator: all planted bugs" simulate --bugs
+}
+property_tests() {
+  unit_tests Suite=properties
+  integration_tests Suite=properties
+}
+run_properties() {
+  install_for_long_tests
+  build || return
+  side_by_side long_simulation property_tests
+  return 0
+}
+
+install_wheel() (
+  # shellcheck source=tests/packaging/installed.sh
+  . tests/packaging/installed.sh
+  python3 -B deploy/wheel/wheel_builder.py "$(native_runtime)" "$work" .run/build && pip_install "$work/venv" "$work"/*.whl
+)
+run_manual() {
+  install_for_manual
+  build && publish && step venv "installation of the wheel" install_wheel || return
+  export ANALYTICS_TEST_VENV=$work/venv
+  integration_tests Suite=manual
+  return 0
+}
+
+fresh_clone() { step clone "a fresh clone" tests/packaging/check-clone.sh; }
+packages() { publish && step packages "packages" tests/packaging/check-packages.sh --build .run/build; }
+run_packaging() {
+  require_venv
+  side_by_side fresh_clone packages
+  step service "systemd service" tests/packaging/check-service.sh
+  return 0
+}
+
+run_benchmarks() {
+  install_for_long_tests
+  build && publish && precompile_workshop || return
+  integration_tests Suite=benchmarks
+  return 0
+}
+
+run_performance() {
+  install_for_long_tests
+  build || return
+  build_programs
+  # The value is the runtime's default.
+  export DOTNET_TC_CallCountThreshold=1e
+  unit_tests Suite=performance xUnit.ParallelizeTestCollections=false
+  integration_tests Suite=performance xUnit.ParallelizeTestCollections=false
+  return 0
+}
