@@ -32,7 +32,8 @@ internal static class ReleasedChangeLog
         for (var entities = reader.Read7BitEncodedInt(); entities > 0; entities--)
         {
             object[] key = [shard, reader.Read7BitEncodedInt(), reader.ReadString()];
-            tables["entity"].RemoveAll(row => HasKey(row, key));
+            object[] patch = [shard, (int)key[1] + ReleasedPatches.KindOffset, key[2]];
+            tables["entity"].RemoveAll(row => HasKey(row, key) || HasKey(row, patch));
             if (ReadBytes(reader) is byte[] state) tables["entity"].Add([.. key, state]);
         }
 

@@ -56,8 +56,16 @@ internal sealed class ReleasedStore : IDisposable
     public JournalDatabase OpenJournal() =>
         JournalDatabase.BesideStore(file is null ? new StoreOptions { Url = address } : new StoreOptions { Path = file.Path }, Waiting.Timeout);
 
-    /// <summary>The rows of the store by table, with one row per outbox entry and with the change log applied.</summary>
+    /// <summary>The rows of the store by table, with one row per outbox entry, and with the change log and the patches applied.</summary>
     public Dictionary<string, List<object[]>> Contents()
+    {
+        var tables = LoggedContents();
+        ReleasedPatches.Apply(tables["entity"]);
+        return tables;
+    }
+
+    /// <summary>The same rows before the patches are applied.</summary>
+    public Dictionary<string, List<object[]>> LoggedContents()
     {
         var tables = Tables().ToDictionary(table => table, table => table == "outbox" ? OutboxEntries() : Rows($"SELECT * FROM {table}"));
         if (tables.Remove("change_log", out var log)) ReleasedChangeLog.Apply(log, tables);

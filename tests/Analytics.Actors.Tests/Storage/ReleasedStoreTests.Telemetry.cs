@@ -22,7 +22,10 @@ public sealed partial class ReleasedStoreTests
     private static readonly string[] Hours = ["2026-12-26 15:00:00", "2026-12-26 16:00:00", "2026-12-26 17:00:00"];
 
     public static TheoryData<string> WithTelemetry =>
-        [FourthStopped, FourthKilled, FourthStoppedOnServer, FourthKilledOnServer, SixthStopped, SixthKilled, SixthStoppedOnServer, SixthKilledOnServer];
+    [
+        FourthStopped, FourthKilled, FourthStoppedOnServer, FourthKilledOnServer, SixthStopped, SixthKilled, SixthStoppedOnServer, SixthKilledOnServer,
+        SeventhStopped, SeventhKilled, SeventhStoppedOnServer, SeventhKilledOnServer,
+    ];
 
     [Theory, Trait("Tier", "Gate")]
     [MemberData(nameof(WithTelemetry))]
@@ -56,6 +59,18 @@ public sealed partial class ReleasedStoreTests
         PrivateReadings(contents["entity"]).ShouldBe(ReadingsIn(FourthKilledOnServer));
         contents["mark"].Select(Line).Except(released.Rows("SELECT * FROM mark").Select(Line)).ShouldNotBeEmpty();
         contents["outbox"].Select(Line).Except(released.OutboxEntries().Select(Line)).ShouldNotBeEmpty();
+    }
+
+    [Theory, Trait("Tier", "Gate")]
+    [InlineData(SeventhStoppedOnServer, false)]
+    [InlineData(SeventhKilledOnServer, true)]
+    public void The_stores_with_schema_14_have_patches_in_their_table_and_in_their_change_log(string name, bool hasNewerPatches)
+    {
+        using var released = new ReleasedStore(name, server);
+        released.Rows("SELECT * FROM schema_version").Max(row => Number(row[0])).ShouldBe(14);
+        var stored = released.Rows("SELECT * FROM entity").Where(ReleasedPatches.IsPatch).Select(Line).ToList();
+        stored.ShouldNotBeEmpty();
+        released.LoggedContents()["entity"].Where(ReleasedPatches.IsPatch).Select(Line).Except(stored).Any().ShouldBe(hasNewerPatches);
     }
 
     [Theory]

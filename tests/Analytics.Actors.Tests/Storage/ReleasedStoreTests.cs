@@ -50,25 +50,18 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     private const string SixthStopped = "e719140a-stopped.db.gz", SixthKilled = "e719140a-killed.db.gz",
         SixthStoppedOnServer = "e719140a-stopped.sql.gz", SixthKilledOnServer = "e719140a-killed.sql.gz";
 
+    /// <summary>Databases of the seventh release, which stores windows as patches on PostgreSQL.</summary>
+    private const string SeventhStopped = "cb597572-stopped.db.gz", SeventhKilled = "cb597572-killed.db.gz",
+        SeventhStoppedOnServer = "cb597572-stopped.sql.gz", SeventhKilledOnServer = "cb597572-killed.sql.gz";
+
+    public static TheoryData<string> WithStations =>
+    [
+        Stopped, StoppedLater, Killed, KilledOnServer, SecondStopped, SecondKilled, ThirdStopped, ThirdKilled, ThirdStoppedOnServer,
+        ThirdKilledOnServer, .. (IEnumerable<string>)WithTelemetry,
+    ];
+
     [Theory]
-    [InlineData(Stopped)]
-    [InlineData(StoppedLater)]
-    [InlineData(Killed)]
-    [InlineData(KilledOnServer)]
-    [InlineData(SecondStopped)]
-    [InlineData(SecondKilled)]
-    [InlineData(ThirdStopped)]
-    [InlineData(ThirdKilled)]
-    [InlineData(ThirdStoppedOnServer)]
-    [InlineData(ThirdKilledOnServer)]
-    [InlineData(FourthStopped)]
-    [InlineData(FourthKilled)]
-    [InlineData(FourthStoppedOnServer)]
-    [InlineData(FourthKilledOnServer)]
-    [InlineData(SixthStopped)]
-    [InlineData(SixthKilled)]
-    [InlineData(SixthStoppedOnServer)]
-    [InlineData(SixthKilledOnServer)]
+    [MemberData(nameof(WithStations))]
     [Trait("Tier", "Gate")]
     public async Task All_rows_of_a_released_store_are_readable_after_the_upgrade(string name)
     {
@@ -101,24 +94,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
     }
 
     [Theory]
-    [InlineData(Stopped)]
-    [InlineData(StoppedLater)]
-    [InlineData(Killed)]
-    [InlineData(KilledOnServer)]
-    [InlineData(SecondStopped)]
-    [InlineData(SecondKilled)]
-    [InlineData(ThirdStopped)]
-    [InlineData(ThirdKilled)]
-    [InlineData(ThirdStoppedOnServer)]
-    [InlineData(ThirdKilledOnServer)]
-    [InlineData(FourthStopped)]
-    [InlineData(FourthKilled)]
-    [InlineData(FourthStoppedOnServer)]
-    [InlineData(FourthKilledOnServer)]
-    [InlineData(SixthStopped)]
-    [InlineData(SixthKilled)]
-    [InlineData(SixthStoppedOnServer)]
-    [InlineData(SixthKilledOnServer)]
+    [MemberData(nameof(WithStations))]
     [Trait("Tier", "Gate")]
     public async Task The_shards_of_a_released_store_resume_where_they_stopped(string name)
     {
@@ -165,14 +141,16 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         calls.ShouldAllBe(call => call.Input["_data_quality"]!["missing_topics"]!.AsArray().Count == 0);
         calls.ShouldAllBe(call => call.Input["outputPowerPerGunAvg"]!.AsArray().Count(hour => hour!.AsArray().Any(power => (double)power! > 0)) > 150);
 
-        // Every batch either ends, by its deadline if outcomes were lost with the logs, or had already ended and is retained for late outcomes.
+        // Every batch either ends, by its deadline if outcomes were lost with the logs, or had already ended. Then it is retained for late outcomes,
+        // until an upload has reported the last of them.
+        var revised = batches.Where(batch => node.Uploads(batch.Module).Any(upload => (string?)upload["batch_id"] == batch.BatchId));
         var ended = node.Events.Select(happened => happened switch
         {
             BatchCompleted batch => new BatchKey(batch.Module, batch.BatchId),
             BatchTimedOut batch => new BatchKey(batch.Module, batch.BatchId),
             _ => default,
         });
-        batches.Except(ended).Except(node.Core.Running.SelectMany(shard => shard.Batches.Finished.Keys)).ShouldBeEmpty();
+        batches.Except(ended).Except(revised).Except(node.Core.Running.SelectMany(shard => shard.Batches.Finished.Keys)).ShouldBeEmpty();
         node.Core.Phases.ShouldAllBe(shard => shard.Phase == ShardPhase.Running);
         node.Close();
     }
@@ -286,7 +264,7 @@ public sealed partial class ReleasedStoreTests(PostgreSqlServer server) : IClass
         var isSecond = left["shard"][0].Length > 6;
         if (schema >= Migrations.ChangeLog)
         {
-            // No method returns the columns log_epoch and supported_schema.
+            // No method returns the columns log_epoch, patch_epoch and supported_schema.
             left["shard"] = left["shard"].ConvertAll(row => row[..7]);
             left["cluster_node"] = left["cluster_node"].ConvertAll(row => row[..21]);
         }
