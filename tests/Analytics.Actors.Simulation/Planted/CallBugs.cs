@@ -74,6 +74,7 @@ internal static class CallBugs
                 currentCalls[(process.Name, call.Input.Station, call.Module.Name)] = call.Id;
                 return [effect];
             },
+            FavorFaults = _ => Faults.None with { CallSlow = 0.3, CallLate = 0.2, CommitResponseLost = 0.2 },
             OnMessage = (process, message) => [message is CallReturned returned && calls.TryGetValue(returned.Call, out var call)
                 ? returned with { Call = currentCalls[(process.Name, call.Input.Station, call.Module.Name)] }
                 : message],

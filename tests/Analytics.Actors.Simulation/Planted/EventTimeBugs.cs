@@ -18,7 +18,8 @@ internal static class EventTimeBugs
         {
             if (entries.Count > 1) entries.RemoveAt(entries.Count - 1);
         })),
-        InSpans("correction-not-stored", "complete-windows: a pending correction survives a takeover", span => span.CorrectionDueMs = 0),
+        InSpans("correction-not-stored", "complete-windows: a pending correction survives a takeover", span => span.CorrectionDueMs = 0)
+            .Favoring(_ => Faults.None with { RebalanceEveryMs = 500 }, scenario => scenario with { Nodes = 3, Records = 150 }),
         InSpans("revision-not-stored", "complete-windows: a corrected result has the next revision", span => span.Revision = 0),
         InSpans("corrected-with-late-entries-alone", "complete-windows: a correction receives all entries of its window", span => Change(span, entries =>
         {
@@ -31,7 +32,12 @@ internal static class EventTimeBugs
         })),
         InModules("lateness-not-waited-for", "complete-windows: an entry within the allowed lateness is not late",
             span => span with { LatenessMs = 0 }),
-        () => new("silence-without-reading", "complete-windows: a station with unread records is not idle") { SeesNoEnds = true },
+        () => new("silence-without-reading", "complete-windows: a station with unread records is not idle")
+        {
+            SeesNoEnds = true,
+            FavorScenario = scenario => scenario with { Nodes = 2, Records = 150, CallsMax = 3 },
+            FavorFaults = _ => Faults.None with { LogDownEveryMs = 3_000, RebalanceEveryMs = 1_000, LoseSilently = 0.6 },
+        },
         InModules("late-entries-not-corrected", "complete-windows: a late entry causes a correction if corrections are enabled",
             span => span with { CorrectionMs = null }),
         InModules("window-too-long", "complete-windows: a window has the configured length",

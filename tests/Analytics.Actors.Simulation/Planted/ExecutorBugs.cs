@@ -26,6 +26,7 @@ internal static class ExecutorBugs
         () => new("isolation-per-executor", "crash-isolation: the last attempt after crashes runs alone in its process")
         {
             IsolatesPerExecutor = true,
+            FavorScenario = scenario => scenario with { Nodes = 1, Poisons = 2 },
         },
     ];
 

@@ -51,6 +51,7 @@ internal static class HandlerBugs
         () => new("reshard-leaves-handler-calls", "one-handler-outcome: a pending call follows its batch to another shard")
         {
             OnReshard = rows => new ReshardBugs.Rows(rows) { Hidden = EntityKind.HandlerCall },
+            FavorFaults = _ => Faults.None with { CallSlow = 0.5 },
         },
     ];
 

@@ -27,6 +27,7 @@ internal static class OutboxBugs
         () => new("producer-never-forgotten", "exactly-once-output: after a long pause, the first output is sent alone")
         {
             ForgetsNoProducer = true,
+            FavorFaults = _ => Faults.None with { BrokerBusy = 0.4, LogDownEveryMs = 4_000 },
         },
         () => new("goes-on-behind-refused", "exactly-once-output: outputs wait until the dead letter of a rejected output has committed")
         {

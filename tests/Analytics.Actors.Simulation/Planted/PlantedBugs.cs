@@ -23,6 +23,11 @@ internal static class PlantedBugs
 
     public static Func<PlantedBug>? Find(string name) => All.FirstOrDefault(make => make().Name == name);
 
+    /// <summary>Returns the same bug in the conditions that show it most often. <c>--rates</c> measures how often.</summary>
+    internal static Func<PlantedBug> Favoring(
+        this Func<PlantedBug> make, Func<Faults, Faults>? faults = null, Func<Scenario, Scenario>? scenario = null) =>
+        () => make() with { FavorFaults = faults ?? (drawn => drawn), FavorScenario = scenario ?? (drawn => drawn) };
+
     /// <summary>Creates a bug that changes the contents of a checkpoint.</summary>
     internal static Func<PlantedBug> InCheckpoint(string name, string breaks, Func<ShardCheckpoint, ShardCheckpoint> change) =>
         () => new PlantedBug(name, breaks)

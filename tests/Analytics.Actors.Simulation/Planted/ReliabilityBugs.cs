@@ -35,9 +35,9 @@ internal static class ReliabilityBugs
             foreach (var silence in state.Silences.Where(silence => silence.DueMs > 0 && silence.UntilMs > 0).ToList()) state.Silences.Remove(silence);
         }),
         InChargers("heartbeat-interval-not-stored", "lag-independence: a takeover does not change the limit for a silence",
-            state => state.Heartbeat = new Cadence()),
+            state => state.Heartbeat = new Cadence()).Favoring(scenario: ReloadsChargers),
         InChargers("queued-energy-not-stored", "lag-independence: a late judgment keeps the time in which a gun delivered energy",
-            state => Remove(state, ChargerEventKind.Delivery)),
+            RemoveQueuedEnergy).Favoring(scenario: ReloadsChargers),
         InRows("placement-not-stored", "one-gun-station: a site loses its guns when the lookup is removed", EntityKind.Window,
             row => !row.Key.EndsWith("#ocpp", StringComparison.Ordinal) ? row
                 : row.Edit(WindowState.Parser, state => state.Charger.Placements.Clear())),
@@ -49,6 +49,18 @@ internal static class ReliabilityBugs
 
     private static Func<PlantedBug> InChargers(string name, string breaks, Action<ReliabilityState> change) => InRows(name, breaks, EntityKind.Window,
         row => !row.Key.EndsWith("#ocpp", StringComparison.Ordinal) ? row : row.Edit(WindowState.Parser, state => change(state.Charger.Reliability)));
+
+    private static Scenario ReloadsChargers(Scenario scenario) => scenario with { Shards = 2, StationsMax = 1, CheckpointIntervalMs = 100 };
+
+    // A transaction shows the same time as its delivery, so both must go.
+    private static void RemoveQueuedEnergy(ReliabilityState state)
+    {
+        Remove(state, ChargerEventKind.Delivery);
+        foreach (var known in state.Events.Where(known => known.Kind == ChargerEventKind.Transaction))
+        {
+            if (state.Silences.Any(silence => silence.FromMs < known.TimeMs && known.TimeMs < silence.UntilMs)) known.ClearKwh();
+        }
+    }
 
     private static void Remove(ReliabilityState state, ChargerEventKind kind)
     {

@@ -17,6 +17,8 @@ internal static class ReshardBugs
         () => new("reshard-hears-old-messages", "exactly-once-output: a shard ignores messages from before the resharding")
         {
             OnReshard = rows => new Rows(rows) { OnState = state => state.ReshardedSequence = 0 },
+            FavorScenario = scenario => scenario with { Shards = 4, Records = 150 },
+            FavorFaults = _ => Faults.None with { MessageLate = 1 },
         },
         () => new("reshard-anywhere", "exactly-once-state: lagging shards catch up before resharding")
         {
