@@ -21,6 +21,7 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
     public const string TokenVariable = "ANALYTICS_TOKEN";
     public const string AddressVariable = "ANALYTICS_ADDRESS";
     private const string AddressName = "--address", LocalAddress = "127.0.0.1:8000";
+    private const string Token = "--token", Ca = "--ca", Certificate = "--certificate", Key = "--key";
 
     public static Option<string> Address() =>
         new(AddressName)
@@ -39,30 +40,25 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         Description = $"{description} [default: USER@HOST]", HelpName = "NAME", DefaultValueFactory = _ => $"{Environment.UserName}@{Environment.MachineName}",
     };
 
-    private static readonly Option<string?> Token =
-        new("--token") { Description = $"API bearer token. Prefer the environment variable {TokenVariable}.", HelpName = "TOKEN" };
-    private static readonly Option<string?> Ca =
-        new("--ca") { Description = "CA certificate (PEM) for verifying the node, if the system does not trust its CA.", HelpName = "FILE" };
-    private static readonly Option<string?> Certificate =
-        new("--certificate") { Description = "Client certificate (PEM) for mutual TLS.", HelpName = "FILE" };
-    private static readonly Option<string?> Key =
-        new("--key") { Description = "Private key (PEM) of the client certificate. [default: the --certificate file]", HelpName = "FILE" };
-
     /// <summary>Returns true for an option that selects the node or authenticates to it.</summary>
-    public static bool IsAccess(Option option) => option.Name == AddressName || option == Token || option == Ca || option == Certificate || option == Key;
+    public static bool IsAccess(Option option) => option.Name == AddressName || option is CredentialOption;
 
     /// <summary>Adds the authentication options to every command that calls a node.</summary>
     public static void AddAccessOptions(Command command)
     {
         foreach (var below in command.Subcommands) AddAccessOptions(below);
         if (!command.Options.Any(option => option.Name == AddressName)) return;
-        foreach (var option in (Option[])[Token, Ca, Certificate, Key]) command.Add(option);
+        // An option keeps a list of its commands, so a static option would keep every command tree of the process alive.
+        command.Add(new CredentialOption(Token, "TOKEN", $"API bearer token. Prefer the environment variable {TokenVariable}."));
+        command.Add(new CredentialOption(Ca, "FILE", "CA certificate (PEM) for verifying the node, if the system does not trust its CA."));
+        command.Add(new CredentialOption(Certificate, "FILE", "Client certificate (PEM) for mutual TLS."));
+        command.Add(new CredentialOption(Key, "FILE", "Private key (PEM) of the client certificate. [default: the --certificate file]"));
     }
 
     /// <summary>Creates a client with the address and the credentials in a command's options.</summary>
     public static HttpClient Connect(ParseResult parse, TimeSpan timeout) => Connect(
-        parse.GetValue<string>(AddressName)!, parse.GetValue(Token) ?? Environment.GetEnvironmentVariable(TokenVariable),
-        parse.GetValue(Ca), parse.GetValue(Certificate), parse.GetValue(Key), CliInvocation.Timeout(parse, timeout));
+        parse.GetValue<string>(AddressName)!, Credential(parse, Token) ?? Environment.GetEnvironmentVariable(TokenVariable),
+        Credential(parse, Ca), Credential(parse, Certificate), Credential(parse, Key), CliInvocation.Timeout(parse, timeout));
 
     /// <summary>Creates a client with the token from the environment, if there is one.</summary>
     public static HttpClient Connect(string address, TimeSpan timeout) =>
@@ -92,6 +88,9 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token.Trim());
         return http;
     }
+
+    private static string? Credential(ParseResult parse, string name) => parse.CommandResult.Command.Options.OfType<CredentialOption>()
+        .Where(option => option.Name == name).Select(parse.GetValue).FirstOrDefault();
 
     private static T Pem<T>(string option, string file, Func<T> read)
     {
@@ -180,4 +179,9 @@ internal sealed class NodeClient(HttpClient http, TextWriter error)
         _ when failure.HttpRequestError == HttpRequestError.SecureConnectionError => $"The TLS handshake failed: {failure.GetBaseException().Message}",
         var inner => inner.Message,
     };
+
+    private sealed class CredentialOption : Option<string?>
+    {
+        public CredentialOption(string name, string helpName, string description) : base(name) => (HelpName, Description) = (helpName, description);
+    }
 }

@@ -34,6 +34,16 @@ public class HelpTests
         CommandRoot.Root(CliContext.Default).Subcommands.Where(command => !command.Hidden).Select(command => command.Name).Except(words).ShouldBeEmpty();
     }
 
+    // A shared option remembers each of its commands. Every further tree of the process would be slower to build, and none could be collected.
+    [Fact]
+    public void Two_command_trees_share_no_command_option_or_argument()
+    {
+        Symbols().Intersect(Symbols()).Select(symbol => symbol.Name).ShouldBeEmpty();
+
+        static IEnumerable<Symbol> Symbols() => Below(CommandRoot.Root(CliContext.Default, Workbench.Commands))
+            .SelectMany(command => (Symbol[])[command, .. command.Options, .. command.Arguments]);
+    }
+
     [Fact]
     public void The_overview_lists_the_visible_commands_of_the_tree()
     {
