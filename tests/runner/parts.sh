@@ -99,7 +99,8 @@ long_simulation() {
   step all-bugs "simulator: all planted bugs" simulate --bugs
 }
 property_tests() {
-  unit_tests Suite=properties
+  # Some property tests of the gate run again, with more cases.
+  ANALYTICS_SCALE=${ANALYTICS_SCALE:-6} unit_tests Suite=properties\|Size=Scaled
   integration_tests Suite=properties
 }
 run_properties() {

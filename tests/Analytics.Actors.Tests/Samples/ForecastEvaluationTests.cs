@@ -11,7 +11,7 @@ public class ForecastEvaluationTests(ITestOutputHelper output)
     private static StudyRequest Request => new(SharedData.Path("data"), "", _ => { });
 
     [SharedDataFact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "properties")]
     public void The_forecast_keeps_its_accuracy_on_Melbourne()
     {
         var report = ForecastEvaluation.Run(Request);

@@ -22,6 +22,7 @@ public class StudyTests
     }
 
     [SharedDataFact]
+    [Trait("Suite", "properties")]
     public async Task The_fees_earn_more_than_a_flat_fee_and_lower_the_peaks_for_every_driver_response()
     {
         var report = await PriceEvaluation.RunAsync(Request, CancellationToken.None);
@@ -33,6 +34,7 @@ public class StudyTests
     }
 
     [SharedDataFact]
+    [Trait("Suite", "properties")]
     public async Task The_fans_use_a_third_less_energy_than_with_a_thermostat_and_no_host_exceeds_its_limit()
     {
         var report = await ThermalEvaluation.RunAsync(Request with { Melbourne = ["7", "13"] }, CancellationToken.None);

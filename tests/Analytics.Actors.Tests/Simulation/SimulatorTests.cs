@@ -23,11 +23,12 @@ public class SimulatorTests
         Simulator.Run(seed + 1, PlantedBug.None, null).TraceHash.ShouldNotBe(first.TraceHash);
     }
 
+    public static TheoryData<int> TortureSeeds => [.. Enumerable.Range(1, TestSeed.Scaled(1))];
+
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
+    [MemberData(nameof(TortureSeeds))]
     [Trait("Tier", "Gate")]
+    [Trait("Size", "Scaled")]
     public void A_cluster_that_grows_to_six_nodes_and_shrinks_to_one_loses_nothing_and_pauses_no_shard_that_stays(int seed)
     {
         var round = RebalanceTorture.Run(seed);

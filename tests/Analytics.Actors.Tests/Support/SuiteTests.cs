@@ -14,7 +14,7 @@ public partial class SuiteTests
         var function = Tests.GetName().Name!.EndsWith(".Integration", StringComparison.Ordinal) ? "integration_tests" : "unit_tests";
         var parts = Read("tests/runner/parts.sh");
         parts.ShouldContain($"{function} \"$gate_filter\"\n");
-        var suites = SuitesOfFull().Append("performance").Where(suite => Regex.IsMatch(parts, $@"{function} Suite={suite}\s")).ToList();
+        var suites = SuitesOfFull().Append("performance").Where(suite => Regex.IsMatch(parts, $@"{function} Suite={suite}\b")).ToList();
 
         var tests = TestTraits().ToList();
 
@@ -25,8 +25,8 @@ public partial class SuiteTests
 
     [Fact]
     public void Every_trait_is_one_that_selects_tests() => TestTraits()
-        .Where(test => test.Traits.Any(trait => trait.Key != "Suite" && (trait.Key != "Tier" || trait.Except(["Component", "Gate"]).Any())))
-        .Select(test => test.Name).ShouldBeEmpty("Use the trait Suite, or the trait Tier with the value Component or Gate.");
+        .SelectMany(test => test.Traits.Where(trait => trait.Key != "Suite").SelectMany(trait => trait.Select(value => $"{trait.Key}={value}")))
+        .Distinct().ShouldBeSubsetOf(["Tier=Component", "Tier=Gate", "Size=Scaled"]);
 
     [Fact]
     public void The_nightly_workflow_runs_every_suite_of_the_full_run() =>

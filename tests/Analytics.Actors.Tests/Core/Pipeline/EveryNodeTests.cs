@@ -15,6 +15,7 @@ public class EveryNodeTests
         ["\"x\"", "-1", "0", "null", "true", "[]", "{}", "1e400", $"\"{new string('y', 70_000)}\"", "[[]]", "{\"a\":{}}", "\"\\u0000\""];
 
     [Fact]
+    [Trait("Suite", "properties")]
     public void Deleting_or_changing_any_node_gives_a_valid_pipeline_or_messages()
     {
         var paths = PathsOf(PipelineFiles.DefaultJson()).ToList();

@@ -33,6 +33,7 @@ public class PlainRoutingTests
     private static readonly string[] Topics = ["METERS", "STATES", "LISTS", "OUTPUT", "GLOBAL", "BATCH"];
 
     [Fact]
+    [Trait("Size", "Scaled")]
     public void Routing_sends_the_same_events_as_the_splitter_produces() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
     {
         var random = new Random(seed);
@@ -55,7 +56,7 @@ public class PlainRoutingTests
                     .ShouldBe((topic.Name, 2, 5, offset, 1_000 + offset, origin ?? "", split.IsGlobal && split.Events.Count > 0, Settings.ConfigurationVersion));
             }
         }
-    }).Check(TestSeed.Config.WithMaxTest(500));
+    }).Check(TestSeed.Config.WithMaxTest(TestSeed.Scaled(80)));
 
     private static List<string> Sent(RoutedRecord routed)
     {

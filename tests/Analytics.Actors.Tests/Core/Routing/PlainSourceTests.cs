@@ -32,6 +32,7 @@ public class PlainSourceTests
 
     [Fact]
     [Trait("Tier", "Gate")]
+    [Trait("Size", "Scaled")]
     public void Records_give_the_same_result_on_the_fast_path_and_the_general_path() => Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
     {
         var random = new Random(seed);
@@ -50,7 +51,7 @@ public class PlainSourceTests
         keyed.Calls.Select(call => $"{call.Station} {call.Input.ToJsonString()}")
             .ShouldBe(general.Calls.Select(call => $"{call.Station} {call.Input.ToJsonString()}"));
         KeyedComparison.Events(keyed).ShouldBe(KeyedComparison.Events(general));
-    }).Check(TestSeed.Config.WithMaxTest(300));
+    }).Check(TestSeed.Config.WithMaxTest(TestSeed.Scaled(50)));
 
     [Fact]
     public void A_record_in_a_reused_buffer_is_parsed_again()

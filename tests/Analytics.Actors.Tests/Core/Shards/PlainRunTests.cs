@@ -50,6 +50,7 @@ public class PlainRunTests
         "1234567890123456789012345678901234567", new string('L', 200) + "é", "-5", "a/b"];
 
     [Fact]
+    [Trait("Size", "Scaled")]
     public void Runs_of_plain_records_give_the_same_result_on_the_fast_path_and_the_general_path() =>
         Prop.ForAll(Gen.Choose(0, int.MaxValue).ToArbitrary(), seed =>
     {
@@ -78,7 +79,7 @@ public class PlainRunTests
         nodes[0].DeadLetters.Select(deadLetter => deadLetter.ToJsonString()).ShouldBe(nodes[1].DeadLetters.Select(deadLetter => deadLetter.ToJsonString()));
         KeyedComparison.Events(nodes[0]).ShouldBe(KeyedComparison.Events(nodes[1]));
         KeyedComparison.State(nodes[0]).ShouldBe(KeyedComparison.State(nodes[1]));
-    }).Check(TestSeed.Config.WithMaxTest(60));
+    }).Check(TestSeed.Config.WithMaxTest(TestSeed.Scaled(10)));
 
     private static void Advance(CoreNode[] nodes, long ms)
     {

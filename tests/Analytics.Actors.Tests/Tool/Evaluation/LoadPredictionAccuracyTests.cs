@@ -47,6 +47,7 @@ public class LoadPredictionAccuracyTests(ITestOutputHelper output)
     }
 
     [SharedDataFact]
+    [Trait("Suite", "properties")]
     public void EPFL_in_the_last_fifth_of_the_hours()
     {
         var (start, load) = Hourly([.. MeasuredSession.Epfl(Data)]);

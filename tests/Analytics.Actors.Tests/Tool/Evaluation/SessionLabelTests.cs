@@ -18,21 +18,14 @@ public sealed class SessionLabelTests
     private const double Forecast = 3;
 
     [Theory]
-    [InlineData("clock", false)]
-    [InlineData("clock", true)]
-    [InlineData("period", false)]
-    [InlineData("period", true)]
-    [Trait("Tier", "Gate")]
-    public void Labels_and_scores_equal_a_naive_computation(string triggers, bool isKeyed) => CompareWithNaiveComputation(triggers, isKeyed, rounds: 2);
-
-    [Theory]
     [Trait("Tier", "Gate")]
     [InlineData("clock", false)]
     [InlineData("clock", true)]
     [InlineData("period", false)]
     [InlineData("period", true)]
+    [Trait("Size", "Scaled")]
     public void Labels_and_scores_of_many_tables_equal_a_naive_computation(string triggers, bool isKeyed) =>
-        CompareWithNaiveComputation(triggers, isKeyed, rounds: TestSeed.Scaled(12));
+        CompareWithNaiveComputation(triggers, isKeyed, rounds: TestSeed.Scaled(2));
 
     private static void CompareWithNaiveComputation(string triggers, bool isKeyed, int rounds)
     {

@@ -181,6 +181,7 @@ public sealed class ReportFigureTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Gate")]
+    [Trait("Size", "Scaled")]
     public async Task Adjacent_reports_add_up_to_the_report_of_the_whole_period()
     {
         var random = TestSeed.Random(1);

@@ -54,13 +54,13 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [Theory]
-    [Trait("Tier", "Gate")]
     [InlineData("04-date-and-time-columns", "North Car Park, Town", 0)]
     [InlineData("05-semicolons-in-comma-file", "North Car Park, Town", 0)]
     [InlineData("06-station-name-not-recognized", "TOWN / SITE ST#", 0)]
     [InlineData("09-javascript-dates", "# RUE A", 0)]
     [InlineData("11-json-document-is-one-call", "0019", -7)]
     [InlineData("15-sessions-without-station", "station", 0)]
+    [Trait("Suite", "properties")]
     public async Task A_published_layout_gives_the_true_load_and_a_backtest(string name, string station, int shiftHours)
     {
         // All cases have the sessions of case 15.
@@ -76,7 +76,7 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [SharedDataFact]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "properties")]
     public async Task The_published_tables_are_recognized()
     {
         (await files.SuggestAsync(SharedData.Path("data", "epfl_l3_sessions.csv"))).ShouldContain("""
@@ -210,6 +210,7 @@ public sealed class SessionTableTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Gate")]
+    [Trait("Size", "Scaled")]
     public async Task A_damaged_table_gives_a_valid_pipeline_or_a_message()
     {
         var random = TestSeed.Random(53);

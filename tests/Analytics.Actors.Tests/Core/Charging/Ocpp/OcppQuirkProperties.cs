@@ -33,13 +33,10 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
 
     private enum Verdict { Right, RightTotalWithCause, WrongWithCause, SilentInvisibleReset, WrongWithOtherWarning, Silent, ViewsDisagree }
 
-    [Fact]
-    [Trait("Tier", "Gate")]
-    public void Hours_and_sessions_are_right_or_a_warning_names_the_cause() => CheckRuns(60);
-
     [Fact, Trait("Tier", "Gate")]
+    [Trait("Size", "Scaled")]
     public void Hours_and_sessions_of_many_chargers_are_right_or_a_warning_names_the_cause() =>
-        CheckRuns(int.TryParse(Environment.GetEnvironmentVariable("ANALYTICS_QUIRK_RUNS"), out var runs) ? runs : 1_000);
+        CheckRuns(int.TryParse(Environment.GetEnvironmentVariable("ANALYTICS_QUIRK_RUNS"), out var runs) ? runs : TestSeed.Scaled(150));
 
     [Theory]
     [InlineData(Quirks.None)]
@@ -64,7 +61,7 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
     [InlineData(Quirks.LostStart)]
     [InlineData(Quirks.LostStop)]
     [InlineData(Quirks.Reset)]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "properties")]
     public void Power_samples_and_statuses_correct_a_single_quirk_in_most_runs(Quirks quirk)
     {
         var wrong = from run in Enumerable.Range(0, 50)
@@ -78,17 +75,12 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
         failures.Count.ShouldBeLessThanOrEqualTo(quirk == Quirks.Reset ? 15 : 10, string.Join('\n', failures));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    [Trait("Tier", "Gate")]
-    public void A_restart_after_every_message_changes_no_view_and_no_warning(bool hasReliability) => CheckRestarts(4, hasReliability);
-
     [Theory, Trait("Tier", "Gate")]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Size", "Scaled")]
     public void A_restart_after_every_message_changes_nothing_for_many_chargers(bool hasReliability) =>
-        CheckRestarts(TestSeed.Scaled(30), hasReliability);
+        CheckRestarts(TestSeed.Scaled(5), hasReliability);
 
     // A node saves only a state that has marked itself as changed, so a write without that mark is lost at the next restart.
     private static void CheckRestarts(int count, bool hasReliability)

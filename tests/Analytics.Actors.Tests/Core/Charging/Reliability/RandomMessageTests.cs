@@ -9,9 +9,10 @@ public sealed class RandomMessageTests
     private static readonly string[] Values = ["null", "{}", "[1]", "-1", "1e300", "'x'", "{'status':7}", "{'status':'Invalid'}", "300", "1"];
 
     [Fact, Trait("Tier", "Gate")]
+    [Trait("Size", "Scaled")]
     public void Restarts_change_nothing_and_the_views_stay_consistent()
     {
-        for (var seed = 0; seed < TestSeed.Scaled(24); seed++) Check(seed);
+        for (var seed = 0; seed < TestSeed.Scaled(4); seed++) Check(seed);
     }
 
     private static void Check(int seed)

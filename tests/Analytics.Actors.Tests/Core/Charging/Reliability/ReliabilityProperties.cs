@@ -15,12 +15,9 @@ public sealed class ReliabilityProperties
 {
     private const int Partitions = 3;
 
-    [Fact]
-    [Trait("Tier", "Gate")]
-    public void Planted_incidents_are_found_whatever_the_crashes_and_the_lag() => Check(0, 2);
-
     [Fact, Trait("Tier", "Gate")]
-    public void Planted_incidents_of_many_fleets_are_found_whatever_the_crashes_and_the_lag() => Check(2, TestSeed.Scaled(25));
+    [Trait("Size", "Scaled")]
+    public void Planted_incidents_of_many_fleets_are_found_whatever_the_crashes_and_the_lag() => Check(TestSeed.Scaled(5));
 
     [Theory]
     [InlineData(false)]
@@ -110,9 +107,9 @@ public sealed class ReliabilityProperties
         fleet.Timeline("1", "C0").ShouldBe("available 0, offline 15, available 30");
     }
 
-    private static void Check(int from, int until)
+    private static void Check(int seeds)
     {
-        for (var seed = from; seed < until; seed++)
+        for (var seed = 0; seed < seeds; seed++)
         {
             var random = new Random(seed);
             var planted = new PlantedFleet(random, OriginMs + 1_000, ((int[])[60, 300, 900, 3_600])[seed % 4] * 1_000L, beats: 50, chargers: random.Next(4, 9));
