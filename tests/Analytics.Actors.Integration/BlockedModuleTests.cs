@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Workers;
+using Analytics.Actors.Tests;
 using Xunit.Abstractions;
 using TopicReader = Analytics.Actors.Integration.Support.TopicReader;
 
@@ -255,7 +256,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
 
         private async Task<Dictionary<string, long>> UploadsOfAsync(IReadOnlyList<Task<Acknowledged>> records)
         {
-            var batches = (await Task.WhenAll(records).WaitAsync(ReadLimit)).Select(record => record.BatchId).ToHashSet(StringComparer.Ordinal);
+            var batches = (await Task.WhenAll(records).EventuallyAsync()).Select(record => record.BatchId).ToHashSet(StringComparer.Ordinal);
             Dictionary<string, long> found = [];
             var counted = -1;
             await Wait.UntilAsync(

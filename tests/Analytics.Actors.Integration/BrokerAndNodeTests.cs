@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Records.Binary;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.Sqlite;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration;
 
@@ -277,14 +278,14 @@ public class BrokerAndNodeTests
         /// <summary>Waits until all records sent so far are acknowledged.</summary>
         public Task AllAcknowledgedAsync()
         {
-            lock (gate) return Task.WhenAll(sending.ToList()).WaitAsync(ReadLimit);
+            lock (gate) return Task.WhenAll(sending.ToList()).EventuallyAsync();
         }
 
         public async ValueTask DisposeAsync()
         {
             await stop.CancelAsync();
             await running;
-            sent.AddRange(await Task.WhenAll(sending).WaitAsync(ReadLimit));
+            sent.AddRange(await Task.WhenAll(sending).EventuallyAsync());
             stop.Dispose();
         }
 

@@ -7,6 +7,7 @@ using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
+using Analytics.Actors.Tests;
 using Xunit.Abstractions;
 using TopicReader = Analytics.Actors.Integration.Support.TopicReader;
 
@@ -126,7 +127,7 @@ public class FairnessTests(ITestOutputHelper log)
                 sent.Add(producer.SendAsync(Fresh, null, $$"""{"stationId":"fresh-{{sent.Count % FreshStations}}"}"""));
         });
         sent.Count.ShouldBeGreaterThanOrEqualTo(5, "the backlog lasted for some fresh records");
-        var records = await Task.WhenAll(sent).WaitAsync(Limit);
+        var records = await Task.WhenAll(sent).EventuallyAsync();
         Dictionary<string, long> uploads = [];
         await Wait.UntilAsync(
             () =>
@@ -199,7 +200,7 @@ public class FairnessTests(ITestOutputHelper log)
             });
         }
 
-        await filled.Task.WaitAsync(Limit);
+        await filled.Task.EventuallyAsync();
     }
 
     private static async Task<long> AppliedAsync(TestNode node, string topic) => (await node.AppliedAsync()).GetValueOrDefault(topic);

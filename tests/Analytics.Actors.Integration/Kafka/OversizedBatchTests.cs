@@ -41,7 +41,7 @@ public sealed class OversizedBatchTests(SharedKafka kafka)
         await using var consumer = sink.Consumer = new DataConsumer(options, "reader", sink, mode: FetchMode.Paced);
         foreach (var partition in partitions) _ = consumer.Assign(partition, 0);
 
-        await Waiting.ForResultAsync(sink.Done.Task, () => "the large batches are fetched");
+        await sink.Done.Task.EventuallyAsync();
         foreach (var partition in large) sink.Offsets[partition].ShouldBe([0, 1, 2]);
     }
 

@@ -3,6 +3,7 @@ using System.Text;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Authentication;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Kafka;
 
@@ -38,7 +39,7 @@ public class TokenTests
             using var producer = new PartitionProducer(options);
             var sent = new TaskCompletionSource<SendOutcome>();
             producer.Send(new Core.TopicPartition("tokens", 0), null, new byte[1], [], DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), sent.SetResult);
-            (await sent.Task.WaitAsync(TimeSpan.FromMinutes(1))).Result.ShouldBe(SendResult.Sent);
+            (await sent.Task.EventuallyAsync()).Result.ShouldBe(SendResult.Sent);
             (await admin.QueryOffsetsAsync(new Core.TopicPartition("tokens", 0))).High.ShouldBe(1);
         }
         finally

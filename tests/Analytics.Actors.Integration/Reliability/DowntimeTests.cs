@@ -1,5 +1,6 @@
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Kafka;
+using Analytics.Actors.Tests;
 
 namespace Analytics.Actors.Integration.Reliability;
 
@@ -42,7 +43,7 @@ public class DowntimeTests
         await feed.RunAsync(Downtime / 2);
         await kafka.RestartAsync();
         feed.Discard(false);
-        await feed.DeliveredAsync().WaitAsync(Alerts.Limit);
+        await feed.DeliveredAsync().EventuallyAsync();
 
         // This charger's deadline follows all deadlines within the outage, so any false alert would precede its alert.
         await feed.RunAsync(2 * HeartbeatFeed.Interval);

@@ -16,6 +16,7 @@ internal sealed class AnalyticsProcess : IDisposable
     private readonly List<string> output = [];
     private readonly List<string> errors = [];
     private readonly List<(Predicate<string> Matches, TaskCompletionSource<string> Found)> waiting = [];
+    private volatile bool areErrorsComplete;
 
     private AnalyticsProcess(Process process, IReadOnlyList<string> arguments)
     {
@@ -54,6 +55,9 @@ internal sealed class AnalyticsProcess : IDisposable
     }
 
     public bool HasExited => process.HasExited;
+
+    /// <summary>True if the process has exited and its standard error is captured to the end.</summary>
+    public bool HasEnded => areErrorsComplete && process.HasExited;
 
     /// <summary>True if the process was ended by SIGKILL.</summary>
     public bool WasKilled => process is { HasExited: true, ExitCode: 128 + 9 };
@@ -132,7 +136,7 @@ internal sealed class AnalyticsProcess : IDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException($"not within {limit.TotalSeconds:0.#} s: the end of 'analytics {arguments}', which {State()}");
+            throw new ConditionNotMetException($"not within {limit.TotalSeconds:0.#} s: the end of 'analytics {arguments}', which {State()}");
         }
 
         // The pipes may still hold lines after the process has exited.
@@ -166,6 +170,7 @@ internal sealed class AnalyticsProcess : IDisposable
 
     private void Take(List<string> lines, string? line)
     {
+        if (line is null && lines == errors) areErrorsComplete = true;
         if (line is null) return;
         log.Write(line);
         lock (gate)

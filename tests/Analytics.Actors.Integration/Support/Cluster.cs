@@ -205,7 +205,7 @@ internal sealed partial class Cluster : IAsyncDisposable
     public Task StartedAsync(ClusterNode node) => Wait.UntilAsync(
         () =>
         {
-            Supervise();
+            SuperviseAndCheck([node]);
             return node.Logged("NodeStarted: ") > 0;
         },
         StartLimit, () => $"{node.Name} has started, which {node.Process.State()}").AsSetupAsync();
@@ -216,7 +216,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         await Wait.UntilAsync(
             async () =>
             {
-                Supervise();
+                SuperviseAndCheck(on);
                 var owned = await Task.WhenAll(on.Select(node => node.RunningShardsAsync()));
                 return owned.All(shards => shards.Count > 0) && owned.SelectMany(running => running).Order().SequenceEqual(Enumerable.Range(0, shards));
             },
@@ -235,10 +235,6 @@ internal sealed partial class Cluster : IAsyncDisposable
     public Task CreateTopicAsync(string name, int partitions) =>
         broker!.AskAsync($"topic {name} {Text(partitions)}", line => line == $"topic {name} has {Text(partitions)} partitions", StartLimit);
 
-    public Task BrokerDownAsync(int number) => broker!.AskAsync($"down {Text(number)}", line => line == $"broker {Text(number)} is down", StartLimit);
-
-    public Task BrokerUpAsync(int number) => broker!.AskAsync($"up {Text(number)}", line => line == $"broker {Text(number)} is up", StartLimit);
-
     /// <summary>The forwarders through which a host reaches the brokers.</summary>
     public IEnumerable<Forwarder> ForwardersOf(string host) => forwarders.Where(one => one.Host == host).Select(one => one.Forwarder);
 
@@ -253,6 +249,13 @@ internal sealed partial class Cluster : IAsyncDisposable
         if (Reader is not null) await Reader.DisposeAsync();
         broker?.Dispose();
         folder.Dispose();
+    }
+
+    // A node that has crashed must fail the test at once. Otherwise the wait would time out, and the test would be repeated.
+    private void SuperviseAndCheck(IEnumerable<ClusterNode> awaited)
+    {
+        Supervise();
+        foreach (var node in awaited.Where(node => node.Process.HasEnded && !node.CouldNotStart)) Assert.Fail($"{node.Name} {node.Process.State()}");
     }
 
     private IEnumerable<string> SettingsOf(string name, string? ownStore, IReadOnlyList<string> more)
@@ -303,7 +306,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         /// <summary>The crash point of the node's process, or null if it has none.</summary>
         public string? CrashAt { get; private set; }
 
-        public bool CouldNotStart => process is { HasExited: true } && process.Errors.Contains("The node could not start", StringComparison.Ordinal);
+        public bool CouldNotStart => process is { HasEnded: true } && process.Errors.Contains("The node could not start", StringComparison.Ordinal);
 
         /// <summary>Returns the number of log lines of the current process that contain the text.</summary>
         public int Logged(string text) => Process.Output.Split('\n').Count(line => line.Contains(text, StringComparison.Ordinal));

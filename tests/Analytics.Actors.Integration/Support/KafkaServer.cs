@@ -76,6 +76,7 @@ internal sealed class KafkaServer : IAsyncDisposable
     public Task KillAsync(int broker = 1) => brokers[broker - 1]!.KillAsync();
 
     /// <summary>Restarts a killed broker on its data and its ports.</summary>
+    /// <remarks>Its timeout allows no repeat of the test, because it can replace a failed assertion in a finally block.</remarks>
     public Task RestartAsync(int broker = 1) => Wait.UntilAsync(
         async () =>
         {
@@ -88,7 +89,7 @@ internal sealed class KafkaServer : IAsyncDisposable
             var failure = await FailureAsync(process);
             return failure is PortInUseException || process.Logged("NodeExists") ? false : throw failure;
         },
-        StartLimit, () => $"broker {broker} restarts; {State()}").AsSetupAsync();
+        StartLimit, () => $"broker {broker} restarts; {State()}");
 
     /// <summary>The last log lines of each broker, for the message of a failed test.</summary>
     public string State() => string.Join('\n', Ids.Select(id => $"broker {id}: {brokers[id - 1]?.LastLines(10)}"));

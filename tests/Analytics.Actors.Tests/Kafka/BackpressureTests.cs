@@ -175,7 +175,7 @@ public class BackpressureTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
         public DataConsumer Consumer { get; }
         public Dictionary<TopicPartition, long> Next { get; }
 
-        public Task ReadToEndAsync() => Waiting.ForResultAsync(Task.WhenAny(ended.Task, Consumer.Completion).Unwrap(), () => "all records are read");
+        public Task ReadToEndAsync() => Task.WhenAny(ended.Task, Consumer.Completion).Unwrap().EventuallyAsync();
 
         public void Pause(TopicPartition partition)
         {

@@ -33,7 +33,7 @@ internal static class Sending
     {
         var done = new TaskCompletionSource<SendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         producer.Send(destination, key, value, headers, timestampMs, done.SetResult);
-        return await done.Task.WaitAsync(Waiting.Timeout);
+        return await done.Task.EventuallyAsync();
     }
 
     /// <summary>Sends small records one at a time, so that each forms its own batch. The value of each record is its sequence number.</summary>

@@ -81,7 +81,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
         var topics = Enumerable.Range(0, 100).Select(_ => new TopicPartition(fixture.NewTopic(1), 0)).ToList();
         await using var consumer = new DataConsumer(options, "reader", new RecordingSink());
         // One fetch per topic would take 200 seconds, which exceeds the timeout.
-        await Task.WhenAll(topics.Select(topic => consumer.Assign(topic, 0))).WaitAsync(Waiting.Timeout);
+        await Task.WhenAll(topics.Select(topic => consumer.Assign(topic, 0))).EventuallyAsync();
     }
 
     [Fact]
@@ -248,7 +248,7 @@ public class DataConsumerTests(BrokerFixture fixture) : IClassFixture<BrokerFixt
         await using var consumer = new DataConsumer(fixture.Options, "reader", new ThrowingSink());
         _ = consumer.Assign(partition, 0);
 
-        (await Should.ThrowAsync<InvalidOperationException>(() => consumer.Completion.WaitAsync(Waiting.Timeout))).Message.ShouldBe("broken sink");
+        (await Should.ThrowAsync<InvalidOperationException>(() => consumer.Completion.EventuallyAsync())).Message.ShouldBe("broken sink");
     }
 
     private sealed class ThrowingSink : IRecordSink

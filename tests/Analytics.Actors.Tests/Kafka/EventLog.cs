@@ -46,7 +46,7 @@ internal sealed class EventLog<T>
             met = waiter.Task;
         }
 
-        await Waiting.ForResultAsync(met, () => $"the expected event; seen were {All.Count}: {string.Join("; ", All.TakeLast(20))}");
+        await met.EventuallyAsync(() => $"the expected event; seen were {All.Count}: {string.Join("; ", All.TakeLast(20))}");
         return All;
     }
 

@@ -33,8 +33,8 @@ public class NodeDefects
         node.Host.Failure.IsCompleted.ShouldBeFalse();
         // An unknown message type violates an invariant.
         node.Host.Running!.Shards.Post(new UnknownMessage());
-        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Running!.Executors.Completion.WaitAsync(Waiting.Timeout));
-        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Failure.WaitAsync(Waiting.Timeout));
+        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Running!.Executors.Completion.EventuallyAsync());
+        await Should.ThrowAsync<ArgumentOutOfRangeException>(() => node.Host.Failure.EventuallyAsync());
         node.Host.Context.Observer.Failure.ShouldNotBeNull();
         (await node.Host.IsReadyAsync()).ShouldBeFalse();
     }

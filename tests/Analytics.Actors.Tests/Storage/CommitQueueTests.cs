@@ -90,7 +90,7 @@ public class CommitQueueTests
 
     private async Task<TaskCompletionSource<CheckpointOutcome[]>> NextAsync(params int[] shards)
     {
-        var transaction = await begun.Reader.ReadAsync().AsTask().WaitAsync(Waiting.Timeout);
+        var transaction = await begun.Reader.ReadAsync().AsTask().EventuallyAsync();
         transaction.Shards.ShouldBe(shards);
         return transaction.End;
     }

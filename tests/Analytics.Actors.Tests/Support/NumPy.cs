@@ -21,7 +21,7 @@ internal static class NumPy
         var (output, errors) = (python.StandardOutput.ReadToEndAsync(), python.StandardError.ReadToEndAsync());
         await python.StandardInput.WriteAsync(input);
         python.StandardInput.Close();
-        await python.WaitForExitAsync().WaitAsync(Waiting.Timeout);
+        await python.WaitForExitAsync().EventuallyAsync();
         python.ExitCode.ShouldBe(0, await errors);
         return (await output).TrimEnd();
     }

@@ -34,11 +34,18 @@ internal static class Waiting
         }
     }
 
-    /// <summary>Waits for a task that only a record or a result completes.</summary>
-    public static async Task ForResultAsync(Task task, Func<string> describe)
+    /// <summary>Waits for a task. Unlike <see cref="Task.WaitAsync(TimeSpan)"/>, a task that never completes does not count as a mere timeout.</summary>
+    public static async Task EventuallyAsync(this Task task, Func<string>? describe = null)
     {
         if (await Task.WhenAny(task.WaitAsync(Timeout)) is { Exception.InnerException: TimeoutException } && !task.IsFaulted)
-            throw new ConditionNotMetException($"Not within {Timeout.TotalSeconds} s: {describe()}");
+            throw new ConditionNotMetException($"Not within {Timeout.TotalSeconds} s: {describe?.Invoke() ?? "the task completes"}");
         await task;
+    }
+
+    /// <inheritdoc cref="EventuallyAsync(Task, Func{string})"/>
+    public static async Task<T> EventuallyAsync<T>(this Task<T> task)
+    {
+        await EventuallyAsync((Task)task);
+        return await task;
     }
 }

@@ -49,6 +49,11 @@ public partial class RepeatabilityTests
         .Where(finding => !File.ReadAllText(Path.Combine(Repository.Root, finding.File)).Contains("IsolatedTests.Name)]", StringComparison.Ordinal))
         .ShouldBeEmpty("add the class to the collection IsolatedTests");
 
+    // test.sh repeats a test that fails with a TimeoutException, which would hide a lost result.
+    [Fact]
+    public void Tests_do_not_wait_for_a_task_with_a_plain_timeout() => FindInAllTests(WaitsWithTimeout())
+        .Where(finding => !finding.File.Contains("/Support/", StringComparison.Ordinal)).ShouldBeEmpty("use EventuallyAsync");
+
     [Fact]
     public async Task An_await_does_not_start_a_thread()
     {
@@ -102,6 +107,10 @@ public partial class RepeatabilityTests
     [GeneratedRegex(@"\b(Stopwatch|TickCount(64)?|Thread\.Sleep|DateTime(Offset)?\.(Utc)?Now|TimeProvider\.System)\b"
         + @"|(Task\.Delay|new PeriodicTimer)\((?!([^()]|\(([^()]|\([^()]*\))*\))*, time\b)")]
     private static partial Regex BypassesTimeProvider();
+
+    // A semaphore returns false instead of throwing.
+    [GeneratedRegex(@"\.WaitAsync\([\w.]*(Timeout|Limit|Deadline|TimeSpan)\b(?!.*ShouldBeTrue)")]
+    private static partial Regex WaitsWithTimeout();
 
     [GeneratedRegex(@"\bActorSystem\.Create\(")]
     private static partial Regex CreatesActorSystem();

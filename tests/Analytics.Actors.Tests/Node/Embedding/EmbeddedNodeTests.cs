@@ -46,7 +46,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         await host.StartAsync();
         var node = host.Services.GetRequiredService<AnalyticsService>().Node!;
         // The actor system starts concurrently with the rest of the node.
-        await extended.Task.WaitAsync(Waiting.Timeout);
+        await extended.Task.EventuallyAsync();
         node.Context.Modules.IsInstalled("known").ShouldBeTrue();
         log.All.ShouldContain(line => line.StartsWith("ModuleNotDeclared: Module stranger ", StringComparison.Ordinal));
         // The log that the node exposes contains no entries of the application.
@@ -105,7 +105,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(stopping.SetResult);
         await host.StartAsync();
         host.Services.GetRequiredService<AnalyticsService>().Node!.Leave("a test");
-        await stopping.Task.WaitAsync(Waiting.Timeout);
+        await stopping.Task.EventuallyAsync();
         log.All.ShouldContain(line => line.StartsWith("NodeStopped", StringComparison.Ordinal));
         await host.StopAsync();
     }

@@ -30,10 +30,10 @@ public sealed class HistoryGroupingTests : IAsyncLifetime
         var (reading, groups) = Source.From(Enumerable.Repeat(run, uploads)).WatchTermination(Keep.Right)
             .Via(RunGroups.Storing(runs => Task.FromResult(runs.Count), PauseAsync))
             .ToMaterialized(Sink.Seq<int>(), Keep.Both).Run(system.Materializer());
-        await reading.WaitAsync(Waiting.Timeout);
+        await reading.EventuallyAsync();
         arrived.SetResult();
 
-        var sizes = await groups.WaitAsync(Waiting.Timeout);
+        var sizes = await groups.EventuallyAsync();
         (sizes.Count, sizes.Sum(), pauses).ShouldBe((2, uploads, expectedPauses));
 
         Task PauseAsync()

@@ -40,7 +40,7 @@ public class MailboxTests
         mailbox.Take(TimeSpan.Zero, 1).ShouldBe([("backlog", 10)]);
         mailbox.Done(10);
         mailbox.WaitForCapacity(1);
-        await backlog.WaitAsync(Waiting.Timeout);
+        await backlog.EventuallyAsync();
     }
 
     [Fact]
@@ -51,7 +51,7 @@ public class MailboxTests
         mailbox.Post("another", 20);
         var waiting = Task.Run(() => mailbox.WaitForCapacity(0));
         mailbox.Close();
-        await waiting.WaitAsync(Waiting.Timeout);
+        await waiting.EventuallyAsync();
         mailbox.Post("late", 1).ShouldBeFalse();
     }
 

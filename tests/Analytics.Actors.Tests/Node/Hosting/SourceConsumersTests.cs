@@ -147,10 +147,10 @@ public sealed class SourceConsumersTests(BrokerFixture fixture) : IClassFixture<
             {
                 try
                 {
-                    await ended.Task.WaitAsync(Waiting.Timeout);
+                    await ended.Task.EventuallyAsync();
                     return;
                 }
-                catch (TimeoutException)
+                catch (ConditionNotMetException)
                 {
                     // Keep waiting if runs have arrived meanwhile, because the machine is only slow.
                 }

@@ -56,7 +56,7 @@ public sealed class ClusterNodeTests : IDisposable
 
         two.Host.Leave("ann");
         two.Host.Leave("bob");
-        var end = await two.Host.Ending.WaitAsync(Waiting.Timeout);
+        var end = await two.Host.Ending.EventuallyAsync();
         (end.IsFailure, end.Reason).ShouldBe((false, "The node left the cluster at the request of ann."));
         (await two.Host.StopAsync()).ShouldBeEmpty();
         await OwnsAsync(one, LiveNode.Shards);
@@ -85,7 +85,7 @@ public sealed class ClusterNodeTests : IDisposable
 
         (await one.Host.Connections!.DownAsync("node-2", "ann", default)).Select(shard => shard.Value).ShouldBe(shards);
 
-        var end = await two.Host.Ending.WaitAsync(Waiting.Timeout);
+        var end = await two.Host.Ending.EventuallyAsync();
         end.IsFailure.ShouldBeTrue();
         end.Reason.ShouldMatch("^Node \"node-2\" was declared down by ann at ....-..-.. ..:..:..Z\\.$");
         await two.Host.StopAsync();
@@ -182,7 +182,7 @@ public sealed class ClusterNodeTests : IDisposable
         await earlier.StartAsync();
         await using var later = NewNode(broker, "node-1");
         await later.StartAsync();
-        var end = await earlier.Host.Ending.WaitAsync(Waiting.Timeout);
+        var end = await earlier.Host.Ending.EventuallyAsync();
         (end.IsFailure, end.Reason.Contains("Another process with the node id \"node-1\"")).ShouldBe((true, true));
         await earlier.Host.StopAsync();
         await OwnsAsync(later, LiveNode.Shards);

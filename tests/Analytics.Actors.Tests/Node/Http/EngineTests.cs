@@ -130,13 +130,13 @@ public sealed class EngineTests : IDisposable
         // One call more than can run or wait. No call returns by itself, so the first response is the rejection.
         var held = Enumerable.Range(0, CallsAtOnce * 17 + 1)
             .Select(_ => engine.AnalyzeAsync(new AnalyzeRequest { Module = "m", DataJson = "{}" }, cancellationToken: callers.Token)).ToList();
-        await allRun.Task.WaitAsync(Waiting.Timeout);
-        var first = await Task.WhenAny(held.Select(call => call.ResponseAsync)).WaitAsync(Waiting.Timeout);
+        await allRun.Task.EventuallyAsync();
+        var first = await Task.WhenAny(held.Select(call => call.ResponseAsync)).EventuallyAsync();
         var rejection = await Should.ThrowAsync<RpcException>(() => first);
         rejection.StatusCode.ShouldBe(StatusCode.ResourceExhausted);
         rejection.Status.Detail.ShouldContain("grpc.callsAtOnce");
         await callers.CancelAsync();
-        await cancelled.Task.WaitAsync(Waiting.Timeout);
+        await cancelled.Task.EventuallyAsync();
         foreach (var call in held)
             (await Should.ThrowAsync<RpcException>(async () => await call)).StatusCode.ShouldBeOneOf(StatusCode.Cancelled, StatusCode.ResourceExhausted);
 

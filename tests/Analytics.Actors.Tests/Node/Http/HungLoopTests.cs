@@ -32,7 +32,7 @@ public class HungLoopTests
                 hold.Wait();
                 return 0;
             });
-            await blocked.Task.WaitAsync(Waiting.Timeout);
+            await blocked.Task.EventuallyAsync();
             await first.WaitUntilAsync("the watchdog ends the node", () =>
             {
                 watchdog.Advance(TimeSpan.FromSeconds(1));

@@ -35,7 +35,7 @@ public sealed class NodeRestartTests : IDisposable
         starting.IsCompleted.ShouldBeFalse();
 
         broker.Up(1);
-        await starting.WaitAsync(Waiting.Timeout);
+        await starting.EventuallyAsync();
         await node.WaitReadyAsync();
         await node.WaitUntilAsync("healthy", async () => (string)(await node.ReadAsync("/health"))["status"]! == "healthy");
 

@@ -69,7 +69,7 @@ internal sealed class Members : IAsyncDisposable
         members.Add(member);
         prepare?.Invoke(member);
         member.Membership.Start();
-        await member.Membership.Joined.WaitAsync(Waiting.Timeout);
+        await member.Membership.Joined.EventuallyAsync().AsSetupAsync();
         return member;
     }
 

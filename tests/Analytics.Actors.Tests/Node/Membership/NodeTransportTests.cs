@@ -127,7 +127,7 @@ public class NodeTransportTests
     {
         try
         {
-            while (await stream.ReadAsync(new byte[100]).AsTask().WaitAsync(Waiting.Timeout) > 0)
+            while (await stream.ReadAsync(new byte[100]).AsTask().EventuallyAsync() > 0)
             {
             }
         }

@@ -115,7 +115,7 @@ public sealed class HandlerLoadingTests : IAsyncLifetime
     {
         var state = new HandlerCallState { Module = "m", Batch = new OpenBatch { BatchId = "T:0:7" }, Upload = ByteString.CopyFrom(Upload, Encoding.UTF8) };
         var handler = folder.Use(keys).Loader.Use(ModuleFolder.Pipeline(keys))["m.handler"];
-        var result = await handler.CallAsync(new HandlerCall("", state, 1).ToInput(), CancellationToken.None).AsTask().WaitAsync(Waiting.Timeout);
+        var result = await handler.CallAsync(new HandlerCall("", state, 1).ToInput(), CancellationToken.None).AsTask().EventuallyAsync();
         return ModuleFolder.Text(result.Json);
     }
 }

@@ -42,7 +42,7 @@ public class CollectorModeTests
             var errors = node.StandardError.ReadToEndAsync();
             List<string> lines = [];
             while (!lines.Exists(line => line.Contains($"{folder}/node.db", StringComparison.Ordinal)))
-                lines.Add(await node.StandardOutput.ReadLineAsync().WaitAsync(Waiting.Timeout) ?? throw new InvalidOperationException(await errors));
+                lines.Add(await node.StandardOutput.ReadLineAsync().EventuallyAsync() ?? throw new InvalidOperationException(await errors));
             // The runtime never uses the server collector on a machine with one processor.
             var expected = isServer && OperatingSystem.IsLinux() && Environment.ProcessorCount > 1 ? "server" : "workstation";
             lines.ShouldContain(line => line.Contains($"Processors: {processors}. Garbage collector: {expected}.", StringComparison.Ordinal));

@@ -104,7 +104,7 @@ public sealed class LoadHookTests
     {
         await using var folder = new ModuleFolder("def load(settings): open('absent-model.txt')" + Function);
         var workers = folder.Module.ShouldBeOfType<PythonModule>().Workers;
-        await workers.LoadAsync().WaitAsync(Waiting.Timeout);
+        await workers.LoadAsync().EventuallyAsync();
         workers.Status.Failure.ShouldNotBeNull().ShouldContain("absent-model.txt");
     }
 }

@@ -49,13 +49,13 @@ internal sealed class ModuleFolder : IAsyncDisposable
     }
 
     public async Task<string?> CheckAsync(string keys = "", string code = "python:m:f") =>
-        (await Loader.CheckAsync(Pipeline(keys, code)).WaitAsync(Waiting.Timeout)).Select(found => found.Problem).SingleOrDefault();
+        (await Loader.CheckAsync(Pipeline(keys, code)).EventuallyAsync()).Select(found => found.Problem).SingleOrDefault();
 
     public Task<ModuleResult> CallAsync(string station = "S1", string state = "")
     {
         var empty = WorkerGroupTests.Input(station);
         var input = new ModuleInput(station, 0, empty.Fragments, empty.Quality) { State = Encoding.UTF8.GetBytes(state) };
-        return Module.CallAsync(input, CancellationToken.None).AsTask().WaitAsync(Waiting.Timeout);
+        return Module.CallAsync(input, CancellationToken.None).AsTask().EventuallyAsync();
     }
 
     public async ValueTask DisposeAsync()

@@ -27,7 +27,7 @@ public sealed class NumPyModuleTests
 
         var results = await Task.WhenAll(Enumerable.Range(0, 20).Select(call => folder.Module.CallAsync(
             new ModuleInput($"S{call % 10}", 0, [new("T", shared)], WorkerGroupTests.Input("S").Quality), CancellationToken.None).AsTask()))
-            .WaitAsync(Waiting.Timeout);
+            .EventuallyAsync();
 
         results.Select(result => Text(result.Json)).Distinct().ShouldBe(["""{"kw":[2.0,null]}"""]);
     }

@@ -68,10 +68,10 @@ public sealed class OtherSystemTests : IDisposable
             Path.Combine(AppContext.BaseDirectory, "python", "analytics_worker.py"), "m",
         ]) { RedirectStandardError = true };
         using var node = Process.Start(start)!;
-        var first = await node.StandardError.ReadLineAsync().WaitAsync(Waiting.Timeout);
+        var first = await node.StandardError.ReadLineAsync().EventuallyAsync();
         node.Kill();
         first.ShouldBe("busy");
-        (await node.StandardError.ReadToEndAsync().WaitAsync(Waiting.Timeout)).ShouldBeEmpty();
+        (await node.StandardError.ReadToEndAsync().EventuallyAsync()).ShouldBeEmpty();
     }
 
     [Fact]

@@ -52,7 +52,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     public async Task A_function_can_give_a_reason_for_no_result(string keyword)
     {
         var module = Load($"from analytics_actors import NoResult\n{keyword} f(station_id, module_input):\n    return NoResult(station_id + ' ü' * 999)\n");
-        var result = await module.CallAsync(WorkerGroupTests.Input("S1"), CancellationToken.None).AsTask().WaitAsync(Limit);
+        var result = await module.CallAsync(WorkerGroupTests.Input("S1"), CancellationToken.None).AsTask().EventuallyAsync();
         result.IsNothing.ShouldBeTrue();
         result.Reason.ShouldStartWith("S1 ü ü");
         result.Reason!.Length.ShouldBe(300);
@@ -147,7 +147,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     public async Task A_function_of_an_imported_module_is_rejected()
     {
         await File.WriteAllTextAsync(Path.Combine(folder, "m.py"), "import os\n");
-        (await Make("python:m:os.getenv").Workers.LoadAsync().WaitAsync(Limit)).ShouldNotBeNull().ShouldContain("os is an imported module");
+        (await Make("python:m:os.getenv").Workers.LoadAsync().EventuallyAsync()).ShouldNotBeNull().ShouldContain("os is an imported module");
     }
 
     [Fact]
@@ -226,7 +226,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
                     await asyncio.sleep(0.01)
                 return {"id": station_id}
             """, threads: 8, timeoutMs: 5_000, time: clock);
-        await module.Workers.LoadAsync().WaitAsync(Limit);
+        await module.Workers.LoadAsync().EventuallyAsync();
         var hanging = CallAsync(module, "hangs");
         await Task.WhenAll(Enumerable.Range(0, 7).Select(number => CallAsync(module, $"{number}")));
         clock.Advance(TimeSpan.FromSeconds(5));
@@ -292,7 +292,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     public async Task Killing_processes_neither_loses_nor_duplicates_calls()
     {
         var module = Load("def f(station_id, module_input): return {'id': station_id}\n", threads: 4, processes: 2);
-        await module.Workers.LoadAsync().WaitAsync(Limit);
+        await module.Workers.LoadAsync().EventuallyAsync();
         var completed = new ConcurrentDictionary<int, int>();
         var (next, killed) = (0, 0);
         using var done = new CancellationTokenSource();
@@ -385,7 +385,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
     private async Task<string?> LoadAsync(string code, string? settings = null)
     {
         await using var module = Load(code, settings);
-        return await module.Workers.LoadAsync().WaitAsync(Limit);
+        return await module.Workers.LoadAsync().EventuallyAsync();
     }
 
     private PythonModule Make(
@@ -401,7 +401,7 @@ public sealed class PythonModuleTests : IAsyncLifetime
 
     private static async Task<string?> CallAsync(PythonModule module, string station = "S1")
     {
-        var result = await module.CallAsync(WorkerGroupTests.Input(station), CancellationToken.None).AsTask().WaitAsync(Limit);
+        var result = await module.CallAsync(WorkerGroupTests.Input(station), CancellationToken.None).AsTask().EventuallyAsync();
         return result.IsNothing ? null : Encoding.UTF8.GetString(result.Json.Span);
     }
 

@@ -18,7 +18,6 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
 
     // Short timeouts for tests with an unresponsive server. The other tests use long timeouts, so that machine load cannot affect them.
     private static readonly PostgreSqlStoreOptions Impatient = new() { CommandTimeout = TimeSpan.FromSeconds(5), LockTimeout = TimeSpan.FromSeconds(1) };
-    private static readonly TimeSpan Deadline = Waiting.Timeout;
     private readonly PostgreSqlServer server;
     private readonly string schema = $"test_{Guid.NewGuid():n}";
     private readonly TcpProxy proxy;
@@ -67,7 +66,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     {
         store = await Open(proxy.Port, Impatient);
         proxy.When(CommitMessage, TcpProxy.Fault.Silence);
-        await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Eventually(() => Commit(2, "second")).WaitAsync(Deadline));
+        await Should.ThrowAsync<CommitOutcomeUnknownException>(() => Eventually(() => Commit(2, "second")).EventuallyAsync());
         proxy.Heal();
         await AssertStored(2, "first", "second");
     }
@@ -101,12 +100,12 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
     {
         store = await Open(proxy.Port, Impatient);
         proxy.When("UPDATE shard", TcpProxy.Fault.Silence);
-        await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second").WaitAsync(Deadline));
+        await Should.ThrowAsync<StoreUnavailableException>(() => Commit(2, "second").EventuallyAsync());
         // New connections get no response either.
         await Task.WhenAll(
-            Should.ThrowAsync<StoreUnavailableException>(async () => await store.TakeOverAsync(Zero, "node", default).AsTask().WaitAsync(Deadline)),
+            Should.ThrowAsync<StoreUnavailableException>(async () => await store.TakeOverAsync(Zero, "node", default).AsTask().EventuallyAsync()),
             Should.ThrowAsync<StoreUnavailableException>(async () => await store.ReadEntitiesAsync(Zero, EntityKind.Station, null, default).AsTask()
-                .WaitAsync(Deadline)));
+                .EventuallyAsync()));
         proxy.Heal();
         (await Eventually(() => Commit(2, "again"))).ShouldBe([CheckpointOutcome.Committed]);
         await AssertStored(2, "again", "first");
@@ -311,7 +310,7 @@ public sealed class PostgreSqlFailureTests : IClassFixture<PostgreSqlServer>, IA
         await FailsWithAsync("the connection timed out after 2 s", () =>
         {
             attempts++;
-            return alone.OpenAsync("analytics", 4, default).AsTask().WaitAsync(Deadline);
+            return alone.OpenAsync("analytics", 4, default).AsTask().EventuallyAsync();
         });
         var earlier = silent.Handshakes;
         earlier.ShouldBeInRange(1, attempts);

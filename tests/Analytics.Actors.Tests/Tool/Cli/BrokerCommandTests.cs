@@ -14,7 +14,7 @@ public sealed class BrokerCommandTests
         var run = Task.Run(() => BrokerCommand.RunAsync(1, 0, InputFiles.Pipeline(null), "g", 1, 1, new SilentConsole(silence, stop), output, stop.Token));
         try
         {
-            (await run.WaitAsync(Waiting.Timeout)).ShouldBe(0);
+            (await run.EventuallyAsync()).ShouldBe(0);
             output.ToString().ShouldStartWith("bootstrap: ");
         }
         finally
@@ -29,10 +29,10 @@ public sealed class BrokerCommandTests
         using var stop = new CancellationTokenSource();
         using var output = new FlushedText();
         var run = BrokerCommand.RunAsync(1, 0, InputFiles.Pipeline(null), "g", 1, 1, null, output, stop.Token);
-        await output.Flushed.Task.WaitAsync(Waiting.Timeout);
+        await output.Flushed.Task.EventuallyAsync();
         run.IsCompleted.ShouldBeFalse();
         await stop.CancelAsync();
-        (await run.WaitAsync(Waiting.Timeout)).ShouldBe(0);
+        (await run.EventuallyAsync()).ShouldBe(0);
     }
 
     [Theory]

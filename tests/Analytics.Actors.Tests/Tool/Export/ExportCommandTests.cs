@@ -236,7 +236,7 @@ public sealed class ExportCommandTests : IDisposable
 
         using var python = Process.Start(start)!;
         var (output, errors) = (python.StandardOutput.ReadToEndAsync(), python.StandardError.ReadToEndAsync());
-        await python.WaitForExitAsync().WaitAsync(Waiting.Timeout);
+        await python.WaitForExitAsync().EventuallyAsync();
 
         python.ExitCode.ShouldBe(0, await errors);
         (await output).ShouldStartWith("s1 2023-11-15T00:00:00+00:00 [0, 0, 0, 10] [11, 12] False\nstopped\n84\n"

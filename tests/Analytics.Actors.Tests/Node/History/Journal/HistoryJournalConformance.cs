@@ -334,7 +334,7 @@ public abstract class HistoryJournalConformance : IAsyncLifetime
         }
 
         async Task<IEnumerable<(string, int)>> ReadAsync(Source<EventEnvelope, Akka.NotUsed> events) =>
-            (await events.RunWith(Sink.Seq<EventEnvelope>(), reader.Materializer()).WaitAsync(Waiting.Timeout))
+            (await events.RunWith(Sink.Seq<EventEnvelope>(), reader.Materializer()).EventuallyAsync())
             .Select(envelope => (StationResult)envelope.Event).Select(result => (result.Module, ValueOf(result.Json)));
     }
 

@@ -73,7 +73,7 @@ public sealed class CallGatheringTests : IDisposable
     private void Begin(int shard, int count, ModuleConfiguration? configuration = null) => pool.Begin([.. Enumerable.Range(0, count).Select(_ =>
         new ModuleCall(new CallId(new ShardId(shard), new Epoch(1), ++triggers, 1), configuration ?? Vectorized, WorkerGroupTests.Input($"S{triggers}")))]);
 
-    private Task<int> NextGroupAsync() => module.Sizes.Reader.ReadAsync().AsTask().WaitAsync(Waiting.Timeout);
+    private Task<int> NextGroupAsync() => module.Sizes.Reader.ReadAsync().AsTask().EventuallyAsync();
 
     private sealed class GroupRecorder : VectorizedModule
     {

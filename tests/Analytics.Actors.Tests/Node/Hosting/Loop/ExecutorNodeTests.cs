@@ -161,7 +161,7 @@ public sealed class ExecutorNodeTests : IDisposable
             var shard = node.Host.Options.ShardOf(station);
             await using var platform = new Platform(broker, Pipeline);
             await platform.SendAsync(Meters, SmallPipelines.Values(1, station));
-            await Waiting.ForResultAsync(hanging.Task, () => "the module is called");
+            await hanging.Task.EventuallyAsync();
             // On a busy machine, an endless loop needs more than one timeout to use its CPU time.
             var loop = node.Host.Running.Executors.Loops[2];
             var startTime = loop.Observe()!.Value.CpuTime;
@@ -208,7 +208,7 @@ public sealed class ExecutorNodeTests : IDisposable
 
         router.Post(new DeadLettersRequested(broken.Shard, broken.Epoch!.Value, null!, DeadLetterState.Discarded, "test"));
 
-        (await Should.ThrowAsync<ShardFailedException>(() => node.Host.Failure.WaitAsync(Waiting.Timeout))).Shard.ShouldBe(broken.Shard);
+        (await Should.ThrowAsync<ShardFailedException>(() => node.Host.Failure.EventuallyAsync())).Shard.ShouldBe(broken.Shard);
         node.Host.FailureMessage.ShouldStartWith($"Shard {broken.Shard} failed: ");
         node.Host.Context.Observer.Failure.ShouldNotBeNull().ShouldContain($"Shard {broken.Shard} failed: ");
         (await node.Host.IsReadyAsync()).ShouldBeFalse();

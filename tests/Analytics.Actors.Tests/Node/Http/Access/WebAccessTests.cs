@@ -140,8 +140,8 @@ public sealed class WebAccessTests : IDisposable
         // The client stops after the first byte above the limit and never sends the rest of the body.
         if (!hasContentLength) await stream.WriteAsync(Encoding.ASCII.GetBytes($"{Most + 100:x}\r\n{new string(' ', Most + 1)}"));
         using var reader = new StreamReader(stream, Encoding.ASCII);
-        (await reader.ReadLineAsync().WaitAsync(Waiting.Timeout)).ShouldBe("HTTP/1.1 413 Payload Too Large");
-        (await reader.ReadToEndAsync().WaitAsync(Waiting.Timeout)).ShouldContain("{\"error\":\"Request body too large");
+        (await reader.ReadLineAsync().EventuallyAsync()).ShouldBe("HTTP/1.1 413 Payload Too Large");
+        (await reader.ReadToEndAsync().EventuallyAsync()).ShouldContain("{\"error\":\"Request body too large");
     }
 
     private Task<LiveNode> StartAsync(AccessOptions access) => LiveNode.ListeningAsync(folder.FullName, access);
