@@ -33,7 +33,10 @@ case $* in
   --ci) parts=(gate) ;;
   --full) parts=(gate "${suites[@]}") ;;
   --performance | "--suite performance") parts=(performance) ;;
-  *) [ $# -eq 2 ] && [ "$1" = --suite ] && printf '%s\n' "${suites[@]}" | grep -qxF -- "$2" && parts=("$2") || help_or_refuse "$@" ;;
+  *)
+    printf -- '--suite %s\n' "${suites[@]}" | grep -qxF -- "$*" || help_or_refuse "$@"
+    parts=("${2:?}")
+    ;;
 esac
 cd "$root" || exit 2
 require_dotnet
@@ -57,7 +60,7 @@ case ${parts[*]} in
   *) not_run='the gate (./test.sh --ci), and the other suites (--suite NAME)' ;;
 esac
 for part in "${parts[@]}"; do
-  "run_$part" || break
+  "run_$part" || { step "$part" "$part: could not start its tests" false; break; }
   repeat_timeouts
 done
-python3 -B tests/runner/summarize.py "$results" "$SECONDS" "$not_run"
+finish "$not_run"

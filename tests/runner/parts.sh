@@ -99,14 +99,16 @@ long_simulation() {
   step all-bugs "simulator: all planted bugs" simulate --bugs
 }
 property_tests() {
-  # Some property tests of the gate run again, with more cases.
-  ANALYTICS_SCALE=${ANALYTICS_SCALE:-6} unit_tests Suite=properties\|Size=Scaled
+  unit_tests Suite=properties\|Size=Scaled
   integration_tests Suite=properties
 }
 run_properties() {
   install_for_long_tests
   build || return
+  # Some property tests of the gate run again, with more cases.
+  local -x ANALYTICS_SCALE=${ANALYTICS_SCALE:-6}
   side_by_side long_simulation property_tests
+  repeat_timeouts
   return 0
 }
 

@@ -8,6 +8,7 @@ clean_up() {
   local job
   for job in $(jobs -p); do kill -- "-$job" 2>/dev/null; done
   rm -rf "$work"
+  [ -n "${is_finished-}" ] || echo "The run has ended early. Its results and logs are in $results" >&2
 }
 trap clean_up EXIT
 
@@ -29,11 +30,11 @@ side_by_side() { # side_by_side BACKGROUND FOREGROUND: runs two functions, and p
   # Job control gives the background function its own process group, so that an interrupted run can stop all its processes.
   # That group cannot read the terminal, so sudo must not ask for a password in it.
   set -m
-  SUDO_NO_PROMPT=1 "$1" </dev/null >"$work/$1.output" 2>&1 &
+  { SUDO_NO_PROMPT=1 "$1" || true; } </dev/null >"$work/$1.output" 2>&1 &
   local background=$!
   set +m
   "$2"
-  wait "$background"
+  wait "$background" || step "$1" "$1: ended before its last step" false
   cat "$work/$1.output"
 }
 
@@ -56,4 +57,9 @@ repeat_timeouts() {
     ANALYTICS_LOGS=$results/logs-of-repeats step "repeat-$method" "repeat of ${method#Analytics.Actors.}" \
       run_assembly "repeat-$method" "$assembly" "FullyQualifiedName=$method"
   done 3< <(python3 -B tests/runner/timeouts.py "$results")
+}
+
+finish() { # finish NOT_RUN: prints the summary, and returns the exit code of the run
+  is_finished=1
+  python3 -B tests/runner/summarize.py "$results" "$SECONDS" "$1"
 }

@@ -146,6 +146,8 @@ def main(results: Path, total_seconds: int, not_run: str) -> int:
     for reason, names in summary.skipped_by_reason.items():
         print_section(f"Skipped ({reason})", sorted(names))
     print(f"Not part of this run: {not_run}")
+    for name, _ in summary.flaky if os.environ.get("GITHUB_ACTIONS") else []:
+        print(f"::warning title=Flaky test::{name}")
     print_section("Flaky (timed out, and then passed alone)", with_details(summary.flaky))
     print_section("Failed", with_details(summary.failed))
     if summary.failed or summary.flaky or os.environ.get("ANALYTICS_KEEP_RESULTS") == "1":

@@ -44,7 +44,8 @@ SCRIPT = """set -uo pipefail
 run_tests unit Tests all
 repeat_timeouts
 repeat_timeouts
-python3 -B tests/runner/summarize.py "$results" 1 nothing
+eval "$MORE"
+finish nothing
 """
 
 
@@ -57,7 +58,7 @@ def passed(name="Slow"):
 
 
 class EvidenceTests(unittest.TestCase):
-    def run_tests(self, *runs, remark=""):
+    def run_tests(self, *runs, remark="", more=""):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         clone = Path(folder.name, "a clone")
@@ -65,7 +66,8 @@ class EvidenceTests(unittest.TestCase):
         (clone / "dotnet").write_text(DOTNET)
         (clone / "dotnet").chmod(0o755)
         (clone / "runs").write_text(repr([(tests, remark) for tests in runs]))
-        run = subprocess.run(["bash", "-c", SCRIPT], cwd=clone, env={"PATH": f"{clone}:{os.environ['PATH']}"}, capture_output=True, text=True)
+        environment = {"PATH": f"{clone}:{os.environ['PATH']}", "MORE": more}
+        run = subprocess.run(["bash", "-c", SCRIPT], cwd=clone, env=environment, capture_output=True, text=True)
         self.repeats = (clone / "calls").read_text().splitlines()[1:]
         self.kept = list((clone / ".run/test-results").iterdir())
         return run.returncode, run.stdout.partition("== summary\n")[2]
@@ -108,6 +110,11 @@ class EvidenceTests(unittest.TestCase):
         code, summary = self.run_tests([failed(TIMEOUT)], [passed()], remark="The active test run was aborted. Reason: Test host process crashed")
         self.assertEqual(1, code)
         self.assertIn("unit tests: exit code 1 after 1 tests", summary)
+
+    def test_a_background_function_that_dies_between_its_steps_fails_the_run(self):
+        code, summary = self.run_tests([passed()], more='checks() { step one one true; echo "$unset_variable"; }; side_by_side checks true')
+        self.assertEqual(1, code)
+        self.assertIn("checks: ended before its last step", summary)
 
     def test_the_summary_ends_with_the_failed_test_and_the_warnings_of_its_own_nodes(self):
         _, summary = self.run_tests([failed(NEVER_REPEATED[0]), passed("Other")])
