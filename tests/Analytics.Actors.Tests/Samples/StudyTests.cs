@@ -10,6 +10,7 @@ public class StudyTests
     private static readonly StudyRequest Request = new(SharedData.Path("data"), PipelineFiles.Default, _ => { });
 
     [SharedDataFact]
+    [Trait("Suite", "properties")]
     public async Task The_solar_forecast_keeps_its_accuracy()
     {
         var report = await SolarEvaluation.RunAsync(Request, CancellationToken.None);

@@ -50,6 +50,7 @@ public class EveryNodeTests
     }
 
     [Fact]
+    [Trait("Suite", "properties")]
     public void Config_check_exits_with_0_or_2_for_any_changed_node()
     {
         var folder = Directory.CreateTempSubdirectory("pipeline-test-");

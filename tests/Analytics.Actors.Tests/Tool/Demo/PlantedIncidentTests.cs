@@ -56,9 +56,10 @@ public sealed class PlantedIncidentTests
         else problems.ShouldHaveSingleItem().ShouldContain(expected);
     }
 
-    [Theory, Trait("Tier", "Gate")]
-    [InlineData(0)]
-    [InlineData(1)]
+    public static TheoryData<int> Runs => [.. Enumerable.Range(0, TestSeed.Scaled(1))];
+
+    [Theory, Trait("Tier", "Gate"), Trait("Size", "Scaled")]
+    [MemberData(nameof(Runs))]
     public void The_module_finds_the_planted_incidents_and_each_failed_attempt_has_its_reason(int run)
     {
         var nowMs = StartMs + run * 14 * HourMs;

@@ -24,7 +24,7 @@ public sealed class OcppIntervalTests
     [Fact]
     public void Generated_chargers_give_the_energy_that_was_charged_in_both_views() => CheckRounds(16);
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact, Trait("Suite", "properties")]
     public void Many_generated_chargers_give_the_energy_that_was_charged_in_both_views() => CheckRounds(400);
 
     [Fact]

@@ -37,7 +37,7 @@ public sealed class BacklogAndCostTests
     [InlineData("card")]
     [InlineData("status")]
     [InlineData("reprocessed status")]
-    [Trait("Tier", "Gate")]
+    [Trait("Suite", "properties")]
     public void The_state_and_the_allocations_of_a_message_stop_growing(string kind)
     {
         var fleet = new FleetNode().At(0, Enumerable.Range(1, 10).Select(gun => Status(0, gun, "Available")));

@@ -26,7 +26,8 @@ public sealed class UptimeQuirkProperties(ITestOutputHelper output)
     [Fact]
     public void Uptime_is_right_or_a_warning_names_what_no_message_shows() => CheckRuns(40);
 
-    [Fact, Trait("Tier", "Gate")]
+    [Fact]
+    [Trait("Suite", "properties")]
     public void Uptime_of_many_unreliable_chargers_is_right_or_a_warning_names_what_no_message_shows()
     {
         var runs = CheckRuns(int.TryParse(Environment.GetEnvironmentVariable("ANALYTICS_QUIRK_RUNS"), out var count) ? count : 500);
