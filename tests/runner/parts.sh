@@ -145,8 +145,8 @@ run_performance() {
   install_for_long_tests
   build || return
   build_programs
-  # The value is the runtime's default.
-  export DOTNET_TC_CallCountThreshold=1e
+  # These are the runtime's defaults.
+  export DOTNET_TC_CallCountThreshold=1e DOTNET_EnableWriteXorExecute=1
   unit_tests Suite=performance xUnit.ParallelizeTestCollections=false
   integration_tests Suite=performance xUnit.ParallelizeTestCollections=false
   return 0

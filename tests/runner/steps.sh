@@ -4,6 +4,8 @@
 mkdir -p .run/test-results || exit 2
 results=$(mktemp -d "$PWD/.run/test-results/$(date -u +%Y%m%d-%H%M%S)-XXX") && work=$(mktemp -d) || exit 2
 export ANALYTICS_LOGS=$results/logs
+# The tests start hundreds of .NET processes, which start faster without the write protection of compiled code.
+export DOTNET_EnableWriteXorExecute=0
 clean_up() {
   local job
   for job in $(jobs -p); do kill -- "-$job" 2>/dev/null; done

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Analytics.Actors.Integration.Kafka;
 using Analytics.Actors.Integration.Support;
-using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Backlog;
@@ -23,8 +22,8 @@ public sealed class BacklogOrderTests(SharedKafka kafka, ITestOutputHelper outpu
     [RealKafkaFact]
     public async Task Three_nodes_keep_the_order_when_one_is_killed_during_the_catch_up()
     {
-        using var database = new PostgreSqlServer();
-        await using var backlog = await BacklogCluster.CreateForCasesAsync(kafka.Server, $"store.url={database.NewSchema()}", "limits.callsInFlight=12");
+        var database = await SharedPostgreSql.CreateDatabaseAsync();
+        await using var backlog = await BacklogCluster.CreateForCasesAsync(kafka.Server, $"store.url={database}", "limits.callsInFlight=12");
         backlog.Send(BacklogCases.All());
 
         // Slow calls and backpressure keep the first node from finishing the backlog before the other nodes have joined.

@@ -3,7 +3,6 @@ using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
-using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Faults;
@@ -56,7 +55,7 @@ public class CrashPointTests(ITestOutputHelper output)
 
     private async Task<Verdict> CrashAtAsync(IReadOnlyList<string> points, int round, bool isSqlite)
     {
-        var address = isSqlite ? "" : PostgreSqlServer.Shared.CreateDatabase();
+        var address = isSqlite ? "" : await SharedPostgreSql.CreateDatabaseAsync();
         string? file = null;
         await using var cluster = await Cluster.StartAsync(1, (folder, _) => isSqlite ? $"store.path={file = folder.File("node.db")}" : $"store.url={address}");
         Verdict verdict;

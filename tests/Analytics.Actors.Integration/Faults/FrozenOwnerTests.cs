@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.PostgreSql;
-using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Faults;
@@ -20,7 +19,7 @@ public class FrozenOwnerTests(ITestOutputHelper output)
         var run = Stopwatch.StartNew();
         var takeovers = new List<double>();
         var rejoins = new List<double>();
-        var address = PostgreSqlServer.Shared.CreateDatabase();
+        var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
         await using var feed = new NumberedFeed(cluster, 1);

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Analytics.Actors.Integration.Support;
-using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Faults;
@@ -42,7 +41,7 @@ public class RebalanceTests(ITestOutputHelper output)
         var seed = TestOptions.Seed;
         var random = new Random(seed);
         var run = Stopwatch.StartNew();
-        var address = PostgreSqlServer.Shared.CreateDatabase();
+        var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
         cluster.ToleratesPauses = true;
@@ -94,7 +93,7 @@ public class RebalanceTests(ITestOutputHelper output)
     {
         const int Shards = 64;
         const int StablePolls = 10;
-        var address = PostgreSqlServer.Shared.CreateDatabase();
+        var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var audit = await CommitAudit.StartAsync(address, Shards);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}", shards: Shards);
         cluster.ToleratesPauses = true;

@@ -2,7 +2,6 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
-using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Faults;
@@ -21,7 +20,7 @@ public class ReshardTests(ITestOutputHelper output)
     [InlineData("PostgreSQL")]
     public async Task Resharding_loses_and_duplicates_nothing(string kind)
     {
-        var address = PostgreSqlServer.Shared.CreateDatabase();
+        var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var cluster =
             await Cluster.StartAsync(1, (folder, _) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address}", shards: 4);
         await using var feed = new NumberedFeed(cluster, 1);

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Analytics.Actors.Integration.Support;
-using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Faults;
@@ -48,7 +47,7 @@ public class RollingRestartTests(ITestOutputHelper output)
     {
         var rolls = TestOptions.Number("ANALYTICS_ROLLS", 1);
         var run = Stopwatch.StartNew();
-        var address = PostgreSqlServer.Shared.CreateDatabase();
+        var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
         cluster.ToleratesPauses = true;

@@ -5,7 +5,6 @@ using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.PostgreSql;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests;
-using Analytics.Actors.Tests.Storage;
 using Xunit.Abstractions;
 
 namespace Analytics.Actors.Integration.Faults;
@@ -52,7 +51,7 @@ public class UpgradeTests(ITestOutputHelper output)
         var program = Path.GetFullPath(release, SharedData.Checkout ?? Environment.CurrentDirectory);
         File.Exists(program).ShouldBeTrue($"ANALYTICS_TEST_RELEASE names {program}, which does not exist");
         var end = isKilled ? Signal.Kill : Signal.Terminate;
-        var address = PostgreSqlServer.Shared.CreateDatabase();
+        var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var cluster = await Cluster.StartAsync(1,
             (folder, node) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address};Application Name={node}");
         if (IsFirstRelease(program))
@@ -98,7 +97,7 @@ public class UpgradeTests(ITestOutputHelper output)
     private async Task<List<string>> RollAsync(bool killsFirst)
     {
         var program = Path.GetFullPath(Releases.Programs[^1], SharedData.Checkout ?? Environment.CurrentDirectory);
-        var address = PostgreSqlServer.Shared.CreateDatabase();
+        var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
         var pipeline = JsonNode.Parse(await File.ReadAllTextAsync(cluster.Pipeline))!;
         foreach (var (_, module) in pipeline["modules"]!.AsObject()) module!["history"] = "1d";

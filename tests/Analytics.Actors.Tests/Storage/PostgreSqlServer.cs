@@ -18,14 +18,12 @@ public sealed class PostgreSqlServer : IDisposable
     internal const string ConnectTimeout = "Timeout=180";
 
     private const string User = "postgres";
-    private static readonly Lazy<PostgreSqlServer> SharedServer = new(() => new PostgreSqlServer());
-
     private readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("analytics-pg-");
     private readonly string binaries = FindBinaries();
     private readonly ReservedPort reserved = new();
     private readonly string? networkNamespace;
     private readonly string host;
-    private readonly TestLog serverLog = new("postgresql");
+    private readonly string log;
     private bool isDisposed;
 
     public PostgreSqlServer() : this("127.0.0.1", null)
@@ -35,15 +33,13 @@ public sealed class PostgreSqlServer : IDisposable
     private PostgreSqlServer(string host, string? networkNamespace)
     {
         (this.host, this.networkNamespace) = (host, networkNamespace);
+        log = new TestLog("postgresql").PreparePath() ?? Path.Combine(folder.FullName, "log");
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Dispose();
         if (Environment.UserName == "root") Run("chown", User, folder.FullName);
         RunServerTool("initdb", "-D", Data, "-U", User, "--auth=trust", "--encoding=UTF8", "--locale=C", "--no-sync");
         if (networkNamespace is not null) File.AppendAllText(Path.Combine(Data, "pg_hba.conf"), "host all all 198.18.0.0/15 trust\n");
         Start();
     }
-
-    /// <summary>One server for all tests that never stop it. Each of these tests calls <see cref="CreateDatabase"/>.</summary>
-    public static PostgreSqlServer Shared => SharedServer.Value;
 
     /// <summary>Starts a server in a network namespace. This process reaches the server through its Unix socket.</summary>
     /// <param name="host">The address to listen on. Any host in 198.18.0.0/15 may connect.</param>
@@ -52,9 +48,10 @@ public sealed class PostgreSqlServer : IDisposable
     /// <summary>Reserved until disposal, so a restarted server gets the same port. A network namespace has its own ports and uses the default.</summary>
     public int Port => networkNamespace is null ? reserved.Number : NpgsqlConnection.DefaultPort;
 
-    private string Data => Path.Combine(folder.FullName, "data");
+    /// <summary>The temporary folder, which the command line of the server names.</summary>
+    public string Folder => folder.FullName;
 
-    private string LogFile => Path.Combine(folder.FullName, "log");
+    private string Data => Path.Combine(folder.FullName, "data");
 
     /// <summary>Returns a connection string for the named schema, and creates the schema if it is missing.</summary>
     /// <param name="port">The port of a proxy in front of the server, or null for the server's port.</param>
@@ -92,7 +89,7 @@ public sealed class PostgreSqlServer : IDisposable
         return command.ExecuteScalar();
     }
 
-    public void Start() => RunServerTool("pg_ctl", "start", "-w", "-t", "180", "-s", "-D", Data, "-l", LogFile, "-o",
+    public void Start() => RunServerTool("pg_ctl", "start", "-w", "-t", "180", "-s", "-D", Data, "-o",
         $"-p {Port} -c listen_addresses={host} -c unix_socket_directories={folder.FullName} -c max_connections=150 -c log_min_messages=warning");
 
     /// <param name="mode">"fast" for an administrative shutdown, or "immediate" to simulate a crash.</param>
@@ -116,7 +113,6 @@ public sealed class PostgreSqlServer : IDisposable
         }
         finally
         {
-            if (File.Exists(LogFile)) serverLog.Write(File.ReadAllText(LogFile));
             reserved.Dispose();
             folder.Delete(recursive: true);
         }
@@ -152,16 +148,15 @@ public sealed class PostgreSqlServer : IDisposable
 
     private void Run(string program, params string[] arguments)
     {
-        // Output goes to a file: the server would keep a pipe open.
-        var log = Path.Combine(folder.FullName, "tools.log");
+        // The server inherits this output as its log, and would keep a pipe open.
         var start = new ProcessStartInfo("sh") { WorkingDirectory = folder.FullName };
-        foreach (var argument in (string[])["-c", "log=$1; shift; exec \"$@\" < /dev/null > \"$log\" 2>&1", "sh", log, program, .. arguments])
+        foreach (var argument in (string[])["-c", "log=$1; shift; exec \"$@\" < /dev/null >> \"$log\" 2>&1", "sh", log, program, .. arguments])
             start.ArgumentList.Add(argument);
         using var process = Process.Start(start)!;
         process.WaitForExit();
         if (process.ExitCode != 0)
             throw new InvalidOperationException(
-                $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}: {(File.Exists(log) ? File.ReadAllText(log) : "")}");
+                $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}: {string.Join('\n', File.ReadLines(log).TakeLast(20))}");
     }
 }
 

@@ -29,14 +29,17 @@ internal sealed class TestLog
         file = Path.Combine(root, CurrentTest.Value ?? CallingClass(), $"{Interlocked.Increment(ref count):0000}-{name}.log");
     }
 
+    /// <summary>Returns the path for a process that appends to the log itself, or null if logs are not kept.</summary>
+    public string? PreparePath()
+    {
+        if (file is not null) Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        return file;
+    }
+
     public void Write(string line)
     {
-        if (file is null) return;
-        lock (gate)
-        {
-            Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-            File.AppendAllText(file, $"{line}\n");
-        }
+        if (PreparePath() is not { } path) return;
+        lock (gate) File.AppendAllText(path, $"{line}\n");
     }
 
     public void Write(LogLevel level, string message) =>
