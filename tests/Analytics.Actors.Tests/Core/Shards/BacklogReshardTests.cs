@@ -1,6 +1,8 @@
+using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Protocol;
+using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Times;
 using Google.Protobuf;
 using static Analytics.Actors.Tests.Core.CoreNode;
@@ -74,13 +76,46 @@ public sealed class BacklogReshardTests
         node.Calls.Count.ShouldBe(2);
     }
 
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(2, 3)]
+    public void A_partition_at_its_barrier_holds_neither_its_own_records_nor_those_of_other_partitions(long barrier, int calls)
+    {
+        var node = Stopped(Meters);
+        var partition = new TopicPartition("METERS", 0);
+        for (var minute = 0; minute < 25; minute += 5) node.Write("METERS", """{"stationId":"S1"}""", timestampMs: Past + (minute * Minute));
+        node.Write("METERS", """{"stationId":"S2"}""", partition: 1, timestampMs: Past + Hour);
+        node.Leaderless.Add(partition);
+        node.Restart();
+
+        var rules = new SourceRules(partition, 0, [new RulesFrom(0, 0)]);
+        node.Send(new SourceOpened(new SourceOpening(partition, 0, 0, First: 0, SkipTo: null, rules) { Barrier = barrier }));
+        if (barrier > 0) node.Leaderless.Clear();
+        node.AdvanceWithEnds(2_000);
+
+        node.Calls.Count.ShouldBe(calls);
+    }
+
     [Fact]
-    public void The_alignment_does_not_wait_for_the_calls_that_it_holds()
+    public void The_inputs_of_held_calls_do_not_stop_a_shard_before_its_barrier()
+    {
+        var node = Stopped(Meters, callBytesMax: 220);
+        for (var minute = 0; minute < 72; minute++) node.Write("METERS", """{"stationId":"S1","value":1}""", timestampMs: Past + (minute * Minute));
+
+        node.Start();
+        node.Send(new BarrierReached());
+
+        node.Shard.PositionOf(new("METERS", 0)).ShouldBe(72);
+    }
+
+    [Fact]
+    public void The_alignment_does_not_wait_for_the_calls_that_it_holds_and_they_keep_their_time()
     {
         var node = Stopped("""
             { "topics": { "METERS": { "fields": ["value"] } },
               "modules": { "a": { "topics": ["METERS"] }, "b": { "topics": ["METERS"], "dependsOn": ["a"] } } }
             """);
+        node.IsAligning = true;
         node.Write("METERS", """{"stationId":"S1","value":1}""", timestampMs: Past);
         node.Write("METERS", """{"stationId":"S1","value":2}""", timestampMs: Past + (5 * Minute));
 
@@ -89,6 +124,9 @@ public sealed class BacklogReshardTests
 
         node.Calls.ShouldBeEmpty();
         node.Shard.PositionOf(new("METERS", 0)).ShouldBe(2);
+        node.IsAligning = false;
+        node.Restart();
+        node.Calls.First(call => call.Module == "b").Call.Input.TimeMs.ShouldBe(Past);
     }
 
     [Theory]
@@ -99,9 +137,12 @@ public sealed class BacklogReshardTests
     public void The_gap_after_a_backlog_is_no_waiting_time_even_for_a_station_from_a_faster_shard(long sinceMs, long expectedMs) =>
         new BacklogGap(BacklogFromMs: 100, FromMs: 200, UntilMs: 1_000).Skip(sinceMs).ShouldBe(expectedMs);
 
-    private static CoreNode Stopped(string pipeline)
+    private static CoreNode Stopped(string pipeline, long callBytesMax = long.MaxValue)
     {
-        var node = new CoreNode(pipeline, new CoreNodeOptions { RunLengthMax = 10, Adjust = settings => settings with { ReportsLogEnds = true } });
+        var node = new CoreNode(pipeline, new CoreNodeOptions
+        {
+            RunLengthMax = 10, Adjust = settings => settings with { ReportsLogEnds = true, CallBytesMax = callBytesMax },
+        });
         node.Crash();
         return node;
     }
