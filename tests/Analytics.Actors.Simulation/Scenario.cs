@@ -47,6 +47,9 @@ internal sealed record Scenario
     /// <summary>The run has no faults and its shards stay in place, so each node must fetch each record once.</summary>
     public bool IsCalm { get; init; }
 
+    /// <summary>The reliability workload is a backlog in which chargers often queue transactions offline. Only planted bugs set this.</summary>
+    public bool IsOfflineBacklog { get; init; }
+
     public static Scenario Draw(Random random, int? nodes)
     {
         int Small(int one, int small, int large) => random.Next(one) == 0 ? small : large;

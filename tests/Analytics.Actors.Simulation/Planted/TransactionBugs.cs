@@ -29,10 +29,11 @@ internal static class TransactionBugs
         Of("stop-at-eof", "the search waits for the open transactions of other producers", TransactionBug.StopAtEndOfPartition),
         Of("commit-past-refusal", "a transaction with a rejected record does not commit", TransactionBug.CommitPastRefusal),
         Of("ignore-store", "the search compares the store id too", TransactionBug.IgnoreStore)
-            .Favoring(_ => Faults.None with { RestoresBackup = true, SendLost = 0.5 }),
+            .Favoring(_ => Faults.None with { RestoresBackup = true, SendLost = 0.5, RebalanceEveryMs = 500, LoseSilently = 1 },
+                scenario => scenario with { Nodes = 3, Records = 150 }),
         Of("early-timestamp", "no record is older than its entry", TransactionBug.EarlyTimestamp),
         () => Of("pass-refused", "later entries wait for the dead letter of a rejected one",
-            TransactionBug.None)() with { SendsAfterRefused = true, FavorFaults = faults => faults with { OutputsRefused = 0.2, CrashAtEffect = 0.004 } },
+            TransactionBug.None)() with { SendsAfterRefused = true, FavorFaults = _ => Faults.None with { OutputsRefused = 0.2, CrashAtEffect = 0.002 } },
     ];
 
     // A previous owner often commits after its shard has moved.

@@ -19,6 +19,7 @@ internal sealed class PlantedFleet
     private static readonly string[] Guns = ["1", "2"];
 
     private readonly Random random;
+    private readonly bool queuesOften;
     private readonly long heartbeatMs, outageMs, outageEndMs;
     private readonly List<FleetRecord> records = [];
     private readonly List<(long FromMs, long UntilMs)> silences = [];
@@ -30,8 +31,9 @@ internal sealed class PlantedFleet
     private int messages, registerWh;
 
     /// <param name="beats">The length of the run in heartbeat intervals. It must be at least 30.</param>
-    public PlantedFleet(Random random, long startMs, long heartbeatMs, int beats, int chargers)
+    public PlantedFleet(Random random, long startMs, long heartbeatMs, int beats, int chargers, bool queuesOften = false)
     {
+        this.queuesOften = queuesOften;
         this.random = random;
         this.heartbeatMs = heartbeatMs;
         EndMs = startMs + beats * heartbeatMs;
@@ -119,7 +121,7 @@ internal sealed class PlantedFleet
     {
         for (var startMs = fromMs + Beats(0, 2); ; startMs += Beats(0.1, 2))
         {
-            var kind = random.Next(mayFallSilent ? 10 : 7);
+            var kind = mayFallSilent && queuesOften ? 9 : random.Next(mayFallSilent ? 10 : 7);
             var endMs = startMs + (kind >= 7 ? Beats(4, 7) : Beats(0.5, 3));
             if (endMs > untilMs) return;
             PlanIncident(kind, Guns[random.Next(Guns.Length)], startMs, endMs);

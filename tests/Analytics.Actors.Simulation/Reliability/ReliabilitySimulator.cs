@@ -61,7 +61,7 @@ internal static class ReliabilitySimulator
         {
             TrimEveryMs = 0, RecreateEveryMs = 0, CommandEveryMs = 0, CallHangs = 0, ClockJumpEveryMs = 0, ClockSkewMs = 0,
         };
-        var isBacklog = world.Chance(0.3);
+        var isBacklog = world.Chance(0.3) || scenario.IsOfflineBacklog;
         var moving = faults.ApplyEveryMs > 0 && seed % 3 != 0 ? new MovingViews(onlyAdds: seed % 3 == 1) : null;
         var pipeline = PipelineOfVersion(1);
         var cluster = new Cluster(world, scenario, Simulator.SettingsOf(scenario, pipeline), faults, bug)
@@ -70,7 +70,8 @@ internal static class ReliabilitySimulator
             PipelineOf = PipelineOfVersion,
         };
         var fleet = isBacklog
-            ? new PlantedFleet(world.Random, World.StartMs - BacklogBeats * BacklogHeartbeatMs, BacklogHeartbeatMs, BacklogBeats, Chargers)
+            ? new PlantedFleet(world.Random, World.StartMs - BacklogBeats * BacklogHeartbeatMs, BacklogHeartbeatMs, BacklogBeats, Chargers,
+                queuesOften: scenario.IsOfflineBacklog)
             : new PlantedFleet(world.Random, World.StartMs + 1_000, HeartbeatMs, Beats, Chargers);
         return Simulator.Judge(seed, cluster, () =>
         {
