@@ -101,13 +101,20 @@ internal sealed class TestNode : IAsyncDisposable
         try
         {
             await host.StartAsync(CancellationToken.None);
-            await Wait.UntilAsync(host.IsReadyAsync, StartLimit, () => $"the node is ready\n{string.Join('\n', log.Lines)}").AsSetupAsync();
+            await Wait.UntilAsync(IsReadyAsync, StartLimit, () => $"the node is ready\n{string.Join('\n', log.Lines)}").AsSetupAsync();
             return node;
         }
         catch
         {
             await node.DisposeAsync();
             throw;
+        }
+
+        // A failure of the node must not end as a timeout, which would allow a repeat.
+        async Task<bool> IsReadyAsync()
+        {
+            if (host.Failure.IsFaulted) await host.Failure;
+            return await host.IsReadyAsync();
         }
     }
 

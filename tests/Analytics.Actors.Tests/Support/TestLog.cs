@@ -12,7 +12,9 @@ namespace Analytics.Actors.Tests;
 /// </summary>
 internal sealed class TestLog
 {
-    private static readonly string? Root = Environment.GetEnvironmentVariable("ANALYTICS_LOGS") is { Length: > 0 } folder ? folder : null;
+    private static readonly string? Root =
+        Environment.GetEnvironmentVariable("ANALYTICS_LOGS") is { Length: > 0 } folder ? Path.GetFullPath(folder, SharedData.Checkout!) : null;
+
     private static readonly AsyncLocal<string> CurrentTest = new();
     private static int count;
 
