@@ -35,7 +35,8 @@ case $* in
   --performance | "--suite performance") parts=(performance) ;;
   *)
     printf -- '--suite %s\n' "${suites[@]}" | grep -qxF -- "$*" || help_or_refuse "$@"
-    parts=("${2:?}")
+    arguments=$*
+    parts=("${arguments#--suite }")
     ;;
 esac
 cd "$root" || exit 2
@@ -60,7 +61,7 @@ case ${parts[*]} in
   *) not_run='the gate (./test.sh --ci), and the other suites (--suite NAME)' ;;
 esac
 for part in "${parts[@]}"; do
-  "run_$part" || { step "$part" "$part: could not start its tests" false; break; }
+  "run_$part" || step "$part" "$part: could not start its tests" false
   repeat_timeouts
 done
 finish "$not_run"

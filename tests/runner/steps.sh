@@ -54,10 +54,10 @@ run_tests() { # run_tests NAME PROJECT FILTER [SETTING]...
 
 # Call this when no other step runs. A test is repeated at most once, because each step has its own id.
 repeat_timeouts() {
-  local assembly method
-  while IFS=$'\t' read -r -u 3 assembly method; do
-    ANALYTICS_LOGS=$results/logs-of-repeats step "repeat-$method" "repeat of ${method#Analytics.Actors.}" \
-      run_assembly "repeat-$method" "$assembly" "FullyQualifiedName=$method"
+  local id assembly method
+  while IFS=$'\t' read -r -u 3 id assembly method; do
+    ANALYTICS_LOGS=$results/logs-of-repeats step "$id" "repeat of ${method#Analytics.Actors.}" \
+      run_assembly "$id" "$assembly" "FullyQualifiedName=$method"
   done 3< <(python3 -B tests/runner/timeouts.py "$results")
 }
 

@@ -8,7 +8,7 @@ The folder RESULTS holds the file `steps` with one line per step: its id, a tab 
 
 - ID.log: its output. A line "skipped  WHAT: WHY" reports a skipped check, and so does the verbose output of unittest.
 - ID.exit: its exit code and its duration in seconds.
-- ID.trx and ID.output: the results and the whole output of `dotnet test`, if the id is "tests-NAME" or "repeat-METHOD".
+- ID.trx and ID.output: the results and the whole output of `dotnet test`, if the id starts with "tests-" or "repeat-".
 
 The folders `logs` and `logs-of-repeats` have a folder for each test that has started a node or another process.
 """
@@ -24,6 +24,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from excerpts import check_excerpt, test_excerpt
+from timeouts import repeat_id
 from trx import TestResult, read_run
 
 UNITTEST_SKIP = re.compile(r"\((?P<name>\S+)\)(?:\n.*)? \.\.\. skipped ['\"](?P<reason>.*)['\"]$", re.MULTILINE)
@@ -87,16 +88,16 @@ class Summary:
                 continue
             self.test_seconds.append((test.seconds, test.name))
             if test.is_failed:
-                self.add_failed_test(test)
+                self.add_failed_test(test, trx)
             else:
                 self.passed += 1
         is_unexplained = exit_code != 0 and not any(test.is_failed for test in run.tests)
         if not run.tests or not run.is_complete or is_unexplained:
             self.failed.append((f"{title}: exit code {exit_code} after {len(run.tests)} tests", check_excerpt(trx.with_suffix(".output"))))
 
-    def add_failed_test(self, test: TestResult) -> None:
+    def add_failed_test(self, test: TestResult, trx: Path) -> None:
         details = test_excerpt(test, self.results / "logs")
-        repeat = read_run(self.results / f"repeat-{test.method}.trx")
+        repeat = read_run(self.results / f"{repeat_id(trx, test.method)}.trx")
         if test.is_timeout and repeat.is_complete and {again.outcome for again in repeat.tests} == {"Passed"}:
             self.passed += 1
             self.flaky.append((test.name, details))

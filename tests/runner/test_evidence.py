@@ -91,6 +91,10 @@ class EvidenceTests(unittest.TestCase):
                 self.assertEqual((1, 1), (code, len(self.repeats)))
                 self.assertIn("Slow waits in run 2", summary)
 
+    def test_a_repeat_does_not_excuse_the_same_method_in_a_later_step(self):
+        code, _ = self.run_tests([failed(TIMEOUT)], [passed()], [failed(TIMEOUT)], [failed(TIMEOUT)], more="run_tests large Tests all; repeat_timeouts")
+        self.assertEqual((1, 3), (code, len(self.repeats)))
+
     def test_a_repeat_that_runs_no_test_does_not_excuse_the_timeout(self):
         self.assertEqual(1, self.run_tests([failed(TIMEOUT), passed("Other")], [])[0])
 

@@ -1,4 +1,4 @@
-"""Prints the test methods that test.sh may repeat, one per line: the assembly, a tab and the method.
+"""Prints the test methods that test.sh may repeat, one per line: the id of the repeat, the assembly and the method, separated by tabs.
 
 Usage: timeouts.py RESULTS
 """
@@ -6,6 +6,7 @@ Usage: timeouts.py RESULTS
 from __future__ import annotations
 
 import sys
+import zlib
 from pathlib import Path
 
 from trx import read_run
@@ -14,14 +15,20 @@ from trx import read_run
 METHODS_MAX = 5
 
 
-def repeatable_methods(results: Path) -> list[tuple[str, str]]:
+def repeat_id(trx: Path, method: str) -> str:
+    """Names the step of the failure, because the gate and a suite can run the same method at different sizes."""
+    # A file name has at most 255 bytes.
+    return f"repeat-{trx.stem}-{zlib.crc32(method.encode()):08x}"
+
+
+def repeats(results: Path) -> list[tuple[str, str, str]]:
     """A repeat runs all rows of a theory, so a method qualifies only if each of its failed rows has timed out."""
-    failed = [test for file in sorted(results.glob("tests-*.trx")) for test in read_run(file).tests if test.is_failed]
-    wrong = {test.method for test in failed if not test.is_timeout}
-    methods = sorted({(test.assembly, test.method) for test in failed if test.method not in wrong})
+    failed = [(trx, test) for trx in results.glob("tests-*.trx") for test in read_run(trx).tests if test.is_failed]
+    wrong = {test.method for _, test in failed if not test.is_timeout}
+    methods = sorted({(repeat_id(trx, test.method), test.assembly, test.method) for trx, test in failed if test.method not in wrong})
     return methods if len(methods) <= METHODS_MAX else []
 
 
 if __name__ == "__main__":
-    for assembly, method in repeatable_methods(Path(sys.argv[1])):
-        print(f"{assembly}\t{method}")
+    for repeat in repeats(Path(sys.argv[1])):
+        print(*repeat, sep="	")
