@@ -15,6 +15,8 @@ public class DemoLatencyTests
     {
         var report = await RunAsync("--duration", "30s", "--stations", "200");
         DemoReports.CheckPassed(report);
+        report.GetProperty("modules").EnumerateArray().Single(module => module.GetProperty("module").GetString() == DemoReports.KeepsOnlyRecentOrders)
+            .GetProperty("called_share").GetDouble().ShouldBeGreaterThanOrEqualTo(0.95);
         DemoReports.CheckSimulatedFleet(report);
     }
 

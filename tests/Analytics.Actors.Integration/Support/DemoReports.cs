@@ -5,6 +5,12 @@ namespace Analytics.Actors.Integration.Support;
 /// <summary>Runs the <c>demo</c> command as a process and checks its reports.</summary>
 internal static class DemoReports
 {
+    /// <summary>
+    /// This module has a result only for a call that sees a finished order, and its window keeps two seconds of orders. How many stations get a
+    /// result therefore depends on the node's lag, and only <see cref="DemoLatencyTests"/> asserts that share.
+    /// </summary>
+    public const string KeepsOnlyRecentOrders = "customer_mining";
+
     private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(300);
 
     public static async Task<JsonElement> RunAsync(TestFolder folder, int exitCode, params string[] arguments)
@@ -35,6 +41,7 @@ internal static class DemoReports
         {
             var (name, share) = (module.GetProperty("module").GetString()!, module.GetProperty("called_share").GetDouble());
             if (withoutResults.Contains(name)) share.ShouldBe(0, name);
+            else if (name == KeepsOnlyRecentOrders) share.ShouldBeGreaterThan(0, name);
             else share.ShouldBeGreaterThanOrEqualTo(0.95, name);
         }
 
