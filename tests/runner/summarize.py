@@ -102,8 +102,8 @@ class Summary:
             self.passed += 1
             self.flaky.append((test.name, details))
             return
-        for again in [again for again in repeat.tests if again.is_failed][:1]:
-            details += ["The repeat failed too:", *test_excerpt(again, self.results / "logs-of-repeats")]
+        if second_failure := next((again for again in repeat.tests if again.is_failed), None):
+            details += ["The repeat failed too:", *test_excerpt(second_failure, self.results / "logs-of-repeats")]
         self.failed.append((test.name, details))
 
     def reject_skips(self, allowed: Path) -> None:
@@ -147,8 +147,9 @@ def main(results: Path, total_seconds: int, not_run: str) -> int:
     for reason, names in summary.skipped_by_reason.items():
         print_section(f"Skipped ({reason})", sorted(names))
     print(f"Not part of this run: {not_run}")
-    for name, _ in summary.flaky if os.environ.get("GITHUB_ACTIONS") else []:
-        print(f"::warning title=Flaky test::{name}")
+    if os.environ.get("GITHUB_ACTIONS"):
+        for name, _ in summary.flaky:
+            print(f"::warning title=Flaky test::{name}")
     print_section("Flaky (timed out, and then passed alone)", with_details(summary.flaky))
     print_section("Failed", with_details(summary.failed))
     if summary.failed or summary.flaky or os.environ.get("ANALYTICS_KEEP_RESULTS") == "1":

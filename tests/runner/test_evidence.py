@@ -17,7 +17,7 @@ NEVER_REPEATED = [
     f"System.AggregateException : One or more errors occurred.\n---- {TIMEOUT}\n---- Shouldly.ShouldAssertException : lost",
 ]
 
-# Stands in for `dotnet test`. It takes the outcomes of each call from a list, and logs as a node does.
+# A stub of `dotnet test`. Each invocation reads its test results from the file "runs", and writes sample node logs.
 DOTNET = """#!/usr/bin/env python3
 import ast, os, sys, tempfile
 from pathlib import Path

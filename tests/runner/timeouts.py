@@ -31,4 +31,4 @@ def repeats(results: Path) -> list[tuple[str, str, str]]:
 
 if __name__ == "__main__":
     for repeat in repeats(Path(sys.argv[1])):
-        print(*repeat, sep="	")
+        print(*repeat, sep="\t")
