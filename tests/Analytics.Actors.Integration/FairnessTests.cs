@@ -57,7 +57,7 @@ public class FairnessTests(ITestOutputHelper log)
             [FreshModule] = new Echo(FreshModule, () => overtaken.TrySetResult(Interlocked.Read(ref backlogCalls))),
         };
         await using var node = await TestNode.StartAsync(TestNode.Options(broker.BootstrapServers, folder.File("node.db"), 16), pipeline, modules);
-        var before = await Wait.ForAsync(overtaken.Task, Limit, () => $"the call of the fresh record\n{string.Join('\n', node.Log.Lines)}");
+        var before = await overtaken.Task.EventuallyAsync(() => $"the call of the fresh record\n{string.Join('\n', node.Log.Lines)}");
 
         log.WriteLine($"{before} of {BacklogEvents} backlog calls ran before the call of the fresh record");
         before.ShouldBeLessThan(BacklogEvents / 2);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.Sqlite;
+using Xunit.Sdk;
 
 namespace Analytics.Actors.Integration;
 
@@ -32,6 +33,14 @@ public class NodeStartTests
         await node.LineAsync(line => line.Contains("Effective configuration", StringComparison.Ordinal), EndLimit);
         node.Send(Signal.Terminate);
         (await node.ExitAsync(EndLimit)).ShouldBe(1, node.State());
+    }
+
+    [Fact]
+    public async Task A_test_that_waits_for_a_node_that_has_exited_fails_without_a_timeout()
+    {
+        await using var cluster = await Cluster.StartAsync(1, (folder, _) => $"store.path={folder.Path}");
+        var node = cluster.StartNode("node-1");
+        (await Record.ExceptionAsync(() => cluster.SettledAsync(EndLimit, node))).ShouldBeOfType<FailException>().Message.ShouldContain("could not start");
     }
 
     [Fact]

@@ -14,9 +14,6 @@ namespace Analytics.Actors.Integration.Faults;
 /// </summary>
 public class CrashPointTests(ITestOutputHelper output)
 {
-    /// <summary>The maximum number of start attempts. A start can fail if the database times out on a busy machine.</summary>
-    private const int StartAttemptsMax = 3;
-
     /// <summary>The number of crash points per run. Each node takes over the state that its predecessor left.</summary>
     private const int PointsPerRun = 5;
 
@@ -71,14 +68,7 @@ public class CrashPointTests(ITestOutputHelper output)
                     dying.Process.Send(Signal.Terminate);
                 }
 
-                var exit = await dying.Process.ExitAsync(CrashLimit);
-                for (var start = 1; start < StartAttemptsMax && dying.CouldNotStart; start++)
-                {
-                    cluster.Supervise();
-                    exit = await dying.Process.ExitAsync(CrashLimit);
-                }
-
-                exit.ShouldBe(128 + (int)Signal.Kill, $"{point}: {dying.Process.State()}");
+                (await dying.Process.ExitAsync(CrashLimit)).ShouldBe(128 + (int)Signal.Kill, $"{point}: {dying.Process.State()}");
                 output.WriteLine($"died at {point} after {feed.Count} records");
             }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Analytics.Actors.Storage;
 using Analytics.Actors.Tests;
+using Xunit.Sdk;
 
 namespace Analytics.Actors.Integration.Support;
 
@@ -16,6 +17,7 @@ internal sealed class AnalyticsProcess : IDisposable
     private readonly List<string> output = [];
     private readonly List<string> errors = [];
     private readonly List<(Predicate<string> Matches, TaskCompletionSource<string> Found)> waiting = [];
+    private readonly TaskCompletionSource outputEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool areErrorsComplete;
 
     private AnalyticsProcess(Process process, IReadOnlyList<string> arguments)
@@ -100,28 +102,19 @@ internal sealed class AnalyticsProcess : IDisposable
         return new AnalyticsProcess(new Process { StartInfo = start }, arguments);
     }
 
-    /// <summary>Returns the first matching line of standard output, and waits for it if necessary.</summary>
+    /// <summary>Returns the first matching line of standard output, and waits for it if necessary. Fails at once if the output ends first.</summary>
     public Task<string> LineAsync(Predicate<string> matches, TimeSpan limit)
     {
-        TaskCompletionSource<string> found;
-        lock (gate)
-        {
-            if (output.Find(matches) is { } line) return Task.FromResult(line);
-            found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-            waiting.Add((matches, found));
-        }
-
-        return Wait.ForAsync(found.Task, limit, () => $"a line of 'analytics {arguments}', which {State()}");
+        lock (gate) return output.Find(matches) is { } line ? Task.FromResult(line) : NextLineAsync(matches, limit, "a line");
     }
 
     /// <summary>Writes a line to standard input, and waits for a matching line of standard output.</summary>
     public Task AskAsync(string line, Predicate<string> isResponse, TimeSpan limit)
     {
-        var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (gate) waiting.Add((isResponse, found));
+        var response = NextLineAsync(isResponse, limit, $"the response to '{line}'");
         process.StandardInput.WriteLine(line);
         process.StandardInput.Flush();
-        return Wait.ForAsync(found.Task, limit, () => $"the response to '{line}' from 'analytics {arguments}', which {State()}").AsSetupAsync();
+        return response.AsSetupAsync();
     }
 
     public void Send(Signal signal) => Signals.Send(process.Id, signal, () => $"'analytics {arguments}' {State()}");
@@ -168,8 +161,20 @@ internal sealed class AnalyticsProcess : IDisposable
         return File.Exists(program) ? program : throw new FileNotFoundException($"{program} is missing: build the solution first");
     }
 
+    private async Task<string> NextLineAsync(Predicate<string> matches, TimeSpan limit, string what)
+    {
+        var found = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (gate) waiting.Add((matches, found));
+        await Task.WhenAny(found.Task, outputEnd.Task).EventuallyAsync(() => $"{what} from 'analytics {arguments}', which {State()}", limit);
+        if (found.Task.IsCompleted) return await found.Task;
+
+        await ExitAsync(limit);
+        throw FailException.ForFailure($"Expected {what} from 'analytics {arguments}', which {State()}");
+    }
+
     private void Take(List<string> lines, string? line)
     {
+        if (line is null && lines == output) outputEnd.TrySetResult();
         if (line is null && lines == errors) areErrorsComplete = true;
         if (line is null) return;
         log.Write(line);

@@ -173,7 +173,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         List<(string, string)> environment = crashAt is null ? [] : [(CrashPoint.Variable, crashAt)];
         if (ToleratesPauses) environment.Add((AkkaSettings.HeartbeatPauseVariable, "60"));
         var process = AnalyticsProcess.Start(folder.Path, environment, ["node", .. SettingsOf(name, store, more)], network?.Namespace(name), program);
-        found.Attach(process, crashAt);
+        found.Attach(process);
         return found;
     }
 
@@ -192,20 +192,11 @@ internal sealed partial class Cluster : IAsyncDisposable
         return command.Output;
     }
 
-    /// <summary>
-    /// Restarts nodes that could not start because the database was unavailable, as a supervisor would. A node that exited after a successful start is a
-    /// failure and is not restarted.
-    /// </summary>
-    public void Supervise()
-    {
-        foreach (var node in nodes.Where(node => node.CouldNotStart)) StartNode(node.Name, node.CrashAt);
-    }
-
     /// <summary>Waits until a node has started.</summary>
     public Task StartedAsync(ClusterNode node) => Wait.UntilAsync(
         () =>
         {
-            SuperviseAndCheck([node]);
+            CheckRunning([node]);
             return node.Logged("NodeStarted: ") > 0;
         },
         StartLimit, () => $"{node.Name} has started, which {node.Process.State()}").AsSetupAsync();
@@ -216,7 +207,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         await Wait.UntilAsync(
             async () =>
             {
-                SuperviseAndCheck(on);
+                CheckRunning(on);
                 var owned = await Task.WhenAll(on.Select(node => node.RunningShardsAsync()));
                 return owned.All(shards => shards.Count > 0) && owned.SelectMany(running => running).Order().SequenceEqual(Enumerable.Range(0, shards));
             },
@@ -252,10 +243,9 @@ internal sealed partial class Cluster : IAsyncDisposable
     }
 
     // A node that has crashed must fail the test at once. Otherwise the wait would time out, and the test would be repeated.
-    private void SuperviseAndCheck(IEnumerable<ClusterNode> awaited)
+    private static void CheckRunning(IEnumerable<ClusterNode> awaited)
     {
-        Supervise();
-        foreach (var node in awaited.Where(node => node.Process.HasEnded && !node.CouldNotStart)) Assert.Fail($"{node.Name} {node.Process.State()}");
+        foreach (var node in awaited.Where(node => node.Process.HasEnded)) Assert.Fail($"{node.Name} {node.Process.State()}");
     }
 
     private IEnumerable<string> SettingsOf(string name, string? ownStore, IReadOnlyList<string> more)
@@ -303,22 +293,17 @@ internal sealed partial class Cluster : IAsyncDisposable
         public string Name => name;
         public AnalyticsProcess Process => process ?? throw new InvalidOperationException($"{name} was not started");
 
-        /// <summary>The crash point of the node's process, or null if it has none.</summary>
-        public string? CrashAt { get; private set; }
-
-        public bool CouldNotStart => process is { HasEnded: true } && process.Errors.Contains("The node could not start", StringComparison.Ordinal);
-
         /// <summary>Returns the number of log lines of the current process that contain the text.</summary>
         public int Logged(string text) => Process.Output.Split('\n').Count(line => line.Contains(text, StringComparison.Ordinal));
 
         /// <summary>The output lines of all the node's processes, in order.</summary>
         public IEnumerable<string> AllLines => earlier.Concat(Process.Output.Split('\n'));
 
-        public void Attach(AnalyticsProcess started, string? crashAt)
+        public void Attach(AnalyticsProcess started)
         {
             if (process is not null) earlier.AddRange(process.Output.Split('\n'));
             process?.Dispose();
-            (process, CrashAt) = (started, crashAt);
+            process = started;
             api = null;
         }
 

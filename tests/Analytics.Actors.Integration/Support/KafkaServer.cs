@@ -121,7 +121,7 @@ internal sealed class KafkaServer : IAsyncDisposable
         return Task.WhenAll(Ids.Select(async id =>
         {
             await using var tool = Java("kafka.tools.StorageTool", "format", "--cluster-id", clusterId, "--config", ConfigurationOf(id));
-            if (await Wait.ForAsync(tool.ExitAsync(), StartLimit, () => $"the storage of broker {id} is formatted") != 0) throw await FailureAsync(tool);
+            if (await tool.ExitAsync().EventuallyAsync(() => $"the storage of broker {id} is formatted", StartLimit) != 0) throw await FailureAsync(tool);
         }));
     }
 

@@ -21,17 +21,4 @@ internal static class Wait
             await Task.Delay(TimeSpan.FromTicks(Math.Clamp(waited.Elapsed.Ticks / 20, LeastPause.Ticks, LongestPause.Ticks)));
         }
     }
-
-    /// <summary>Returns the task's result. On timeout, fails with a description of what was expected.</summary>
-    public static async Task<T> ForAsync<T>(Task<T> task, TimeSpan limit, Func<string> what)
-    {
-        try
-        {
-            return await task.WaitAsync(limit);
-        }
-        catch (TimeoutException)
-        {
-            throw new ConditionNotMetException($"not within {limit.TotalSeconds:0.#} s: {what()}");
-        }
-    }
 }

@@ -35,17 +35,18 @@ internal static class Waiting
     }
 
     /// <summary>Waits for a task. Unlike <see cref="Task.WaitAsync(TimeSpan)"/>, a task that never completes does not count as a mere timeout.</summary>
-    public static async Task EventuallyAsync(this Task task, Func<string>? describe = null)
+    public static async Task EventuallyAsync(this Task task, Func<string>? describe = null, TimeSpan? limit = null)
     {
-        if (await Task.WhenAny(task.WaitAsync(Timeout)) is { Exception.InnerException: TimeoutException } && !task.IsFaulted)
-            throw new ConditionNotMetException($"Not within {Timeout.TotalSeconds} s: {describe?.Invoke() ?? "the task completes"}");
+        var timeout = limit ?? Timeout;
+        if (await Task.WhenAny(task.WaitAsync(timeout)) is { Exception.InnerException: TimeoutException } && !task.IsFaulted)
+            throw new ConditionNotMetException($"Not within {timeout.TotalSeconds} s: {describe?.Invoke() ?? "the task completes"}");
         await task;
     }
 
-    /// <inheritdoc cref="EventuallyAsync(Task, Func{string})"/>
-    public static async Task<T> EventuallyAsync<T>(this Task<T> task)
+    /// <inheritdoc cref="EventuallyAsync(Task, Func{string}, TimeSpan?)"/>
+    public static async Task<T> EventuallyAsync<T>(this Task<T> task, Func<string>? describe = null, TimeSpan? limit = null)
     {
-        await EventuallyAsync((Task)task);
+        await EventuallyAsync((Task)task, describe, limit);
         return await task;
     }
 }
