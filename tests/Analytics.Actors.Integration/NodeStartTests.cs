@@ -38,7 +38,7 @@ public class NodeStartTests
     [Fact]
     public async Task A_test_that_waits_for_a_node_that_has_exited_fails_without_a_timeout()
     {
-        await using var cluster = await Cluster.StartAsync(1, (folder, _) => $"store.path={folder.Path}");
+        await using var cluster = await Cluster.StartAsync((folder, _) => $"store.path={folder.Path}");
         var node = cluster.StartNode("node-1");
         (await Record.ExceptionAsync(() => cluster.SettledAsync(EndLimit, node))).ShouldBeOfType<FailException>().Message.ShouldContain("could not start");
     }

@@ -69,7 +69,7 @@ public sealed class TransactionSetupTests(SharedKafka kafka)
     [Fact]
     public async Task The_option_is_refused_with_the_embedded_broker()
     {
-        await using var cluster = await Cluster.StartAsync(1, (folder, _) => $"store.path={folder.File("node.db")}");
+        await using var cluster = await Cluster.StartAsync((folder, _) => $"store.path={folder.File("node.db")}");
         var node = cluster.StartNode("node-1", more: On);
         (await node.Process.ExitAsync(Limit)).ShouldBe(1, cluster.State());
         node.Process.Errors.ShouldContain("kafka.exactlyOnce needs a real Kafka");

@@ -54,7 +54,7 @@ public class CrashPointTests(ITestOutputHelper output)
     {
         var address = isSqlite ? "" : await SharedPostgreSql.CreateDatabaseAsync();
         string? file = null;
-        await using var cluster = await Cluster.StartAsync(1, (folder, _) => isSqlite ? $"store.path={file = folder.File("node.db")}" : $"store.url={address}");
+        await using var cluster = await Cluster.StartAsync((folder, _) => isSqlite ? $"store.path={file = folder.File("node.db")}" : $"store.url={address}");
         Verdict verdict;
         await using (var feed = new NumberedFeed(cluster, round, waitingMax: 300))
         {

@@ -14,7 +14,7 @@ public class FatalCallTests
     [Fact]
     public async Task A_call_that_kills_every_node_that_runs_it_becomes_an_error_and_other_calls_complete()
     {
-        await using var cluster = await Cluster.StartAsync(1, (folder, _) => $"store.path={folder.File("node.db")}");
+        await using var cluster = await Cluster.StartAsync((folder, _) => $"store.path={folder.File("node.db")}");
         var folder = Path.GetDirectoryName(cluster.Pipeline)!;
         // Imitates the OOM killer. The delay lets the other call complete first.
         await File.WriteAllTextAsync(Path.Combine(folder, "greedy.py"), """

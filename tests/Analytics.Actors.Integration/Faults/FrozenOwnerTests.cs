@@ -21,7 +21,7 @@ public class FrozenOwnerTests(ITestOutputHelper output)
         var rejoins = new List<double>();
         var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var audit = await CommitAudit.StartAsync(address);
-        await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
+        await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}");
         await using var feed = new NumberedFeed(cluster, 1);
         cluster.StartNode("node-1");
         cluster.StartNode("node-2");

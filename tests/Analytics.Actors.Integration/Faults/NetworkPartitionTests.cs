@@ -61,7 +61,7 @@ public class NetworkPartitionTests(ITestOutputHelper output)
         using var server = PostgreSqlServer.StartIn(network.Namespace(Database), $"{network.Address(Database)}");
         var address = server.Schema("hosts");
         await using var audit = await CommitAudit.StartAsync($"{server.Administration};Search Path=hosts");
-        await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}", network);
+        await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}", network);
         await using var feed = new NumberedFeed(cluster, 1);
         foreach (var name in Names) await cluster.StartedAsync(cluster.StartNode(name));
         await cluster.UploadedAsync(20, Limit);

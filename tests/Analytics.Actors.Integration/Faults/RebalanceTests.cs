@@ -43,7 +43,7 @@ public class RebalanceTests(ITestOutputHelper output)
         var run = Stopwatch.StartNew();
         var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var audit = await CommitAudit.StartAsync(address);
-        await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
+        await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}");
         cluster.ToleratesPauses = true;
         await using var feed = new NumberedFeed(cluster, seed);
         var stopped = Enumerable.Range(1, NodesMax).Select(number => string.Create(CultureInfo.InvariantCulture, $"node-{number}")).ToList();
@@ -95,7 +95,7 @@ public class RebalanceTests(ITestOutputHelper output)
         const int StablePolls = 10;
         var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var audit = await CommitAudit.StartAsync(address, Shards);
-        await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}", shards: Shards);
+        await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}", shards: Shards);
         cluster.ToleratesPauses = true;
         foreach (var name in new[] { "node-1", "node-2", "node-3" }) await cluster.StartedAsync(cluster.StartNode(name));
         var three = await SpreadAsync(21, 22);

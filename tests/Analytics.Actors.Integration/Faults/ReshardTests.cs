@@ -22,7 +22,7 @@ public class ReshardTests(ITestOutputHelper output)
     {
         var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var cluster =
-            await Cluster.StartAsync(1, (folder, _) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address}", shards: 4);
+            await Cluster.StartAsync((folder, _) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address}", shards: 4);
         await using var feed = new NumberedFeed(cluster, 1);
         var node = cluster.StartNode("node-1");
         await cluster.StartedAsync(node);

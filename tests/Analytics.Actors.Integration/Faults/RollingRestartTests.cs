@@ -49,7 +49,7 @@ public class RollingRestartTests(ITestOutputHelper output)
         var run = Stopwatch.StartNew();
         var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var audit = await CommitAudit.StartAsync(address);
-        await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
+        await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}");
         cluster.ToleratesPauses = true;
         await using var feed = new NumberedFeed(cluster, 1, perSecond: recordsPerSecond);
         for (var number = 1; number <= nodes; number++) await cluster.StartedAsync(cluster.StartNode($"node-{number}"));

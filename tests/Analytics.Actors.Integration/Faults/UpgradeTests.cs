@@ -52,7 +52,7 @@ public class UpgradeTests(ITestOutputHelper output)
         File.Exists(program).ShouldBeTrue($"ANALYTICS_TEST_RELEASE names {program}, which does not exist");
         var end = isKilled ? Signal.Kill : Signal.Terminate;
         var address = await SharedPostgreSql.CreateDatabaseAsync();
-        await using var cluster = await Cluster.StartAsync(1,
+        await using var cluster = await Cluster.StartAsync(
             (folder, node) => kind == "SQLite" ? $"store.path={folder.File("cluster.db")}" : $"store.url={address};Application Name={node}");
         if (IsFirstRelease(program))
         {
@@ -98,7 +98,7 @@ public class UpgradeTests(ITestOutputHelper output)
     {
         var program = Path.GetFullPath(Releases.Programs[^1], SharedData.Checkout ?? Environment.CurrentDirectory);
         var address = await SharedPostgreSql.CreateDatabaseAsync();
-        await using var cluster = await Cluster.StartAsync(1, (_, node) => $"store.url={address};Application Name={node}");
+        await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}");
         var pipeline = JsonNode.Parse(await File.ReadAllTextAsync(cluster.Pipeline))!;
         foreach (var (_, module) in pipeline["modules"]!.AsObject()) module!["history"] = "1d";
         await File.WriteAllTextAsync(cluster.Pipeline, pipeline.ToJsonString());

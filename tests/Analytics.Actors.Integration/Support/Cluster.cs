@@ -82,7 +82,7 @@ internal sealed partial class Cluster : IAsyncDisposable
     }
 
     /// <param name="store">Returns the store setting for a node name.</param>
-    private Cluster(int brokers, Func<TestFolder, string, string> store, HostNetwork? network, int shards)
+    private Cluster(Func<TestFolder, string, string> store, HostNetwork? network, int shards)
     {
         this.store = name => store(folder, name);
         this.network = network;
@@ -90,7 +90,7 @@ internal sealed partial class Cluster : IAsyncDisposable
         File.WriteAllText(Pipeline, PipelineText);
         broker = AnalyticsProcess.Start(
             folder.Path, [],
-            ["broker", "--port", "0", "--brokers", Text(brokers), "--pipeline", Pipeline, "--group", Group, "--shards", Text(shards), "--partitions",
+            ["broker", "--port", "0", "--brokers", "1", "--pipeline", Pipeline, "--group", Group, "--shards", Text(shards), "--partitions",
                 Text(Partitions)],
             network?.Namespace(BrokerHost));
     }
@@ -108,9 +108,9 @@ internal sealed partial class Cluster : IAsyncDisposable
     public string Database => folder.File("cluster.db");
 
     /// <param name="network">The hosts for the broker and for every node, or null to run everything on the local host.</param>
-    public static async Task<Cluster> StartAsync(int brokers, Func<TestFolder, string, string> store, HostNetwork? network = null, int shards = Shards)
+    public static async Task<Cluster> StartAsync(Func<TestFolder, string, string> store, HostNetwork? network = null, int shards = Shards)
     {
-        var cluster = new Cluster(brokers, store, network, shards);
+        var cluster = new Cluster(store, network, shards);
         try
         {
             const string announced = "bootstrap: ";

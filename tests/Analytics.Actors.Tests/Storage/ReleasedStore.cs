@@ -35,8 +35,7 @@ internal sealed class ReleasedStore : IDisposable
         }
         else
         {
-            var database = $"released_{Guid.NewGuid():n}";
-            server.Execute($"CREATE DATABASE {database} TEMPLATE template0");
+            var database = new NpgsqlConnectionStringBuilder(server.CreateDatabase()).Database;
             address = $"postgres://postgres@127.0.0.1:{server.Port}/{database}?sslmode=disable";
             Run(Encoding.UTF8.GetString(Unpack(packed)));
         }
