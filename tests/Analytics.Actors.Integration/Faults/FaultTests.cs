@@ -36,7 +36,7 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
         Restart,
         /// <summary>Starts another node, and stops it gracefully once it runs shards.</summary>
         JoinAndLeave,
-        /// <summary>Sends SIGKILL to a broker, and restarts it. Every broker leads partitions, and some coordinate a transactional id.</summary>
+        /// <summary>Sends SIGKILL to a partition leader, and restarts it. With exactly-once output, that broker is a transaction coordinator.</summary>
         BrokerKill,
         /// <summary>Stops PostgreSQL gracefully.</summary>
         DatabaseStop,
@@ -69,7 +69,7 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartOnAsync(
             kafka.Server, settings: [$"kafka.exactlyOnce={(isExactlyOnce ? "true" : "false")}", $"store.url={address}"]);
-        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 600);
+        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 600, perSecond: isExactlyOnce ? 60 : null);
         List<Cluster.ClusterNode> nodes = [.. Enumerable.Range(1, nodeCount).Select(number => cluster.StartNode($"node-{number}"))];
         await cluster.SettledAsync(Limit, nodes);
         foreach (var fault in faults)
@@ -132,7 +132,7 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
                 await guest.StopAsync();
                 break;
             case Fault.BrokerKill:
-                await KillBrokerAsync(random.Next(1, 4), cluster);
+                await KillLeaderAsync(isExactlyOnce ? "__transaction_state" : Cluster.Evaluation, cluster);
                 break;
             case Fault.DatabaseStop or Fault.DatabaseCrash:
                 await StopDatabaseAsync(fault == Fault.DatabaseStop ? "fast" : "immediate", feed);
@@ -140,8 +140,10 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
         }
     }
 
-    private async Task KillBrokerAsync(int broker, Cluster cluster)
+    private async Task KillLeaderAsync(string topic, Cluster cluster)
     {
+        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
+        var broker = admin.LeaderOf(topic, random.Next(admin.ReplicasOf(topic).Count));
         await kafka.Server.KillAsync(broker);
         try
         {
@@ -152,7 +154,6 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
             await kafka.Server.RestartAsync(broker);
         }
 
-        using var admin = new KafkaAdmin(kafka.Server.Bootstrap);
         await admin.InSyncAsync(Cluster.Evaluation, 1, 2, 3);
     }
 
