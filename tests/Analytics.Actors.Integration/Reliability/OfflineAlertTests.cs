@@ -47,7 +47,9 @@ public class OfflineAlertTests(ITestOutputHelper output)
         var down = await Alerts.WaitAsync(uploads, $"{Silent} down offline", Log);
         var delay = down.Read - (lastSent + Alerts.OfflineAfter);
         output.WriteLine($"The upload followed the offline deadline by {delay.TotalSeconds:0.0} s.");
-        down.At.ShouldBe(lastSent, TimeSpan.FromSeconds(1));
+
+        // If this process has stalled, the node may have seen a silence of the whole source, in which no charger counts as offline.
+        if (!feed.HasStalled) down.At.ShouldBe(lastSent, TimeSpan.FromSeconds(1));
 
         feed.Reconnect(Silent);
         var up = await Alerts.WaitAsync(uploads, $"{Silent} up available", Log);
