@@ -23,6 +23,8 @@ public class UpgradeTests(ITestOutputHelper output)
     public static IEnumerable<object[]> Cases => Releases.Programs
         .SelectMany(program => new object[][] { [program, "PostgreSQL", true], [program, "SQLite", true], [program, "SQLite", false] });
 
+    public static IEnumerable<object[]> LastTwoReleases => Releases.Programs.TakeLast(2).Select(program => new object[] { program });
+
     [ReleaseFact]
     public Task A_killed_node_of_the_last_release_is_continued_on_SQLite() => UpgradeAsync(Releases.Programs[^1], "SQLite", isKilled: true);
 
@@ -33,17 +35,19 @@ public class UpgradeTests(ITestOutputHelper output)
         UpgradeAsync(release, kind, isKilled);
 
     [ReleaseFact]
-    public Task A_rolling_upgrade_under_traffic_counts_every_record_once() => RollAsync(killsFirst: true);
+    public Task A_rolling_upgrade_under_traffic_counts_every_record_once() => RollAsync(Releases.Programs[^1], killsFirst: true);
 
-    [ReleaseFact]
+    [ReleaseTheory]
+    [MemberData(nameof(LastTwoReleases))]
     [Trait(Suite.Trait, Suite.Faults)]
-    public Task A_graceful_rolling_upgrade_counts_every_record_once() => RollAsync(killsFirst: false);
+    public Task A_graceful_rolling_upgrade_counts_every_record_once(string release) => RollAsync(release, killsFirst: false);
 
     // The failure detector of a release cannot be lengthened, so a stalled machine removes a node too.
     [ReleaseFact]
     [Trait(Suite.Trait, Suite.Performance)]
     public async Task A_rolling_upgrade_removes_no_running_node() =>
-        (await RollAsync(killsFirst: true)).Where(line => line.Contains("MemberRemoved: ", StringComparison.Ordinal)).ShouldBeEmpty();
+        (await RollAsync(Releases.Programs[^1], killsFirst: true))
+        .Where(line => line.Contains("MemberRemoved: ", StringComparison.Ordinal)).ShouldBeEmpty();
 
     /// <param name="isKilled">True to kill the release's nodes, false to stop them gracefully.</param>
     private async Task UpgradeAsync(string release, string kind, bool isKilled)
@@ -89,14 +93,14 @@ public class UpgradeTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Replaces three nodes of the last listed release one by one, while records of an unkeyed topic arrive and both modules keep a history. Each new
+    /// Replaces three nodes of a release one by one, while records of an unkeyed topic arrive and both modules keep a history. Each new
     /// node takes the port of its predecessor.
     /// </summary>
     /// <param name="killsFirst">True to kill the first node. The other nodes of 978e3610 then try to reopen their relay connections to its port.</param>
     /// <returns>The log lines of all nodes.</returns>
-    private async Task<List<string>> RollAsync(bool killsFirst)
+    private async Task<List<string>> RollAsync(string release, bool killsFirst)
     {
-        var program = Path.GetFullPath(Releases.Programs[^1], SharedData.Checkout ?? Environment.CurrentDirectory);
+        var program = Path.GetFullPath(release, SharedData.Checkout ?? Environment.CurrentDirectory);
         var address = await SharedPostgreSql.CreateDatabaseAsync();
         await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}");
         var pipeline = JsonNode.Parse(await File.ReadAllTextAsync(cluster.Pipeline))!;
