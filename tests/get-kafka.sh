@@ -11,7 +11,9 @@ usage() {
   cat <<END
 Find or download Apache Kafka $current and $oldest, and print one NAME=FOLDER line for each distribution.
 
-Usage: get-kafka.sh
+Usage: get-kafka.sh [--current]
+
+  --current   Omit Kafka $oldest, which only the suite "faults" needs.
 
 A distribution is taken from the first of these places:
   1. The folder in ANALYTICS_TEST_KAFKA, or in ANALYTICS_TEST_OLD_KAFKA.
@@ -22,7 +24,7 @@ A download must match the SHA-512 checksum that the server publishes.
 Exit codes: 0 success, 1 a download failed, 2 invalid arguments.
 END
 }
-[ $# -eq 0 ] || help_or_refuse "$@"
+[ $# -eq 0 ] || [ "$*" = --current ] || help_or_refuse "$@"
 read -ra mirrors <<<"${APACHE_MIRROR:-$default_mirrors}"
 cache=$root/.run/kafka
 shared=$root/../shared
@@ -78,7 +80,7 @@ provide() { # provide VARIABLE SHARED_FOLDER VERSION FUNCTION
 
 status=0
 provide ANALYTICS_TEST_KAFKA "$shared/kafka/lib" "$current" unpack_current || status=1
-provide ANALYTICS_TEST_OLD_KAFKA "$shared/kafka/lib-2.2" "$oldest" unpack_oldest || status=1
+[ "$*" = --current ] || provide ANALYTICS_TEST_OLD_KAFKA "$shared/kafka/lib-2.2" "$oldest" unpack_oldest || status=1
 # A complete distribution includes Kafka Streams, but the shared folder has it separately.
 [ ! -d "$shared/peers/kstreams/lib" ] || echo "ANALYTICS_TEST_KAFKA_STREAMS=${ANALYTICS_TEST_KAFKA_STREAMS:-$shared/peers/kstreams/lib}"
 exit "$status"

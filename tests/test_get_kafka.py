@@ -71,9 +71,9 @@ class GetKafkaTests(unittest.TestCase):
         self.addCleanup(server.shutdown)
         return f"http://127.0.0.1:{server.server_port}"
 
-    def run_script(self, **variables):
+    def run_script(self, *options, **variables):
         environment = {"PATH": os.environ["PATH"], "APACHE_MIRROR": self.mirror, **variables}
-        run = subprocess.run([self.clone / "tests/get-kafka.sh"], env=environment, capture_output=True, text=True, timeout=120)
+        run = subprocess.run([self.clone / "tests/get-kafka.sh", *options], env=environment, capture_output=True, text=True, timeout=120)
         return run, dict(line.split("=", 1) for line in run.stdout.splitlines())
 
     def test_a_plain_clone_downloads_each_distribution_once(self):
@@ -84,6 +84,11 @@ class GetKafkaTests(unittest.TestCase):
                               os.listdir(Path(folders["ANALYTICS_TEST_OLD_KAFKA"], "libs")))
         self.assertEqual(folders, self.run_script()[1])
         self.assertCountEqual(self.files, self.requests)
+
+    def test_the_oldest_distribution_can_be_omitted(self):
+        run, folders = self.run_script("--current")
+        self.assertEqual((0, ["ANALYTICS_TEST_KAFKA"]), (run.returncode, list(folders)))
+        self.assertCountEqual([CURRENT, f"{CURRENT}.sha512"], self.requests)
 
     def test_a_damaged_archive_is_refused_and_downloaded_again_by_the_next_run(self):
         intact = self.files[CURRENT]

@@ -45,7 +45,8 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: .run/kafka
-          key: kafka-${{ hashFiles('tests/get-kafka.sh') }}
+          # Only the suite "faults" also downloads the oldest Kafka.
+          key: kafka-${{ matrix.part == '--suite faults' && 'all' || 'current' }}-${{ hashFiles('tests/get-kafka.sh') }}
       - run: bash .ci/run ${{ matrix.part }}
       # The folder is empty unless a test has failed or was flaky.
       - uses: actions/upload-artifact@v4

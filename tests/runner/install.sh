@@ -10,8 +10,9 @@ install_components() {
 }
 
 install_kafka() {
-  local variable variables
-  variables=$(tests/get-kafka.sh) || echo "The tests on a missing Kafka will be skipped${ANALYTICS_ALLOWED_SKIPS:+, which fails this run}." >&2
+  local variable variables options=(--current)
+  [ "${part:?}" != faults ] || options=()
+  variables=$(tests/get-kafka.sh "${options[@]}") || echo "The tests on a missing Kafka will be skipped${ANALYTICS_ALLOWED_SKIPS:+, which fails this run}." >&2
   while read -r variable; do [ -z "$variable" ] || export "${variable?}"; done <<<"$variables"
   [ -n "${JAVA_HOME-}" ] || require_command javac default-jdk-headless
 }
