@@ -110,6 +110,13 @@ class EvidenceTests(unittest.TestCase):
     def test_many_timeouts_are_not_repeated(self):
         self.assertEqual((1, []), (self.run_tests([failed(TIMEOUT, f"Test{number}") for number in range(6)])[0], self.repeats))
 
+    def test_the_repeats_of_an_earlier_step_do_not_count_as_many_timeouts(self):
+        names = [f"Test{number}" for number in range(5)]
+        first = [failed(TIMEOUT, name) for name in names]
+        repeats = [[passed(name) for name in names]] * len(names)
+        self.run_tests(first, *repeats, [failed(TIMEOUT)], [passed()], more="run_tests large Tests all; repeat_timeouts")
+        self.assertEqual("FullyQualifiedName=Tests.Slow", self.repeats[-1])
+
     def test_a_crash_of_the_test_host_fails_the_run_although_a_flaky_test_explains_the_exit_code(self):
         code, summary = self.run_tests([failed(TIMEOUT)], [passed()], remark="The active test run was aborted. Reason: Test host process crashed")
         self.assertEqual(1, code)

@@ -26,7 +26,8 @@ def repeats(results: Path) -> list[tuple[str, str, str]]:
     failed = [(trx, test) for trx in results.glob("tests-*.trx") for test in read_run(trx).tests if test.is_failed]
     wrong = {test.method for _, test in failed if not test.is_timeout}
     methods = sorted({(repeat_id(trx, test.method), test.assembly, test.method) for trx, test in failed if test.method not in wrong})
-    return methods if len(methods) <= METHODS_MAX else []
+    pending = [repeat for repeat in methods if not (results / f"{repeat[0]}.exit").exists()]
+    return pending if len(pending) <= METHODS_MAX else []
 
 
 if __name__ == "__main__":
