@@ -60,8 +60,11 @@ case ${parts[*]} in
   gate\ *) not_run='the suite performance (./test.sh --suite performance)' ;;
   *) not_run='the gate (./test.sh --ci), and the other suites (--suite NAME)' ;;
 esac
+# A failed installation ends the script, so it must not follow an hour of tests.
+[ "${#parts[@]}" -eq 1 ] || install_for_manual
 for part in "${parts[@]}"; do
   "run_$part" || step "$part" "$part: could not start its tests" false
   repeat_timeouts
+  [ ! -f "$results/build.exit" ] || build || break
 done
 finish "$not_run"

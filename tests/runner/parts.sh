@@ -31,8 +31,7 @@ build_release() { step release "build of the last release" last_release; }
 build_programs() {
   side_by_side build_release publish
   precompile_workshop
-  ANALYTICS_TEST_RELEASE=$(tail -n 1 "$results/release.log")
-  export ANALYTICS_TEST_RELEASE
+  build_release && ANALYTICS_TEST_RELEASE=$(tail -n 1 "$results/release.log") && export ANALYTICS_TEST_RELEASE
 }
 
 python_tests() { nice -n 19 python3 -B -m unittest discover -v "$1"; }
@@ -128,6 +127,8 @@ run_manual() {
 fresh_clone() { step clone "a fresh clone" tests/packaging/check-clone.sh; }
 packages() { publish && step packages "packages" tests/packaging/check-packages.sh --build .run/build; }
 run_packaging() {
+  # Users have the runtime's default.
+  local -x DOTNET_EnableWriteXorExecute=1
   require_venv
   side_by_side fresh_clone packages
   step service "systemd service" tests/packaging/check-service.sh

@@ -10,7 +10,7 @@ clean_up() {
   local job
   for job in $(jobs -p); do kill -- "-$job" 2>/dev/null; done
   rm -rf "$work"
-  [ -n "${is_finished-}" ] || echo "The run has ended early. Its results and logs are in $results" >&2
+  [ -n "${is_finished-}" ] || echo "The run ended early. Its results and logs are in $results" >&2
 }
 trap clean_up EXIT
 
