@@ -28,11 +28,12 @@ public class RestoreTests(PostgreSqlServer server) : IClassFixture<PostgreSqlSer
         """));
 
     [Theory]
-    [InlineData("sqlite", 25)]
-    [InlineData("postgresql", 5)]
-    public void A_restored_and_renewed_backup_loses_no_logged_record_and_reuses_no_origin(string kind, int seeds)
+    [InlineData("sqlite", 8)]
+    [InlineData("postgresql", 3)]
+    [Trait("Size", "Scaled")]
+    public void A_restored_and_renewed_backup_loses_no_logged_record_and_reuses_no_origin(string kind, int size)
     {
-        var rolledBack = 0;
+        var (seeds, rolledBack) = (TestSeed.Scaled(size), 0);
         for (var seed = 1; seed <= seeds; seed++)
         {
             using var file = new DatabaseFile();

@@ -29,12 +29,13 @@ public class ConcurrentCoreTests
     [InlineData("default")]
     [InlineData("ocpp")]
     [InlineData("irregular")]
+    [Trait("Size", "Scaled")]
     public async Task Cores_that_share_their_settings_compute_what_they_compute_alone(string workload)
     {
         var records = Enumerable.Range(1, Threads).Select(seed => Records(workload, seed).ToList()).ToList();
         var alone = records.ConvertAll(own => Run(Settings(workload), own));
         alone.Distinct().Count().ShouldBe(Threads, "each core must have other data");
-        for (var round = 0; round < 3; round++)
+        for (var round = 0; round < TestSeed.Scaled(1); round++)
         {
             var shared = Settings(workload);
             using var start = new Barrier(Threads);

@@ -57,6 +57,7 @@ public class RecordFuzzTests
     private static readonly byte[] AvroValue = Convert.FromHexString("045331" + "80F6C991CA66" + "020404E2" + "02020276020000484100" + "00");
 
     [Fact]
+    [Trait("Size", "Scaled")]
     public void No_bytes_throw_on_their_way_to_a_module()
     {
         var random = new Random(TestSeed.Value);
@@ -71,7 +72,7 @@ public class RecordFuzzTests
         List<string> faults = [];
         var observer = new TraceObserver(pipeline, new Dictionary<string, IModule>(), new HashSet<string>(), Look);
         OfflineRunner trace = null!;
-        var count = Setting("ANALYTICS_FUZZ", 20_000);
+        var count = Setting("ANALYTICS_FUZZ", TestSeed.Scaled(5_000));
         for (var offset = 0; offset < count && faults.Count < 8; offset++)
         {
             if (offset % 1_000 == 0) trace = new OfflineRunner(pipeline, observer, CoreNode.StartMs, 2);

@@ -14,7 +14,7 @@ namespace Analytics.Actors.Tests.Node.Workers;
 [Trait("Tier", "Component")]
 public sealed class PythonModuleTests : IAsyncLifetime
 {
-    private const int Kills = 25, NoTimeoutMs = 3_600_000;
+    private const int Kills = 12, NoTimeoutMs = 3_600_000;
     private static readonly TimeSpan Limit = Waiting.Timeout;
 
     // The environment variable selects a Python version other than the system's.

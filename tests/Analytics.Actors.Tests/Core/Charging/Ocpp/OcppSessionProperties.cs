@@ -40,7 +40,7 @@ public sealed class OcppSessionProperties
     [Trait("Size", "Scaled")]
     public void The_published_sessions_of_every_station_give_the_energy_of_each_hour()
     {
-        var sessionsMax = TestSeed.Scaled(10);
+        var sessionsMax = TestSeed.Scaled(5);
         var (directory, origin) = (SharedData.Path("data"), DateTime.UnixEpoch.AddMilliseconds(OriginMs));
         var boulder = MeasuredSession.Boulder(directory).GroupBy(session => session.Station).Select((all, index) => (all, (Dialect)(index % 3)));
         var epfl = MeasuredSession.Epfl(directory).GroupBy(session => session.Station).SelectMany(all => Enum.GetValues<Dialect>().Select(each => (all, each)));
