@@ -74,6 +74,7 @@ public class BlockedModuleTests(ITestOutputHelper log)
     }
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task A_timed_out_call_ends_with_an_error_is_reported_as_stuck_and_keeps_its_slot()
     {
         await using var run = await BlockedRun.StartAsync();

@@ -10,6 +10,7 @@ public class HistoryLoadingTests
     private static readonly string[] Assemblies = ["/Akka.Persistence.Sql.dll", "/linq2db.dll", "/LanguageExt.Core.dll"];
 
     [Fact]
+    [Trait(Tier.Trait, Tier.Gate)]
     public async Task A_node_loads_nothing_of_the_history_until_a_pipeline_with_history_is_applied()
     {
         await using var processes = await NodeProcesses.StartAsync(hasHistory: false);

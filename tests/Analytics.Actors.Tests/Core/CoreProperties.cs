@@ -44,6 +44,7 @@ public class CoreProperties
         select new Scenario(records.Take(12).ToArray(), seed, crash, again));
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public void A_crash_anywhere_changes_neither_the_state_nor_the_uploads() => Prop.ForAll(Scenarios, scenario =>
     {
         var calm = Run(scenario, 4, null, []);

@@ -69,6 +69,7 @@ public sealed class SchemaRegistryTests : IAsyncLifetime
         .ShouldBeAssignableTo<Exception>().ShouldSatisfyAllConditions(failure => (failure is AvroException or IOException).ShouldBeTrue(why));
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task A_partition_waits_for_an_unavailable_registry_and_loses_nothing()
     {
         registry.Schemas[7] = new

@@ -15,6 +15,7 @@ public sealed class ShippedSiteTests
     [Theory]
     [InlineData(""", "stationTemp": 35""", 35, "stationTemp", 0.6)]
     [InlineData("", 30, "airC", 0.45)]
+    [Trait("Tier", "Gate")]
     public async Task The_fans_are_planned_for_the_temperature_of_the_station(string field, double airC, string source, double level)
     {
         var result = await ResultAsync("thermal_management", field);

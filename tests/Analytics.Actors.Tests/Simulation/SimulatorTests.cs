@@ -66,7 +66,7 @@ public class SimulatorTests
     }
 
     [Fact]
-    [Trait("Tier", "Component")]
+    [Trait("Tier", "Gate")]
     public void A_search_rejects_a_bug_that_no_seed_shows_and_a_failure_that_the_bug_did_not_cause()
     {
         var harmless = new PlantedBug("harmless", "events-once: nothing");

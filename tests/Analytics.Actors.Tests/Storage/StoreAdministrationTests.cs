@@ -94,6 +94,7 @@ public abstract class StoreAdministrationTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task While_a_node_is_connected_a_renewal_is_refused()
     {
         var (store, before) = await OpenAsync();

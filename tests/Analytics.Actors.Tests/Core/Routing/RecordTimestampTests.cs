@@ -114,6 +114,7 @@ public class RecordTimestampTests
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public void A_record_within_the_allowed_lead_is_used_and_other_uploads_continue()
     {
         var node = new CoreNode(OneModule(Windows));

@@ -79,6 +79,7 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task An_application_changes_its_number_of_shards_with_its_own_modules()
     {
         using var broker = StartBroker();

@@ -21,6 +21,7 @@ public sealed class HistoryBackupTests(PostgreSqlServer server) : IDisposable
     [InlineData("beside")]
     [InlineData("elsewhere")]
     [InlineData("postgresql")]
+    [Trait("Tier", "Gate")]
     public async Task A_restore_returns_the_journal_to_the_time_of_the_backup(string place)
     {
         var options = Options(place);

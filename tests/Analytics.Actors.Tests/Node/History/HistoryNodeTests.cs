@@ -14,6 +14,7 @@ namespace Analytics.Actors.Tests.Node.History;
 public sealed class HistoryNodeTests
 {
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task Each_result_appears_once_after_a_restart_and_a_new_journal_is_filled_from_the_topic()
     {
         await using var rig = new HistoryRig();

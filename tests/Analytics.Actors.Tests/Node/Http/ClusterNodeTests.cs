@@ -71,6 +71,7 @@ public sealed class ClusterNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task A_node_that_is_declared_down_stops_and_reports_who_did_it_and_its_shards_move()
     {
         var pipeline = LiveNode.Pipeline("""{ "load_prediction": { "topics": ["SCHEDULE-DEVICE-METER"], "batch": "none" } }""", [Meter]);

@@ -63,6 +63,7 @@ public sealed class DashboardTests(Browser browser, LiveNodeFixture fixture) : I
 
     /// <summary>Ids and texts come from untrusted records.</summary>
     [BrowserFact]
+    [Trait("Tier", "Gate")]
     public async Task Markup_in_data_stays_text_and_a_command_runs_after_one_confirmation()
     {
         const string Station = "<img src=x onerror=alert(1)>";

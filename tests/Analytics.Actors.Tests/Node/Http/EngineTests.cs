@@ -49,6 +49,7 @@ public sealed class EngineTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task A_module_is_called_with_given_data_or_with_the_windows_of_any_node()
     {
         var pipeline = PipelineFiles.Valid(SmallPipelines.OneModule(topicOptions: "\"start\": \"earliest\""));

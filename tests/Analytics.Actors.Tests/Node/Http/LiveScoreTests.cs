@@ -51,6 +51,7 @@ public sealed class LiveScoreTests(Browser browser) : IClassFixture<Browser>, ID
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public Task Metrics_and_commands_show_the_scores() => RunAsync(restartAfter: 0, async node =>
     {
         var values = ReferenceScores.Of(rows);

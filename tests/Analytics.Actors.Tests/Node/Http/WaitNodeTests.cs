@@ -20,6 +20,7 @@ public sealed class WaitNodeTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task Every_node_names_a_blocked_module_until_it_returns()
     {
         using var unblocked = new ManualResetEventSlim();

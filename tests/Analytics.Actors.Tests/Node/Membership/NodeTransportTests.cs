@@ -96,6 +96,7 @@ public class NodeTransportTests
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task Members_reach_each_other_by_IPv6_too()
     {
         await using var members = new Members();

@@ -19,6 +19,7 @@ public sealed class MemoryTakeoverTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "Gate")]
     public async Task The_history_moves_into_the_state_with_the_old_or_the_new_pipeline_first(bool isNewFirst)
     {
         using var released = new ReleasedStore("85c1fdb2-stopped.db.gz", null!);

@@ -53,6 +53,7 @@ public sealed class ModuleVersionTests
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task The_version_changes_with_code_imports_files_and_settings()
     {
         await using var folder = Sample().Use(Keys);

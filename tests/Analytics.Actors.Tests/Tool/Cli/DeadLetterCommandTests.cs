@@ -19,6 +19,7 @@ public sealed class DeadLetterCommandTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task Dead_letters_are_visible_on_all_nodes_and_replayed_once_by_their_owner()
     {
         var strict = Pipeline("number");

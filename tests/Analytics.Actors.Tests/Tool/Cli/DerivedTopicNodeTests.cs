@@ -18,6 +18,7 @@ public sealed class DerivedTopicNodeTests : IDisposable
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task Failed_and_unknown_records_are_replayed_and_devices_survive_a_restart()
     {
         var (strict, lenient) = (Shared("abs(value.kw)"), Shared("to_number(value.kw)"));

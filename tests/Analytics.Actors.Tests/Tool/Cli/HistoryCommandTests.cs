@@ -51,6 +51,7 @@ public sealed class HistoryCommandTests(Browser browser) : IClassFixture<Browser
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task The_route_pages_and_the_command_prints_every_format()
     {
         await FillAsync("0", Odd);

@@ -32,6 +32,7 @@ public sealed class RecordsCommandTests : IClassFixture<BrokerFixture>, IDisposa
     public void Dispose() => folder.Delete(recursive: true);
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task Since_prints_more_records_than_the_highest_limit()
     {
         const int Count = 120_000;

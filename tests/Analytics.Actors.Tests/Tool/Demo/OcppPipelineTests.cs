@@ -69,6 +69,7 @@ public sealed class OcppPipelineTests
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task With_frames_alone_six_modules_are_called_with_complete_input_and_the_others_wait()
     {
         string[] expected = ["reliability", "load_prediction", "SOH_model", "evaluation_model", "station_guidance", "customer_mining"];

@@ -58,6 +58,7 @@ public sealed class RecomputeCommandTests : IAsyncLifetime
     public async Task DisposeAsync() => await cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task Published_uploads_keep_their_batch_and_a_repeat_publishes_only_changes()
     {
         (await PublishAsync("scale", "--until", Time(2))).ShouldContain("Published 2 uploads");

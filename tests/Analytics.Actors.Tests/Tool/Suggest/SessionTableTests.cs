@@ -44,6 +44,7 @@ public sealed class SessionTableTests : IDisposable
     [Theory]
     [InlineData("German")]
     [InlineData("No known word")]
+    [Trait("Tier", "Gate")]
     public Task A_table_gives_the_load_of_its_sessions(string name) => CheckLoadAsync(name);
 
     [Fact]
@@ -142,6 +143,7 @@ public sealed class SessionTableTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task Faulty_rows_are_counted_and_the_lateness_covers_the_longest_plausible_session()
     {
         var output = await files.SuggestAsync(files.Write("t.csv", "station,start,end,kwh", "0,2024-01-01 08:00,2024-01-11 09:00,5",

@@ -22,6 +22,7 @@ public sealed class OcppIntervalTests
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public void Generated_chargers_give_the_energy_that_was_charged_in_both_views() => CheckRounds(16);
 
     [Fact, Trait("Suite", "properties")]

@@ -41,6 +41,7 @@ public sealed class OcppQuirkProperties(ITestOutputHelper output)
     [Theory]
     [InlineData(Quirks.None)]
     [InlineData(Quirks.OfflineQueue | Quirks.Repeats)]
+    [Trait("Tier", "Gate")]
     public void A_charger_that_follows_the_specification_is_right_without_a_warning(Quirks quirks)
     {
         for (var run = 0; run < 20; run++)

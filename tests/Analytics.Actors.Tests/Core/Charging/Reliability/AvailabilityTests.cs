@@ -213,6 +213,7 @@ public sealed class AvailabilityTests
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public void A_flood_of_statuses_keeps_the_state_bounded_and_the_timeline_complete()
     {
         var fleet = new FleetNode();

@@ -17,7 +17,7 @@ using static Analytics.Actors.Tests.Core.Charging.Ocpp.OcppFrames;
 namespace Analytics.Actors.Tests.Core.Charging.Reliability;
 
 /// <summary>Adds, replaces and removes the lookup of running views. CP1 has a fault and two failed attempts, and CP2 is silent.</summary>
-[Trait("Tier", "Component")]
+[Trait("Tier", "Gate")]
 public sealed class LookupChangeTests
 {
     private const string Table = """ "sites": { "entries": { "CP1": "S", "CP2": "S" } } """;

@@ -54,6 +54,7 @@ public sealed class UptimeQuirkProperties(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public void A_charger_without_quirks_is_right_without_a_warning()
     {
         for (var run = 0; run < 10; run++)

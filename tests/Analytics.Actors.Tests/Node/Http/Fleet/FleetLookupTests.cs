@@ -7,6 +7,7 @@ namespace Analytics.Actors.Tests.Node.Http.Fleet;
 public sealed class FleetLookupTests
 {
     [Fact]
+    [Trait("Tier", "Gate")]
     public async Task Each_gun_is_listed_once_after_a_lookup_is_added_and_removed()
     {
         await using var cluster = new ChargerCluster();

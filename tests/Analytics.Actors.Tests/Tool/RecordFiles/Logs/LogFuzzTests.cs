@@ -27,6 +27,7 @@ public sealed class LogFuzzTests : IDisposable
     public void Dispose() => files.Dispose();
 
     [Fact]
+    [Trait("Tier", "Gate")]
     public void A_damaged_file_gives_records_or_an_error_that_names_the_file()
     {
         var random = TestSeed.Random(1);
