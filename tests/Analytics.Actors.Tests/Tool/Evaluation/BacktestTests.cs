@@ -71,7 +71,7 @@ public class BacktestTests
 
     [Theory]
     [InlineData(300)]
-    [InlineData(1_000)]
+    [InlineData(3_000)]
     [Trait("Tier", "Gate")]
     public void The_retained_state_does_not_grow_with_the_history(int periods)
     {
