@@ -58,7 +58,7 @@ repeat_timeouts() {
   while IFS=$'\t' read -r -u 3 id assembly method; do
     ANALYTICS_LOGS=$results/logs-of-repeats step "$id" "repeat of ${method#Analytics.Actors.}" \
       run_assembly "$id" "$assembly" "FullyQualifiedName=$method"
-  done 3< <(python3 -B tests/runner/timeouts.py "$results")
+  done 3< <(python3 -B tests/runner/timeouts.py "$results" "${part:?}")
 }
 
 finish() { # finish NOT_RUN: prints the summary, and returns the exit code of the run

@@ -41,12 +41,14 @@ sys.exit(any(test[1] == "Failed" for test in tests))
 """
 SCRIPT = """set -uo pipefail
 . tests/runner/steps.sh
-run_tests unit Tests all
+part=gate
+run_tests "gate unit" Tests all
 repeat_timeouts
 repeat_timeouts
 eval "$MORE"
 finish nothing
 """
+LATER_SUITE = 'part=large; run_tests "large unit" Tests all; repeat_timeouts'
 
 
 def failed(message, name="Slow"):
@@ -92,7 +94,7 @@ class EvidenceTests(unittest.TestCase):
                 self.assertIn("Slow waits in run 2", summary)
 
     def test_a_repeat_does_not_excuse_the_same_method_in_a_later_step(self):
-        code, _ = self.run_tests([failed(TIMEOUT)], [passed()], [failed(TIMEOUT)], [failed(TIMEOUT)], more="run_tests large Tests all; repeat_timeouts")
+        code, _ = self.run_tests([failed(TIMEOUT)], [passed()], [failed(TIMEOUT)], [failed(TIMEOUT)], more=LATER_SUITE)
         self.assertEqual((1, 3), (code, len(self.repeats)))
 
     def test_a_repeat_that_runs_no_test_does_not_excuse_the_timeout(self):
@@ -110,12 +112,9 @@ class EvidenceTests(unittest.TestCase):
     def test_many_timeouts_are_not_repeated(self):
         self.assertEqual((1, []), (self.run_tests([failed(TIMEOUT, f"Test{number}") for number in range(6)])[0], self.repeats))
 
-    def test_the_repeats_of_an_earlier_step_do_not_count_as_many_timeouts(self):
-        names = [f"Test{number}" for number in range(5)]
-        first = [failed(TIMEOUT, name) for name in names]
-        repeats = [[passed(name) for name in names]] * len(names)
-        self.run_tests(first, *repeats, [failed(TIMEOUT)], [passed()], more="run_tests large Tests all; repeat_timeouts")
-        self.assertEqual("FullyQualifiedName=Tests.Slow", self.repeats[-1])
+    def test_many_timeouts_do_not_prevent_a_repeat_in_a_later_suite(self):
+        self.run_tests([failed(TIMEOUT, f"Test{number}") for number in range(6)], [failed(TIMEOUT)], [passed()], more=LATER_SUITE)
+        self.assertEqual(["all", "FullyQualifiedName=Tests.Slow"], self.repeats)
 
     def test_a_crash_of_the_test_host_fails_the_run_although_a_flaky_test_explains_the_exit_code(self):
         code, summary = self.run_tests([failed(TIMEOUT)], [passed()], remark="The active test run was aborted. Reason: Test host process crashed")
