@@ -41,6 +41,7 @@ public class NodeStartTests
         await using var cluster = await Cluster.StartAsync((folder, _) => $"store.path={folder.Path}");
         var node = cluster.StartNode("node-1");
         (await Record.ExceptionAsync(() => cluster.SettledAsync(EndLimit, node))).ShouldBeOfType<FailException>().Message.ShouldContain("could not start");
+        (await Record.ExceptionAsync(() => node.Process.LineAsync(_ => false, EndLimit))).ShouldBeOfType<FailException>();
     }
 
     [Fact]

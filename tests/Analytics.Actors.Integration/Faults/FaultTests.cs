@@ -99,8 +99,8 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
     {
         var victim = nodes[random.Next(nodes.Count)];
         var others = nodes.FindAll(node => node != victim);
-        // A node exits if it cannot reach the database or a broker during its start.
-        var needsAllStarted = fault is Fault.BrokerKill or Fault.DatabaseStop or Fault.DatabaseCrash;
+        // A node exits if it cannot reach the database during its start.
+        var needsAllStarted = fault is Fault.DatabaseStop or Fault.DatabaseCrash;
         foreach (var node in needsAllStarted ? nodes : [victim]) await cluster.StartedAsync(node);
         switch (fault)
         {
