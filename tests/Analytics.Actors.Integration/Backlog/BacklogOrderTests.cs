@@ -20,6 +20,7 @@ public sealed class BacklogOrderTests(SharedKafka kafka, ITestOutputHelper outpu
     }
 
     [RealKafkaFact]
+    [Trait(Suite.Trait, Suite.Faults)]
     public async Task Three_nodes_keep_the_order_when_one_is_killed_during_the_catch_up()
     {
         var database = await SharedPostgreSql.CreateDatabaseAsync();

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Integration.Backlog;
 
 /// <summary>Runs the default pipeline on one day of the demo's stations, with a node and with <c>analytics trace</c>.</summary>
 [Collection(RealKafkaTests.Name)]
-[Trait(Tier.Trait, Tier.Gate)]
+[Trait(Suite.Trait, Suite.Properties)]
 public sealed class DefaultPipelineBacklogTests(SharedKafka kafka)
 {
     private const long HourMs = 3_600_000;
