@@ -204,16 +204,24 @@ internal sealed partial class Cluster : IAsyncDisposable
     /// <summary>Waits until every shard runs on one of these nodes, and each of them has some.</summary>
     public async Task SettledAsync(TimeSpan limit, params IReadOnlyList<ClusterNode> on)
     {
-        await Wait.UntilAsync(
-            async () =>
-            {
-                CheckRunning(on);
-                var owned = await Task.WhenAll(on.Select(node => node.RunningShardsAsync()));
-                return owned.All(shards => shards.Count > 0) && owned.SelectMany(running => running).Order().SequenceEqual(Enumerable.Range(0, shards));
-            },
-            limit, () =>
-            $"all shards run on {string.Join(", ", on.Select(node => node.Name))}, of "
-                + $"which\n{string.Join('\n', on.Select(node => $"{node.Name} {node.Process.State()}"))}").AsSetupAsync();
+        try
+        {
+            await Wait.UntilAsync(
+                async () =>
+                {
+                    CheckRunning(on);
+                    var owned = await Task.WhenAll(on.Select(node => node.RunningShardsAsync()));
+                    return owned.All(shards => shards.Count > 0) && owned.SelectMany(running => running).Order().SequenceEqual(Enumerable.Range(0, shards));
+                },
+                limit, () =>
+                $"all shards run on {string.Join(", ", on.Select(node => node.Name))}, of "
+                    + $"which\n{string.Join('\n', on.Select(node => $"{node.Name} {node.Process.State()}"))}").AsSetupAsync();
+        }
+        catch (TimeoutException)
+        {
+            await Task.WhenAll(on.Select(node => node.LogStatusAsync()));
+            throw;
+        }
     }
 
     /// <summary>Waits until the last module has produced this many uploads, which shows that records are processed end to end.</summary>
@@ -313,6 +321,13 @@ internal sealed partial class Cluster : IAsyncDisposable
             if (await GetAsync("api/v1/shards?scope=node") is not { ValueKind: JsonValueKind.Array } shards) return [];
             return [.. shards.EnumerateArray().Where(shard => shard.GetProperty("phase").GetString() == "running")
                 .Select(shard => shard.GetProperty("shard").GetInt32())];
+        }
+
+        /// <summary>Saves the node's view of the cluster with the logs. A log does not show whether a node without shards is a member.</summary>
+        public async Task LogStatusAsync()
+        {
+            var log = new TestLog($"{name}-status");
+            foreach (var path in new[] { "health?scope=node", "api/v1/status", "api/v1/nodes", "api/v1/shards" }) log.Write($"{path}: {await GetAsync(path)}");
         }
 
         /// <summary>Returns a station's results from the history, or an empty list if the node reports an error or does not respond.</summary>
