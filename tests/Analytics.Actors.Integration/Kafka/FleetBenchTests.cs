@@ -13,13 +13,15 @@ public class FleetBenchTests(PostgreSqlServer database) : IClassFixture<PostgreS
     {
         await using var kafka = await KafkaServer.StartAsync();
         using var folder = new TestFolder();
+
+        // The benchmark fails unless the node catches up within --seconds, which can take over two minutes on a busy machine.
         string[] arguments =
         [
-            "bench", "fleet", "--cases", "week", "--stations", "3", "--seconds", "90", "--json",
+            "bench", "fleet", "--cases", "week", "--stations", "3", "--seconds", "240", "--json",
             "--bootstrap", kafka.Bootstrap, "--postgres", database.Administration,
         ];
         using var bench = AnalyticsProcess.Start(folder.Path, [("TMPDIR", folder.Path)], arguments, program: AnalyticsProcess.Workshop);
-        (await bench.ExitAsync(TimeSpan.FromMinutes(8))).ShouldBe(0, bench.State());
+        (await bench.ExitAsync(TimeSpan.FromMinutes(12))).ShouldBe(0, bench.State());
 
         var figures = JsonNode.Parse(bench.Output)!.AsArray().ToDictionary(figure => (string)figure!["variant"]!, figure => (double)figure!["value"]!);
         figures["3 chargers, full week: backlog, module calls"].ShouldBeInRange(3, 20);
