@@ -49,9 +49,9 @@ def log_excerpt(method: str, logs: Path) -> list[str]:
 
 
 def shorten(line: str) -> str:
-    """Returns a node's JSON log entry as text, and any other line unchanged."""
+    """Returns a node's JSON log entry as one line of text, and any other line unchanged."""
     try:
         entry = json.loads(line)
-        return f"{entry['timestamp']} {entry['level']} {entry['message']}"
+        return f"{entry['timestamp']} {entry['level']} {entry['message']}".replace("\n", " ")
     except (ValueError, TypeError, KeyError):
         return line

@@ -36,7 +36,7 @@ with tempfile.TemporaryDirectory() as folder:
 for method in ("Slow", "Other"):
     log = Path(os.environ["ANALYTICS_LOGS"], f"Tests.{method}", "0001-node-1.log")
     log.parent.mkdir(parents=True, exist_ok=True)
-    log.write_text(f'{{"timestamp": "12:00", "level": "WARNING", "message": "{method} waits in run {number}"}}\\n' + "INFO idle\\n" * 50)
+    log.write_text(f'{{"timestamp": "12:00", "level": "WARNING", "message": "{method} waits\\\\nin run {number}"}}\\n' + "INFO idle\\n" * 50)
 sys.exit(any(test[1] == "Failed" for test in tests))
 """
 SCRIPT = """set -uo pipefail
