@@ -1,4 +1,5 @@
 using Analytics.Actors.Core;
+using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Node.Hosting.Loop;
 using TopicPartition = Analytics.Actors.Core.TopicPartition;
@@ -21,16 +22,11 @@ internal sealed class ReadProgress(ShardRouter? shards, SourceConsumers? consume
     public async Task<IReadOnlyList<(TopicPartition Partition, long Next, long? End)>> SourcesAsync()
     {
         if (shards is null || consumers is null || opener is null) return [];
-        var read = await shards.SelectAsync(shard =>
-            (shard.Id, Positions: opener.Opened.Select(partition => (Partition: partition, Next: shard.PositionOf(partition))).ToList())).ConfigureAwait(false);
-        var running = read.Select(shard => shard.Id).ToHashSet();
-        var here = read.SelectMany(shard => shard.Positions).Where(position => position.Next is not null).GroupBy(position => position.Partition)
-            .ToDictionary(positions => positions.Key, positions => positions.Min(position => position.Next!.Value));
-        var elsewhere = opener.Stored.Where(position => !running.Contains(position.Shard))
-            .ToLookup(position => position.Position.Partition, position => position.Position.Next);
-        var reported = here.Where(position => running.Contains(settings().ReporterOf(position.Key))).ToList();
-        var ends = await Task.WhenAll(reported.Select(position => consumers.EndOf(position.Key))).ConfigureAwait(false);
-        return [.. reported.Select((position, index) => (position.Key, elsewhere[position.Key].Append(position.Value).Min(), ends[index]))];
+        var current = await shards.SelectManyAsync(shard => shard.Positions.Values.Select(position => new ShardPosition(shard.Id, position)))
+            .ConfigureAwait(false);
+        var running = current.Select(position => position.Shard).ToHashSet();
+        return await Task.WhenAll(opener.SlowestPositions(current).Where(slowest => running.Contains(settings().ReporterOf(slowest.Partition)))
+            .Select(async slowest => (slowest.Partition, slowest.Next, await consumers.EndOf(slowest.Partition).ConfigureAwait(false)))).ConfigureAwait(false);
     }
 
     /// <summary>Returns how many offsets of warm history follow this position.</summary>

@@ -116,8 +116,10 @@ internal sealed class SourceOpener : IAsyncDisposable
     /// <summary>The partitions that are open for reading.</summary>
     public IReadOnlyCollection<TopicPartition> Opened => [.. openings.Keys];
 
-    /// <summary>The stored positions of all shards in the cluster, as of the last poll.</summary>
-    public IReadOnlyList<ShardPosition> Stored => stored;
+    /// <summary>Returns the position of the cluster's slowest shard in each open partition.</summary>
+    /// <param name="current">The positions that are newer than the last poll of the store.</param>
+    public List<PartitionOffset> SlowestPositions(params IEnumerable<ShardPosition> current) =>
+        SlowestShard.Positions(openings.Values, settings.ShardCount, stored.Concat(current));
 
     /// <summary>Returns the settings by which a configuration version splits records. They are available for every version that an opening refers to.</summary>
     public ShardSettings SettingsOf(long version) => known[version];
@@ -159,7 +161,7 @@ internal sealed class SourceOpener : IAsyncDisposable
         try
         {
             // Clear the group claim. Nodes that keep running claim the group again.
-            if (committedAt is not null && MinOffsets() is { Count: > 0 } least) await lookup.CommitAsync(least, "").ConfigureAwait(false);
+            if (committedAt is not null && SlowestPositions() is { Count: > 0 } least) await lookup.CommitAsync(least, "").ConfigureAwait(false);
         }
         catch (BrokerUnavailableException)
         {
@@ -428,18 +430,10 @@ internal sealed class SourceOpener : IAsyncDisposable
     {
         if (committedAt is { } at && time.GetElapsedTime(at) < commitInterval) return;
         if (!await shards.AskShard(new ShardId(0), shard => shard is not null).WaitAsync(stopping.Token).ConfigureAwait(false)) return;
-        if (MinOffsets() is not { Count: > 0 } least) return;
+        if (SlowestPositions() is not { Count: > 0 } least) return;
         committedAt = time.GetTimestamp();
         var claim = new GroupClaim(settings.StoreId, node, time.GetUtcNow().ToUnixTimeMilliseconds(), (long)commitInterval.TotalMilliseconds);
         await lookup.CommitAsync(least, claim.ToString()).ConfigureAwait(false);
-    }
-
-    private List<PartitionOffset> MinOffsets()
-    {
-        var read = stored.Select(position => position.Position).ToLookup(position => (position.Partition, position.Incarnation), position => position.Next);
-        // No position is stored before the first checkpoint, so the start offset is used.
-        return [.. openings.Values.Select(opened =>
-            new PartitionOffset(opened.Partition, read[(opened.Partition, opened.Incarnation)].DefaultIfEmpty(opened.Begin).Min()))];
     }
 
     /// <summary>The position at which reading of a partition resumes.</summary>

@@ -80,8 +80,9 @@ public sealed class ClusterResponseTests : IDisposable
         foreach (var node in nodes) await node.WaitAppliedAsync("METERS", 12);
         await first.WaitUntilAsync("12 letters", async () => (await first.ReadAsync("/api/v1/dead-letters")).AsArray().Count == 12);
         await first.WaitUntilAsync("12 batches", async () => (int)(await first.ReadAsync("/api/v1/counters"))["batches_completed"]! == 12);
-        await first.WaitUntilAsync("nothing left to read",
-            async () => (await first.ReadAsync("/api/v1/positions")).AsArray().All(line => (int?)line!["lag"] == 0));
+        // A node that has not fetched the last record yet also reports no lag.
+        await first.WaitUntilAsync("nothing left to read", async () => (await first.ReadAsync("/api/v1/positions")).AsArray() is var positions
+            && positions.All(line => (int?)line!["lag"] == 0) && positions.Sum(line => (int)line!["next"]!) == Stations.Count);
 
         var ownerOf = await SamePictureAsync(nodes);
         await OneNodeAloneAsync(nodes);
