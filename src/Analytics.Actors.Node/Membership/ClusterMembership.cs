@@ -24,6 +24,9 @@ internal sealed class ClusterMembership : IAsyncDisposable
     // After this timeout, the nodes are looked up again, because the contacted nodes may be gone.
     private static readonly TimeSpan JoinLimit = TimeSpan.FromSeconds(3);
 
+    // Akka repeats a join request that gets no result forever, and ClusterLog drops its warnings.
+    private static readonly TimeSpan AdmittedWithin = TimeSpan.FromSeconds(60);
+
     // A member that is briefly unreachable may still recover.
     private static readonly TimeSpan StrandedAfter = TimeSpan.FromSeconds(3);
 
@@ -228,6 +231,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
     {
         var logged = false;
         long? strandedAt = null;
+        var hasRequested = false;
+        var requestingSince = time.GetTimestamp();
         var cluster = "";
         var up = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         system.Cluster.RegisterOnMemberUp(() => up.TrySetResult());
@@ -237,6 +242,11 @@ internal sealed class ClusterMembership : IAsyncDisposable
             strandedAt = IsStranded(system.Cluster) ? strandedAt ?? time.GetTimestamp() : null;
             if (strandedAt is { } since && time.GetElapsedTime(since) >= StrandedAfter)
                 return "the node that was handling the join request is gone";
+            // Only uninterrupted requests count. An unreachable member delays every join until it is removed, and Akka logs that member.
+            if (!hasRequested || !system.Cluster.State.Unreachable.IsEmpty) requestingSince = time.GetTimestamp();
+            if (time.GetElapsedTime(requestingSince) >= AdmittedWithin)
+                return $"the cluster did not admit this node within {AdmittedWithin.TotalSeconds:0} s. Check that the nodes can reach each other";
+            hasRequested = false;
             try
             {
                 // The other nodes admit a node only if its certificate fingerprint is in a heartbeat row.
@@ -277,7 +287,8 @@ internal sealed class ClusterMembership : IAsyncDisposable
                     addresses.Remove(system.Cluster.SelfAddress);
                     // A leaving node can accept a join request and exit before it has completed the join or handed over the shard coordinator.
                     var areAllLeaving = members.Count > 0 && members.TrueForAll(member => member.State == NodeState.Leaving);
-                    if (addresses.Count > 0 && !areAllLeaving) system.Cluster.JoinSeedNodes(addresses);
+                    hasRequested = addresses.Count > 0 && !areAllLeaving;
+                    if (hasRequested) system.Cluster.JoinSeedNodes(addresses);
                     else timeout = FastPoll;
                 }
 

@@ -56,6 +56,20 @@ public class LossTests
     }
 
     [Fact]
+    public async Task A_node_whose_join_requests_get_no_result_logs_a_warning_and_joins_as_a_new_incarnation()
+    {
+        await using var members = new Members();
+        var one = await members.StartAsync("one");
+        var starting = members.StartAsync("two", prepare: two => two.BeforeFirstJoin = () => two.DropMessagesAsync(one));
+        var log = members["two"].Log;
+        await log.WaitFor("Joining the cluster of one");
+        await members.AdvanceUntilAsync(() => log.Of("MemberRemoved").Count > 0);
+        await starting;
+        await members.AwaitShared("one", "two");
+        log.Of("MemberRemoved").ShouldHaveSingleItem().ShouldContain("within 60 s");
+    }
+
+    [Fact]
     public async Task After_a_network_partition_one_side_continues_and_the_other_rejoins()
     {
         await using var members = new Members();
