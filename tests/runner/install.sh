@@ -9,17 +9,16 @@ install_components() {
     || echo "The NumPy tests will be skipped." >&2
 }
 
-install_kafka() {
-  local variable variables options=(--current)
-  [ "${part:?}" != faults ] || options=()
-  variables=$(tests/get-kafka.sh "${options[@]}") || echo "The tests on a missing Kafka will be skipped${ANALYTICS_ALLOWED_SKIPS:+, which fails this run}." >&2
+install_kafka() { # install_kafka [OPTION]...: takes the options of get-kafka.sh
+  local variable variables
+  variables=$(tests/get-kafka.sh "$@") || echo "The tests on a missing Kafka will be skipped${ANALYTICS_ALLOWED_SKIPS:+, which fails this run}." >&2
   while read -r variable; do [ -z "$variable" ] || export "${variable?}"; done <<<"$variables"
   [ -n "${JAVA_HOME-}" ] || require_command javac default-jdk-headless
 }
 
 install_for_long_tests() {
   install_components
-  install_kafka
+  install_kafka --current
   (require_command ip iproute2) || echo "The tests with network namespaces will be skipped." >&2
   [ -x /usr/sbin/pgbouncer ] || require_command pgbouncer pgbouncer
   # Background steps install further packages, and cannot ask for a password.

@@ -87,6 +87,8 @@ run_gate() {
 
 run_faults() {
   install_for_long_tests
+  # This suite also needs the oldest supported Kafka.
+  install_kafka
   build || return
   build_programs
   integration_tests Suite=faults
