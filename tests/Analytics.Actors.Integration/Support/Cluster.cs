@@ -213,9 +213,7 @@ internal sealed partial class Cluster : IAsyncDisposable
                     var owned = await Task.WhenAll(on.Select(node => node.RunningShardsAsync()));
                     return owned.All(shards => shards.Count > 0) && owned.SelectMany(running => running).Order().SequenceEqual(Enumerable.Range(0, shards));
                 },
-                limit, () =>
-                $"all shards run on {string.Join(", ", on.Select(node => node.Name))}, of "
-                    + $"which\n{string.Join('\n', on.Select(node => $"{node.Name} {node.Process.State()}"))}").AsSetupAsync();
+                limit, () => $"all shards run on {string.Join(", ", on.Select(node => node.Name))}, of which\n{StateOf(on)}").AsSetupAsync();
         }
         catch (TimeoutException)
         {
@@ -239,7 +237,7 @@ internal sealed partial class Cluster : IAsyncDisposable
 
     public string BrokerState() => broker is null ? kafka!.State() : $"broker {broker.State()}";
 
-    public string State() => string.Join('\n', nodes.Select(node => $"{node.Name} {node.Process.State()}"));
+    public string State() => StateOf(nodes);
 
     public async ValueTask DisposeAsync()
     {
@@ -249,6 +247,8 @@ internal sealed partial class Cluster : IAsyncDisposable
         broker?.Dispose();
         folder.Dispose();
     }
+
+    private static string StateOf(IEnumerable<ClusterNode> shown) => string.Join('\n', shown.Select(node => $"{node.Name} {node.Process.State()}"));
 
     // A node that has crashed must fail the test at once. Otherwise the wait would time out, and the test would be repeated.
     private static void CheckRunning(IEnumerable<ClusterNode> awaited)
