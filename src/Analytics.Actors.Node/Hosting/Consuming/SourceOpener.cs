@@ -432,7 +432,9 @@ internal sealed class SourceOpener : IAsyncDisposable
         if (!await shards.AskShard(new ShardId(0), shard => shard is not null).WaitAsync(stopping.Token).ConfigureAwait(false)) return;
         if (SlowestPositions() is not { Count: > 0 } least) return;
         committedAt = time.GetTimestamp();
-        var claim = new GroupClaim(settings.StoreId, node, time.GetUtcNow().ToUnixTimeMilliseconds(), (long)commitInterval.TotalMilliseconds);
+        // Only a poll renews the claim, however short the commit interval is.
+        var everyMs = (long)Math.Max(commitInterval.TotalMilliseconds, Interval.TotalMilliseconds);
+        var claim = new GroupClaim(settings.StoreId, node, time.GetUtcNow().ToUnixTimeMilliseconds(), everyMs);
         await lookup.CommitAsync(least, claim.ToString()).ConfigureAwait(false);
     }
 
