@@ -65,6 +65,6 @@ esac
 for part in "${parts[@]}"; do
   "run_$part" || step "$part" "$part: could not start its tests" false
   repeat_timeouts
-  [ ! -f "$results/build.exit" ] || build || { not_run='the tests, because the build failed'; break; }
+  [ ! -f "$results/build.exit" ] || passed build || { not_run='the tests, because the build failed'; break; }
 done
 finish "$not_run"

@@ -31,7 +31,7 @@ build_release() { step release "build of the last release" last_release; }
 build_programs() {
   side_by_side build_release publish
   precompile_workshop
-  build_release && ANALYTICS_TEST_RELEASE=$(tail -n 1 "$results/release.log") && export ANALYTICS_TEST_RELEASE
+  passed release && ANALYTICS_TEST_RELEASE=$(tail -n 1 "$results/release.log") && export ANALYTICS_TEST_RELEASE
 }
 
 python_tests() { nice -n 19 python3 -B -m unittest discover -v "$1"; }
@@ -79,7 +79,7 @@ gate_tests() {
 run_gate() {
   install_for_long_tests
   side_by_side static_checks build_with_analyzers
-  build || return
+  passed build || return
   build_programs
   side_by_side gate_simulation gate_tests
   return 0

@@ -15,7 +15,7 @@ clean_up() {
 trap clean_up EXIT
 
 step() { # step ID TITLE COMMAND...: a step that has already run only returns its exit code
-  local id=$1 title=$2 started=$SECONDS code
+  local id=$1 title=$2 started=$SECONDS
   shift 2
   if [ ! -f "$results/$id.exit" ]; then
     echo "== $title"
@@ -24,8 +24,12 @@ step() { # step ID TITLE COMMAND...: a step that has already run only returns it
     echo "${PIPESTATUS[0]} $((SECONDS - started))" >"$results/$id.exit"
     echo "== $title: $((SECONDS - started)) s"
   fi
-  read -r code _ <"$results/$id.exit"
-  return "$code"
+  passed "$id"
+}
+
+passed() { # passed ID: returns the exit code of a step that has run
+  local code
+  read -r code _ <"$results/$1.exit" && return "$code"
 }
 
 side_by_side() { # side_by_side BACKGROUND FOREGROUND: runs two functions, and prints the output of the first one afterwards
