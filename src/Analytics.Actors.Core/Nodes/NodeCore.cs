@@ -13,6 +13,8 @@ namespace Analytics.Actors.Core.Nodes;
 /// <summary>Settings of the node's state machine. Times are in milliseconds.</summary>
 internal sealed record NodeSettings
 {
+    public const long DefaultReloadLimitMs = 1_000;
+
     public required ShardSettings Shards { get; init; }
 
     /// <summary>The maximum interval between checkpoints of a shard that has changes which it may not defer.</summary>
@@ -29,6 +31,12 @@ internal sealed record NodeSettings
 
     /// <summary>How long a revoked shard may finish its calls and send its outputs before its final checkpoint.</summary>
     public long ReleaseLimitMs { get; init; } = 5_000;
+
+    /// <summary>
+    /// How long a shard may finish its calls and send its outputs before it restarts with a new configuration version. A reload waits less than a
+    /// revocation, because an interrupted call restarts immediately.
+    /// </summary>
+    public long ReloadLimitMs { get; init; } = DefaultReloadLimitMs;
 
     /// <summary>Bounds of the random delay before a takeover or a failed commit is retried.</summary>
     public int RetryPauseMinMs { get; init; } = 200;
@@ -72,9 +80,6 @@ internal enum ShardPhase
 /// the node is taken over again after a random delay.</remarks>
 internal sealed class NodeCore
 {
-    // A reload waits less than a revocation, because an interrupted call restarts immediately.
-    private const long ReloadLimitMs = 1_000;
-
     private readonly NodeSettings settings;
     private readonly SortedList<ShardId, ShardSlot> slots = [];
     private readonly NodeCommits commits;
@@ -456,7 +461,7 @@ internal sealed class NodeCore
         }
 
         slot.IsReloading = true;
-        slot.DueMs = nowMs + Math.Min(settings.ReleaseLimitMs, ReloadLimitMs);
+        slot.DueMs = nowMs + Math.Min(settings.ReleaseLimitMs, settings.ReloadLimitMs);
     }
 
     private void Read(RunArrived read, long nowMs)

@@ -1,6 +1,7 @@
 using Akka.Hosting;
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Modules;
+using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Kafka;
@@ -35,6 +36,9 @@ internal sealed record NodeDependencies
 
     /// <summary>How long no shard must have left the node before it moves shards between its executors.</summary>
     public TimeSpan RebalanceDelay { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>See <see cref="NodeSettings.ReloadLimitMs"/>.</summary>
+    public TimeSpan ReloadLimit { get; init; } = TimeSpan.FromMilliseconds(NodeSettings.DefaultReloadLimitMs);
 
     /// <summary>The minimum timeout for queries to the shard loop and to other nodes. Tests raise it because they share their machine.</summary>
     public TimeSpan MinQueryTimeout { get; init; }

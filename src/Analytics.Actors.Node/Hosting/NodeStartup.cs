@@ -184,6 +184,7 @@ internal sealed class NodeStartup(NodeContext context, NodeConnections connectio
         UrgentIntervalMs = (long)options.Checkpoint.Waiting.TotalMilliseconds,
         UrgentIntervalMinMs = (long)Math.Ceiling(options.Checkpoint.Waiting.TotalMilliseconds / 5),
         ReleaseLimitMs = (long)(options.StopDeadline.TotalMilliseconds / 2),
+        ReloadLimitMs = (long)dependencies.ReloadLimit.TotalMilliseconds,
         Seed = Random.Shared.Next(),
         Executors = router.ExecutorCount,
     };

@@ -10,6 +10,7 @@ using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Storage.Sqlite;
 using Analytics.Actors.Tests.Core.Pipeline;
+using Analytics.Actors.Tests.Tool.Cli;
 using Analytics.Actors.Tool.Cli;
 
 namespace Analytics.Actors.Tests.Node.Http;
@@ -192,6 +193,7 @@ public sealed class ConfigurationNodeTests : IDisposable
         }
 
         await node.WaitUntilAsync("it is taken up", () => Task.FromResult(node.Host.Running!.ConfigurationWatcher.RunningVersion == 2));
+        await node.WaitReadyAsync();
         await using var platform = new Platform(broker, PipelineFiles.Valid(Text("stationId", 2, hasExtra: false)));
         var sent = 0;
         await node.WaitUntilAsync("the new module is called, from an offset on", async () =>
@@ -271,7 +273,8 @@ public sealed class ConfigurationNodeTests : IDisposable
 
     private LiveNode NewNode(EmbeddedBroker broker, string id, ConcurrentBag<long> second) => new(
         LiveNode.Options(broker.BootstrapServers, folder.FullName) with { NodeId = id }, PipelineFiles.Valid(Text("stationId", window: 2, hasExtra: false)),
-        Module("count"), Module("extra", second.Add));
+        // A reload that reaches its limit sends the unacknowledged uploads again.
+        dependencies => dependencies with { ReloadLimit = Waiting.Timeout }, Module("count"), Module("extra", second.Add));
 
     private static TestModule Module(string name, Action<long>? called = null) => new(name, (input, _) =>
     {
@@ -306,7 +309,7 @@ public sealed class ConfigurationNodeTests : IDisposable
 
     private async Task<string> ApplyAsync(LiveNode node, string text, LiveNode other)
     {
-        var (code, output) = await RunAsync(node, "apply", text, "--by", "张", "--comment", "a test");
+        var (code, output) = await RunAsync(node, "apply", text, "--by", "张", "--comment", "a test", "--wait", $"{Waiting.Timeout.TotalSeconds:0}");
         code.ShouldBe(CommandRoot.Done, output);
         output.ShouldContain("every node runs it");
         await other.WaitUntilAsync("the other node runs it too", () => Task.FromResult(other.Host.Running!.ConfigurationWatcher.RunningVersion == node.Host.Running!.ConfigurationWatcher.RunningVersion));
@@ -324,7 +327,7 @@ public sealed class ConfigurationNodeTests : IDisposable
         }
 
         using var output = new StringWriter(CultureInfo.InvariantCulture);
-        var code = await CommandRoot.RunAsync([.. arguments, "--address", node.Address, .. more], CliContext.Default, output, output, CancellationToken.None);
+        var code = await CommandRoot.RunAsync([.. arguments, "--address", node.Address, .. more], CommandRun.Context(), output, output, default);
         return (code, output.ToString());
     }
 }
