@@ -65,14 +65,9 @@ public sealed class ClusterResponseTests : IDisposable
         LiveNode[] nodes = [first, second];
         await first.StartAsync();
         await second.StartAsync();
-        await first.WaitUntilAsync("shards on both, and sources read", async () =>
-        {
-            var owners = await PhasesAsync(first, "");
-            var readers = (await first.ReadAsync("/api/v1/sources")).AsArray().Select(line => (string?)line!["node"]).ToList();
-            return readers.Count == 2 * LiveNode.Partitions && readers.All(reader => reader is not null) && owners.Count == LiveNode.Shards
-                && owners.All(shard => shard.Phase == "running") && owners.Select(shard => shard.Node).Distinct().Count() == 2;
-        });
-        foreach (var node in nodes) await node.WaitReadyAsync();
+        await LiveNode.WaitBalancedAsync(nodes);
+        await first.WaitUntilAsync("a node reports each partition",
+            async () => (await first.ReadAsync("/api/v1/sources")).AsArray().Count(line => line!["node"] is not null) == 2 * LiveNode.Partitions);
 
         await using var platform = new Platform(broker, pipeline);
         foreach (var station in Stations)

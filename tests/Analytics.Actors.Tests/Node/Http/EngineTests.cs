@@ -2,7 +2,6 @@ using System.Net;
 using System.Text.Json;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Node.Configuration;
-using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http.Engine.Protocol;
 using Analytics.Actors.Tests.Core;
 using Analytics.Actors.Tests.Core.Pipeline;
@@ -58,8 +57,7 @@ public sealed class EngineTests : IDisposable
         await using var second = new LiveNode(Options(broker.BootstrapServers) with { NodeId = "node-2" }, pipeline, Echo());
         await first.StartAsync();
         await second.StartAsync();
-        await first.WaitUntilAsync("both have shards",
-            async () => await first.Host.Running!.Shards.SumAsync(_ => 1) > 0 && await second.Host.Running!.Shards.SumAsync(_ => 1) > 0);
+        await LiveNode.WaitBalancedAsync(first, second);
         await using var platform = new Platform(broker, pipeline);
         var stations = Enumerable.Range(0, 16).Select(number => $"S{number}").ToList();
         await platform.SendAsync("METERS", JsonSerializer.Serialize(stations.Select((station, value) => new { stationId = station, value })));

@@ -1,6 +1,5 @@
 using System.Net;
 using Analytics.Actors.Node.Hosting;
-using Analytics.Actors.Node.Hosting.Loop;
 
 namespace Analytics.Actors.Tests.Node.Http;
 
@@ -23,7 +22,7 @@ public class HungLoopTests
             await using var second = new LiveNode(options with { NodeId = "node-2" }, pipeline);
             await first.StartAsync();
             await second.StartAsync();
-            await first.WaitUntilAsync("both run shards", async () => await ShardsAsync(first) > 0 && await ShardsAsync(second) > 0);
+            await LiveNode.WaitBalancedAsync(first, second);
 
             var blocked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var held = first.Host.Running!.Shards.AskAll(core =>
@@ -40,7 +39,7 @@ public class HungLoopTests
             });
             (await first.Host.Ending).ShouldBe(new ShutdownReason(true, "The shard loop has made no progress for 10 s."));
             (await first.GetAsync("/health/live")).Status.ShouldBe(HttpStatusCode.ServiceUnavailable);
-            await second.WaitUntilAsync("the other runs all shards", async () => await ShardsAsync(second) == LiveNode.Shards);
+            await LiveNode.WaitBalancedAsync(second);
             (await first.Host.StopAsync()).ShouldNotBeEmpty();
             hold.Set();
             await Task.WhenAny(held);
@@ -51,6 +50,4 @@ public class HungLoopTests
             folder.Delete(true);
         }
     }
-
-    private static async Task<long> ShardsAsync(LiveNode node) => await node.Host.Running!.Shards.SumAsync(_ => 1);
 }

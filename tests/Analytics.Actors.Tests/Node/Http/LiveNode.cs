@@ -9,6 +9,7 @@ using Analytics.Actors.Kafka;
 using Analytics.Actors.Kafka.Embedded;
 using Analytics.Actors.Node.Configuration;
 using Analytics.Actors.Node.Hosting;
+using Analytics.Actors.Node.Hosting.Loop;
 using Analytics.Actors.Node.Http;
 using Analytics.Actors.Node.Http.Peers;
 using Analytics.Actors.Storage;
@@ -140,6 +141,17 @@ internal sealed class LiveNode : IAsyncDisposable
 
     public Task WaitReadyAsync() =>
         WaitUntilAsync("ready", async () => (await GetAsync("/health/ready")).Status == HttpStatusCode.OK).AsSetupAsync();
+
+    /// <summary>Waits until the nodes are ready and run equal shares of all shards. Before that, a shard may still move.</summary>
+    public static Task WaitBalancedAsync(params LiveNode[] nodes) => nodes[0].WaitUntilAsync("the nodes run equal shares of the shards", async () =>
+    {
+        foreach (var node in nodes)
+        {
+            if (!await node.Host.IsReadyAsync() || await node.Host.Running!.Shards.SumAsync(_ => 1) != Shards / nodes.Length) return false;
+        }
+
+        return true;
+    }).AsSetupAsync();
 
     public async Task<(HttpStatusCode Status, JsonNode Body)> GetAsync(string path)
     {

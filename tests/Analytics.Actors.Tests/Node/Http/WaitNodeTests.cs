@@ -31,10 +31,7 @@ public sealed class WaitNodeTests : IDisposable
         await using var platform = new Platform(broker, LiveNode.Meters);
         await node.StartAsync();
         await peer.StartAsync();
-        await node.WaitUntilAsync("two shards on each node", async () => (await node.ReadAsync("/api/v1/shards")).AsArray()
-            .Where(line => (string?)line!["phase"] == "running").CountBy(line => $"{line!["node"]}").Count(owner => owner.Value == 2) == 2);
-        await node.WaitReadyAsync();
-        await peer.WaitReadyAsync();
+        await LiveNode.WaitBalancedAsync(node, peer);
         var stations = Enumerable.Range(1, 200).Select(number => $"S{number}").Where(id => options.ShardOf(id).Value == 0).Take(2).ToList();
         try
         {

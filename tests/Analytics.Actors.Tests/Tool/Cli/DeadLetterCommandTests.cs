@@ -65,8 +65,7 @@ public sealed class DeadLetterCommandTests : IDisposable
         ((bool)JsonNode.Parse(await applied.Content.ReadAsStringAsync())!["applied"]!).ShouldBeTrue();
         await using var second = new LiveNode(LiveNode.Options(broker.BootstrapServers, folder.FullName) with { NodeId = "node-2" }, corrected, module);
         await second.StartAsync();
-        await second.WaitUntilAsync("shards on both", async () => await Running(second) is > 0 and < LiveNode.Shards && await Running(first) is > 0);
-        await second.WaitReadyAsync();
+        await LiveNode.WaitBalancedAsync(first, second);
         var theirs = (await first.ReadAsync("/api/v1/cluster?scope=node"))["nodes"]![0]!["shards"]!.AsArray().Select(shard => (int)shard!).ToList();
         // A command for a dead letter in the other node's shards is forwarded to that node.
         (code, _, error) = await Run(second, "replay", $"{theirs[0]}-9999");

@@ -164,6 +164,7 @@ public sealed class FleetTests(FleetFixture fixture) : IClassFixture<FleetFixtur
         var one = await cluster.StartAsync();
         await one.WaitUntilAsync("the metric has all guns", async () => await GunsAsync(one) == 40);
         var two = await cluster.StartAsync(cluster.Options("node-2"));
+        await LiveNode.WaitBalancedAsync(one, two);
         await two.WaitUntilAsync("the nodes share the guns", async () => await GunsAsync(two) is > 0 and < 40 and var own && own + await GunsAsync(one) == 40);
         foreach (var member in new[] { one, two })
         {
