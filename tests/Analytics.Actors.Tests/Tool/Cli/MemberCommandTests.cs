@@ -44,8 +44,7 @@ public sealed class MemberCommandTests : IDisposable
         run.Lines.ShouldContain(line => line.Contains("  leaving  ", StringComparison.Ordinal) && line.Contains("  node-2  ", StringComparison.Ordinal)
             && line.EndsWith("(by anna)", StringComparison.Ordinal));
         run.Lines.ShouldContain(line => line.Contains("  left  ", StringComparison.Ordinal));
-        run.Lines.ShouldContain(line => line.Contains("  takenOver  ", StringComparison.Ordinal) && line.Contains("  shard ", StringComparison.Ordinal)
-            && line.Contains("ms", StringComparison.Ordinal));
+        run.Output.ShouldMatch(@"  takenOver +node-\d +shard \d +<?[\d.]+(µs|ms|s|m\d+s)");
         run = await CommandRun.AtAsync(first, "cluster", "leave", "node-2");
         (run.Code, run.Error.Trim()).ShouldBe((1, "Node node-2 is already in the state \"left\"."));
         await first.WaitUntilAsync("all shards on the first",
