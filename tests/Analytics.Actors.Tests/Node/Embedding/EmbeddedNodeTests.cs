@@ -47,8 +47,8 @@ public sealed class EmbeddedNodeTests : IDisposable
         var node = host.Services.GetRequiredService<AnalyticsService>().Node!;
         // The actor system starts concurrently with the rest of the node.
         await extended.Task.EventuallyAsync();
+        await log.WaitFor("ModuleNotDeclared: Module stranger ");
         node.Context.Modules.IsInstalled("known").ShouldBeTrue();
-        log.All.ShouldContain(line => line.StartsWith("ModuleNotDeclared: Module stranger ", StringComparison.Ordinal));
         // The log that the node exposes contains no entries of the application.
         host.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Application").LogInformation("a secret of the application");
         var shown = node.Context.Log.Take(null, 1_000, LogLevel.Trace, null);

@@ -166,8 +166,11 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         var applied = 0.0;
         var registrar = new ClusterRegistrar(
             store,
-            new NodeIdentity(id, "1.2.3", ["router", "shard"], time.GetUtcNow(), () => $"http://{id}:8000",
-                () => Task.FromResult(new NodeStats(3, applied += 1_000, 2, 7))),
+            new NodeIdentity(id, "1.2.3", ["router", "shard"], time.GetUtcNow(), () => $"http://{id}:8000", () =>
+            {
+                own.IsBeating = true;
+                return Task.FromResult(new NodeStats(3, applied += 1_000, 2, 7));
+            }),
             own, NullLogger.Instance);
         nodes.Add((registrar, store, own));
         registrar.Start();
@@ -182,7 +185,8 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
     {
         var waited = nodes.Where(node => only.Length == 0 || only.Contains(node.Registrar)).Select(node => node.Time).ToList();
         using var timeout = new CancellationTokenSource(Waiting.Timeout);
-        await UntilAsync(node => node.Waits > 0);
+        // A heartbeat that began before the test's last change must not count.
+        await UntilAsync(node => node.Waits > 0 && !node.IsBeating);
         var before = waited.ToDictionary(node => node, node => node.Waits);
         time.Advance(ClusterRegistrar.Interval);
         await UntilAsync(node => node.Waits > before[node]);
@@ -210,6 +214,9 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
     private sealed class NodeTime(FakeTimeProvider common) : TimeProvider
     {
         private int waits;
+        private volatile bool isBeating;
+
+        public bool IsBeating { get => isBeating; set => isBeating = value; }
 
         public int Waits => Volatile.Read(ref waits);
 
@@ -222,7 +229,9 @@ public sealed class ClusterRegistrarTests : IAsyncLifetime
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
             var timer = common.CreateTimer(callback, state, dueTime < TimeSpan.FromSeconds(1) && dueTime > TimeSpan.Zero ? TimeSpan.Zero : dueTime, period);
-            if (dueTime == ClusterRegistrar.Interval) Interlocked.Increment(ref waits);
+            if (dueTime != ClusterRegistrar.Interval) return timer;
+            Interlocked.Increment(ref waits);
+            isBeating = false;
             return timer;
         }
     }

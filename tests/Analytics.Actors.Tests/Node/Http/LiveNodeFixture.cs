@@ -72,7 +72,7 @@ public sealed class LiveNodeFixture : IAsyncLifetime
         await platform.ReadAsync("MODULE-OUTPUT-STATION_GUIDANCE", 2);
         await Node.WaitUntilAsync("at rest", async () =>
             (await Node.ReadAsync("/api/v1/shards")).AsArray().All(shard => shard!["outbox"]!.GetValue<int>() == 0 && shard["batches"]!.GetValue<int>() == 0)
-            && (await Node.ReadAsync("/api/v1/sources")).AsArray().All(source => source!["lag"] is not { } lag || lag.GetValue<long>() == 0));
+            && (await Node.ReadAsync("/api/v1/sources")).AsArray().All(source => (long?)source!["lag"] == 0));
     }
 
     public async Task DisposeAsync()

@@ -127,6 +127,7 @@ public sealed class StationDiagnosisTests : IAsyncLifetime
             && line.Contains("no model of it (") && line.EndsWith("). Run: analytics station ill why"));
         var issue = (await node.ReadAsync("/api/v1/troubles")).AsArray().ShouldHaveSingleItem()!;
         (issue["station"]!.ToString(), issue["of"]!.ToString(), issue["kind"]!.ToString()).ShouldBe(("ill", "peak", "call-error"));
+        await platform.ReadAsync(pipeline.Modules["peak"].OutputTopic, 1);
         var results = await CommandRun.AtAsync(node, "results", "peak");
         results.Lines[0].ShouldMatch("Z  ill  failed: .*no model of it \\(StationDiagnosisTests.cs:[0-9]+\\)$");
         results.Lines.ShouldContain("  well  kw 1");

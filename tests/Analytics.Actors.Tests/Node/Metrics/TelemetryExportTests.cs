@@ -40,6 +40,9 @@ public sealed class TelemetryExportTests : IDisposable
         await using var platform = new Platform(broker, pipeline);
         await platform.SendAsync(SmallPipelines.Meters, SmallPipelines.Values(7, "S1"));
         await platform.ReadAsync("MODULE-OUTPUT-M", 1);
+        // The span of an upload ends with its acknowledgement, which can arrive after a consumer has read the upload.
+        await node.WaitUntilAsync("the upload is acknowledged",
+            async () => (await node.ReadAsync("/api/v1/shards")).AsArray().All(shard => (int)shard!["outbox"]! == 0));
         logging.CreateLogger("Test").LogInformation("a line for {Somebody}", "the collector");
         var families = (await node.ScrapeAsync()).Families.Where(family => family.Value.Samples.Count > 0).Select(family => family.Key).ToList();
         telemetry.Dispose();

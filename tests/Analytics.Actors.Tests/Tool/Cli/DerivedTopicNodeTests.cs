@@ -167,6 +167,8 @@ public sealed class DerivedTopicNodeTests : IDisposable
         var file = Path.Combine(folder.FullName, "pipeline.json");
         await File.WriteAllTextAsync(file, text);
         (await CommandRun.AtAsync(node, "config", "apply", file, "--by", "anna")).Lines[^1].ShouldBe("Every node runs it.");
+        // The shards restart with the new version, and reject commands until they run again.
+        await node.WaitReadyAsync();
     }
 
     private async Task<LiveNode> StartAsync(EmbeddedBroker broker, PipelineConfiguration pipeline)
