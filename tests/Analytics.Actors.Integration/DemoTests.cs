@@ -109,13 +109,14 @@ public class DemoTests
         using var folder = new TestFolder();
         using var port = new ReservedPort();
         string? dashboard = null;
-        await RunUntilAsync(Signal.Interrupt, HasUploads, "--stations", "50", "--port", $"{port.Number}", "--pipeline", Pipeline(folder));
+        await RunUntilAsync(Signal.Interrupt, HasOutputs, "--stations", "50", "--port", $"{port.Number}", "--pipeline", Pipeline(folder));
         dashboard.ShouldNotBeNull().ShouldContain($"127.0.0.1:{port.Number}/");
 
-        bool HasUploads(string line)
+        bool HasOutputs(string line)
         {
             if (line.Contains("dashboard http", StringComparison.Ordinal)) dashboard = line;
-            return Progress(line, "uploads") > 0;
+            // The first upload can precede the records that make a station ready. The first bad record follows them.
+            return Progress(line, "uploads") > 0 && Progress(line, "dead letters") > 0;
         }
     }
 

@@ -51,6 +51,8 @@ public class SampleTests
         await using (var store = new SqliteCheckpointStore(folder.File("node.db")))
         {
             await store.OpenAsync("analytics", 16, CancellationToken.None);
+            // Only a node with a heartbeat row can be fenced.
+            await Wait.UntilAsync(async () => (await store.ReadNodesAsync(CancellationToken.None)).Count > 0, Limit, sample.State);
             await store.FenceNodeAsync(NodeId, "a test", CancellationToken.None);
         }
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Analytics.Actors.Core;
 using Analytics.Actors.Integration.Support;
 using Analytics.Actors.Storage.Sqlite;
@@ -34,6 +35,11 @@ public sealed class ChangedLogTests(SharedKafka kafka)
         var sent = (await Task.WhenAll(Enumerable.Range(0, Cluster.Partitions).Select(partition => records.SendAsync(partition, 3)))).SelectMany(numbers =>
             numbers).ToList();
         await records.WaitUploadedAsync(sent);
+        // The uploads do not show that the shards without a station have also read the records.
+        await Wait.UntilAsync(
+            async () => await node.GetAsync("/api/v1/sources") is { ValueKind: JsonValueKind.Array } sources
+                && sources.EnumerateArray().Sum(source => source.GetProperty("position").GetInt64()) == 3 * Cluster.Partitions,
+            Limit, () => $"all shards have read the records; {cluster.State()}");
         (await node.EndAsync(Signal.Terminate)).ShouldBe(0, cluster.State());
 
         // Every record is older than one millisecond, so retention deletes all of them.

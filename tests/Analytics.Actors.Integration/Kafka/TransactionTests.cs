@@ -75,8 +75,8 @@ public sealed class TransactionTests(SharedKafka kafka)
 
         // The group's committed offsets show no lag to monitoring tools.
         var partitions = Enumerable.Range(0, 3).Select(partition => new Core.TopicPartition(Cluster.Feed, partition)).ToList();
-        var ends = new Dictionary<Core.TopicPartition, long>();
-        foreach (var partition in partitions) ends[partition] = (await admin.RangeAsync(Cluster.Feed, partition.Partition)).End;
+        // Each transaction adds a record and a marker. The broker may not have written the last markers yet.
+        var ends = partitions.ToDictionary(partition => partition, partition => partition.Partition == 1 ? 4L : 2L);
         IReadOnlyDictionary<Core.TopicPartition, long> committed = ends;
         await Wait.UntilAsync(
             async () => (committed = await groups.GetCommittedAsync($"{Cluster.Group}.router", partitions)) is var now
