@@ -25,6 +25,7 @@ public class FrozenOwnerTests(ITestOutputHelper output)
         await using var feed = new NumberedFeed(cluster, 1);
         cluster.StartNode("node-1");
         cluster.StartNode("node-2");
+        foreach (var node in cluster.Nodes) await cluster.StartedAsync(node);
         await cluster.UploadedAsync(20, Limit);
         for (var round = 0; round < count; round++)
         {

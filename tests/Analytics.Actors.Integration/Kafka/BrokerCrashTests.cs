@@ -129,6 +129,7 @@ public class BrokerCrashTests(ITestOutputHelper output)
         await using (var feed = new NumberedFeed(cluster, 1))
         {
             var node = cluster.StartNode("node-1");
+            await cluster.StartedAsync(node);
             await cluster.UploadedAsync(20, Limit);
             await strike(cluster, feed);
             await feed.EndAsync();
