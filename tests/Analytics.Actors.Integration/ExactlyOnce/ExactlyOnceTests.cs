@@ -197,7 +197,7 @@ public sealed class ExactlyOnceTests(ReplicatedKafka kafka, PostgreSqlServer dat
     {
         Dictionary<string, List<double>> seconds = new() { [On] = [], [Off] = [] };
         await using var cluster = await StartAsync();
-        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, perSecond: 60);
+        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: int.MaxValue, perSecond: 60);
         for (var run = 0; run < 10; run++)
         {
             var setting = run % 2 == 0 ? On : Off;

@@ -69,7 +69,7 @@ public sealed class FaultTests(ReplicatedKafka kafka, PostgreSqlServer database,
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartOnAsync(
             kafka.Server, settings: [$"kafka.exactlyOnce={(isExactlyOnce ? "true" : "false")}", $"store.url={address}"]);
-        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, waitingMax: 600, perSecond: isExactlyOnce ? 60 : null);
+        await using var feed = new NumberedFeed(cluster, TestOptions.Seed, perSecond: isExactlyOnce ? 60 : null);
         List<Cluster.ClusterNode> nodes = [.. Enumerable.Range(1, nodeCount).Select(number => cluster.StartNode($"node-{number}"))];
         await cluster.SettledAsync(Limit, nodes);
         foreach (var fault in faults)

@@ -32,7 +32,7 @@ internal sealed class NumberedFeed : IAsyncDisposable
 
     /// <param name="waitingMax">The feed pauses while this many records wait for their last upload. Otherwise a busy machine would never catch up.</param>
     /// <param name="perSecond">The total record rate of all partitions, or null for a low default rate.</param>
-    public NumberedFeed(Cluster cluster, int seed, int waitingMax = int.MaxValue, int? perSecond = null)
+    public NumberedFeed(Cluster cluster, int seed, int waitingMax = 600, int? perSecond = null)
     {
         (this.cluster, this.waitingMax) = (cluster, waitingMax);
         period = perSecond is { } wanted ? TimeSpan.FromSeconds((double)Cluster.Partitions / wanted) : Trickle;

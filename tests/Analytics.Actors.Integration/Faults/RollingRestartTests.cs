@@ -51,7 +51,7 @@ public class RollingRestartTests(ITestOutputHelper output)
         await using var audit = await CommitAudit.StartAsync(address);
         await using var cluster = await Cluster.StartAsync((_, node) => $"store.url={address};Application Name={node}");
         cluster.ToleratesPauses = true;
-        await using var feed = new NumberedFeed(cluster, 1, perSecond: recordsPerSecond);
+        await using var feed = new NumberedFeed(cluster, 1, waitingMax: 15 * recordsPerSecond, perSecond: recordsPerSecond);
         for (var number = 1; number <= nodes; number++) await cluster.StartedAsync(cluster.StartNode($"node-{number}"));
         await cluster.SettledAsync(Limit, cluster.Nodes);
         await feed.MoreAsync(recordsPerSecond);
