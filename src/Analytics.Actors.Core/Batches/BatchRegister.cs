@@ -20,7 +20,7 @@ namespace Analytics.Actors.Core.Batches;
 /// <param name="progress">The positions of the other shards. A batch waits past its deadline for a shard that is still catching up.</param>
 /// <param name="isAhead">Returns true if this shard has not yet read the given offset of a source partition.</param>
 internal sealed class BatchRegister(
-    ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets dedupOffsets, TopicPartition log, ShardProgress progress,
+    ShardSettings settings, ShardOutputs outputs, IBatchHandlers handlers, DedupOffsets dedupOffsets, TopicPartition log, StoredPositions progress,
     Func<SourcePartition, long, bool> isAhead)
 {
     // A manifest arrives shortly after its record's station events, unless this shard is lagging.

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching.Merging;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;
@@ -80,6 +81,7 @@ internal sealed class ShardReader
     public void Close(TopicPartition partition)
     {
         shard.Warming.Remove(partition);
+        shard.Progress.Close(partition);
         if (!partitions.Remove(partition, out var input)) return;
         StopFetching(input);
         input.Merge.Remove(input);
@@ -123,11 +125,13 @@ internal sealed class ShardReader
     public void Receive(LogEnds ends, long nowMs)
     {
         if (ends.Version < shard.ConfigurationVersion) return;
-        foreach (var (partition, end) in ends.Offsets)
+        // No input can be blamed for an outage of all brokers, or for a time in which this process was frozen.
+        if (ends.HasResponse && !shard.Progress.Brokers.IsRecent(ends.AskedMs)) groups.ForEach(static merge => merge.RestartWaits());
+        shard.Progress.UpdateReceived(ends);
+        foreach (var partition in shard.Progress.MergedPartitions(ends))
         {
-            if (GroupOf(partition) is null || (shard.Settings.ReaderOf(partition) ?? shard.Id) != shard.Id || ends.Unread.Contains(partition.Topic)) continue;
             var input = InputOf(partition, nowMs);
-            input.SetEnd(end, ends.AskedMs);
+            if (ends.Offsets[partition] != LogEnds.Unknown) input.EndSeen();
             input.Merge.Update(input, nowMs);
             if (input.Reported != input.Readiness) unreported.Enqueue(input);
         }
@@ -135,15 +139,12 @@ internal sealed class ShardReader
         foreach (var (partition, input) in partitions)
             if (input.Opening is null && (!ends.Offsets.ContainsKey(partition) || ends.Unread.Contains(partition.Topic))) Close(partition);
         foreach (var channel in channels.SelectMany(bySender => bySender)) channel.Refresh(nowMs);
-        foreach (var merge in groups)
-        {
-            merge.EndsSeen(ends);
-            Activate(merge);
-        }
+        groups.ForEach(Activate);
     }
 
     public void ClockSetBack(long byMs, long nowMs)
     {
+        shard.Progress.ClockSetBack(byMs, nowMs);
         foreach (var merge in groups) merge.ClockSetBack(byMs, nowMs);
     }
 

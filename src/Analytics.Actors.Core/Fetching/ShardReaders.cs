@@ -1,4 +1,5 @@
 using Analytics.Actors.Core.Fetching.Merging;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Sources;

@@ -91,7 +91,7 @@ internal sealed class NodeCore
     private readonly List<OutboxEntry> sendable = [];
     private readonly ShardReaders sources;
     private readonly List<ShardId> reading = [];
-    private readonly ShardProgress progress = new();
+    private readonly StoredPositions positions = new();
     private readonly Dictionary<string, long> appliedBefore = new(StringComparer.Ordinal);
 
     // Uncollected events of shards that this node has given up.
@@ -225,7 +225,7 @@ internal sealed class NodeCore
                 sources.Receive(arrived.Message, nowMs);
                 break;
             case SourceOpened opened: sources.Open(opened.Opening, nowMs); break;
-            case PositionsSeen seen: progress.Update(seen.Positions, nowMs); break;
+            case PositionsSeen seen: positions.Update(seen.Positions, nowMs); break;
             case EpochsSeen seen:
                 // A lower epoch was read before the takeover.
                 foreach (var slot in slots.Values.Where(slot => slot.Shard?.Epoch.Value < seen.Epochs.GetValueOrDefault(slot.Id).Value).ToList())
@@ -236,7 +236,7 @@ internal sealed class NodeCore
                 if (ends.AskedMs > nowMs) break;
                 sources.Receive(ends, nowMs);
                 if (!isPeriodic) break;
-                foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(ends.Offsets, ends.AskedMs, nowMs);
+                foreach (var slot in slots.Values) Enter(slot).Shard?.UpdateEndOffsets(ends, nowMs);
                 break;
             case SourceClosed closed: sources.Close(closed.Partition); break;
             case CallReturned returned: Touch(returned.Call.Shard)?.CallReturned(
@@ -415,7 +415,7 @@ internal sealed class NodeCore
         }
 
         Enter(slot);
-        var shard = new Shard(shardSettings, recovered, progress, new TurnBudget(settings.Meter, settings.TurnCostMax), nowMs);
+        var shard = new Shard(shardSettings, recovered, positions, new TurnBudget(settings.Meter, settings.TurnCostMax), nowMs);
         if (isHolding) shard.Calls.Hold();
         slot.Shard = shard;
         slot.Phase = ShardPhase.Running;

@@ -2,6 +2,7 @@ using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
@@ -134,7 +135,7 @@ internal sealed class Arrivals(
         var station = record.Key is { } key && residents.Find(key.Span) is { Entry.IsCounted: true } resident ? resident : null;
         var isEntered = station is not null && intake.Buffered.Count == 0 && intake.TryEnter(step, [station], false, nowMs);
         cursor.Current = new RecordAddress(record.Partition, record.Offset);
-        if (isEntered && dispatcher.TryApplyPlain(record, reading.Partition, station!, intake.Clock.At(nowMs), nowMs))
+        if (isEntered && dispatcher.TryApplyPlain(record, reading, station!, intake.Clock.At(nowMs), nowMs))
         {
             cursors.Advance(reading.Partition, record.Offset + 1);
             return;

@@ -3,10 +3,12 @@ using Analytics.Actors.Core.Batches;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Records.Timestamps;
 using Analytics.Actors.Core.Routing;
+using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Times;
 using Analytics.Actors.Core.Windows;
@@ -58,13 +60,13 @@ internal sealed class EventDispatcher(
     /// </summary>
     /// <param name="station">The station that the record's key identifies.</param>
     /// <returns>False if nothing was done and the record must take the general path.</returns>
-    public bool TryApplyPlain(in LogRecord record, PartitionCursor partitionCursor, Station station, long clockMs, long nowMs)
+    public bool TryApplyPlain(in LogRecord record, RunCursor reading, Station station, long clockMs, long nowMs)
     {
         if (record.Value.Length > settings.RecordBytesMax - RecordRouting.EnvelopeBytes) return false;
-        var source = partitionCursor.Plain ??= PlainSourceOf(partitionCursor);
+        var source = reading.Plain ??= PlainSourceOf(reading.Partition);
         if (!RecordTimestamp.IsMilliseconds(record.TimestampMs) || record.TimestampMs - clockMs > source.AheadMaxMs) return false;
         if (settings.Skipped.Find(source.Source, record.Offset) is not null || !source.TryBegin(record)) return false;
-        var dedup = source.Dedup ??= deduplicator.OffsetOf(partitionCursor.Partition, source.Source);
+        var dedup = source.Dedup ??= deduplicator.OffsetOf(record.Partition, source.Source);
         var place = new EventOffset(record.Offset, 0, 0);
         if (deduplicator.IsNew(dedup, source.Source, place))
         {

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Modules;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
@@ -41,7 +42,7 @@ internal sealed class Shard
     private readonly RecordCursor cursor;
     private readonly GlobalWindows globals;
     private readonly ShardBacklog backlog;
-    private readonly SourceProgress progress;
+    private readonly IdleClocks idleClocks;
     private readonly ISourceObserver[] observers;
 
     // The value of MayRelease at the last checkpoint that was taken, and at the last one that has committed.
@@ -61,7 +62,7 @@ internal sealed class Shard
     private (ShardCheckpoint Checkpoint, IReadOnlyList<TopicPartition> Held, long? TakenMs)? committing;
 
     /// <param name="otherShards">The positions of the other shards, as the node last read them from the store.</param>
-    public Shard(ShardSettings settings, RecoveredShard recovered, ShardProgress otherShards, TurnBudget turn, long nowMs)
+    public Shard(ShardSettings settings, RecoveredShard recovered, StoredPositions otherShards, TurnBudget turn, long nowMs)
     {
         this.settings = settings;
         this.turn = turn;
@@ -78,7 +79,8 @@ internal sealed class Shard
         backlog = new ShardBacklog(settings, Outputs, Calls, Handlers);
         observers = [.. settings.Pipeline.DeviceWindows.Values
             .Select(window => IDeviceProtocol.Instance.CreateSourceObserver(window, settings, Outputs)).OfType<ISourceObserver>()];
-        progress = new SourceProgress(settings, Id, Outputs.Clocks, cursors, backlog, observers, nowMs);
+        Progress = new ShardProgress(settings, Id, Outputs.Clocks, cursors, observers, nowMs);
+        idleClocks = new IdleClocks(settings, Progress, Outputs.Clocks, cursors, backlog, observers);
 
         // Each object calls only objects that were created before it: arrivals call stations, stations call batches, and batches call
         // handlers.
@@ -90,7 +92,7 @@ internal sealed class Shard
             pipeline.TimeZone, settings.TimestampAheadMaxMs, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans, Outputs.Clocks);
         cursor = windowContexts.Cursor;
         globals = new GlobalWindows(windowContexts);
-        var stationContext = new StationContext(settings, Outputs, outcomes, Calls, windowContexts, globals, progress);
+        var stationContext = new StationContext(settings, Outputs, outcomes, Calls, windowContexts, globals, idleClocks);
         stations = new ShardStations(settings, Outputs, Calls, windowContexts, stationContext, turn, recovered.CheckpointNumber, nowMs);
         Commands = new StationCommandQueue(stations, Outputs);
 
@@ -119,6 +121,7 @@ internal sealed class Shard
     public BatchRegister Batches { get; }
     public BatchHandlers Handlers { get; }
     public ShardScores Scores { get; }
+    public ShardProgress Progress { get; }
     internal StationCommandQueue Commands { get; }
 
     /// <summary>The module calls of the shard's stations and batch handlers.</summary>
@@ -155,7 +158,7 @@ internal sealed class Shard
 
     /// <summary>The sources of devices, each with the timestamp of its newest record.</summary>
     public IEnumerable<(string Topic, long NewestMs, bool IsReplaying)> ObservedSources(long nowMs) =>
-        observers.Select(source => (source.Topic.SourceName, source.State.NewestMs, progress.IsReplaying(source, nowMs)));
+        observers.Select(source => (source.Topic.SourceName, source.State.NewestMs, Progress.Imports.ReplayedUntilMs(source, nowMs) != long.MaxValue));
 
     /// <summary>When the checkpoint that has not committed yet was taken; null if there is none.</summary>
     public long? CommittingSinceMs => committing?.TakenMs;
@@ -295,9 +298,12 @@ internal sealed class Shard
     /// <summary>Returns the next offset to apply in a source partition; null if the shard has no position there.</summary>
     public long? PositionOf(TopicPartition source) => cursors.Of(source).Next;
 
-    /// <summary>See <see cref="SourceProgress.UpdateEndOffsets"/>.</summary>
-    internal void UpdateEndOffsets(IReadOnlyDictionary<TopicPartition, long> ends, long requestedMs, long nowMs) =>
-        progress.UpdateEndOffsets(ends, requestedMs, nowMs);
+    /// <inheritdoc cref="ShardProgress.UpdateApplied"/>
+    internal void UpdateEndOffsets(LogEnds ends, long nowMs)
+    {
+        Progress.UpdateApplied(ends, nowMs);
+        idleClocks.SettleActivities(nowMs);
+    }
 
     /// <summary>Renews the shard's budget, and resumes the buffered records.</summary>
     public void StartTurn(long nowMs)
@@ -367,14 +373,13 @@ internal sealed class Shard
         sweptMs = nowMs;
         Outputs.DeadLetters.TimePassed(nowMs);
         stations.Sweep(nowMs);
-        progress.SettleActivities(nowMs);
+        idleClocks.SettleActivities(nowMs);
     }
 
     /// <summary>Limits every timer to its own duration from the current time, after the clock was set back.</summary>
     public void ClockSetBack(long byMs, long nowMs)
     {
         sweptMs = Math.Min(sweptMs, nowMs);
-        progress.ClockSetBack(byMs);
         stations.ClockSetBack(byMs, nowMs);
         Batches.LimitTimers(nowMs);
         Handlers.LimitTimers(nowMs);

@@ -25,7 +25,7 @@ internal sealed class StationContext
     public StationContext(
         ShardSettings settings, ShardOutputs outputs, OutcomeRouter outcomes, CallRegister calls, WindowContexts windowContexts,
         GlobalWindows globals,
-        ISourceProgress progress)
+        IIdleClocks idleClocks)
     {
         var pipeline = settings.Pipeline;
         Pipeline = pipeline;
@@ -34,8 +34,8 @@ internal sealed class StationContext
         Calls = calls;
         WindowContexts = windowContexts;
         Globals = globals;
-        Progress = progress;
-        WaitingTimers = new WaitingTimers(progress);
+        IdleClocks = idleClocks;
+        WaitingTimers = new WaitingTimers(idleClocks);
         timers = Array.ConvertAll(outputs.Clocks.All, _ => new StationTimers());
         HasDevices = pipeline.DeviceWindows.Count > 0;
         Derived = new DerivedItems(settings, outputs);
@@ -55,7 +55,7 @@ internal sealed class StationContext
     public CallRegister Calls { get; }
     public WindowContexts WindowContexts { get; }
     public GlobalWindows Globals { get; }
-    public ISourceProgress Progress { get; }
+    public IIdleClocks IdleClocks { get; }
     public WaitingTimers WaitingTimers { get; }
     public DerivedItems Derived { get; }
     public StationBuffers Buffers { get; } = new();

@@ -72,7 +72,7 @@ internal static class StationSpans
         module.Topics.Min(topic => WindowTimers.IdleClockMs(station, topic.Topic, nowMs));
 
     private static TopicConfiguration SlowestTopic(Station station, SpanModule module, long nowMs) =>
-        station.Context.Pipeline.Topics[module.Topics.MinBy(topic => station.Context.Progress.IdleClockMs(topic.Topic, nowMs)).Topic];
+        station.Context.Pipeline.Topics[module.Topics.MinBy(topic => station.Context.IdleClocks.IdleClockMs(topic.Topic, nowMs)).Topic];
 
     private static void Call(Station station, SpanModule module, DueSpan span, long? recordMs, long nowMs)
     {

@@ -7,7 +7,7 @@ namespace Analytics.Actors.Core.Stations;
 /// Holds the timers of one shard that are due, but must wait until the shard has read their sources. There is one queue for each topic, so a
 /// check costs the same for any number of waiting stations.
 /// </summary>
-internal sealed class WaitingTimers(ISourceProgress progress)
+internal sealed class WaitingTimers(IIdleClocks idleClocks)
 {
     private readonly List<TopicQueue> queues = [];
 
@@ -50,7 +50,7 @@ internal sealed class WaitingTimers(ISourceProgress progress)
     }
 
     private long ReadUntilMs(TopicConfiguration topic, bool isDevice, long nowMs) =>
-        isDevice ? progress.SourceClockMs(topic, nowMs) : progress.IdleClockMs(topic.Name, nowMs);
+        isDevice ? idleClocks.SourceClockMs(topic, nowMs) : idleClocks.IdleClockMs(topic.Name, nowMs);
 
     private sealed record TopicQueue(GroupClock Clock, TopicConfiguration Topic, bool IsDevice, StationTimers Timers)
     {

@@ -42,12 +42,12 @@ internal struct WindowTimers()
         }
     }
 
-    /// <summary>See <see cref="ISourceProgress.IdleClockMs"/>. A module's output is not idle while the station has pending calls of that module.</summary>
+    /// <summary>See <see cref="IIdleClocks.IdleClockMs"/>. A module's output is not idle while the station has pending calls of that module.</summary>
     public static long IdleClockMs(Station station, string topic, long nowMs)
     {
         var producer = station.Context.Pipeline.Topics[topic].OutputOf;
         var awaitsOutput = producer is not null && station.Calls.Queues.TryGetValue(producer, out var queue) && queue is { Count: > 0, IsStuck: false };
-        return awaitsOutput ? long.MinValue : station.Context.Progress.IdleClockMs(topic, nowMs);
+        return awaitsOutput ? long.MinValue : station.Context.IdleClocks.IdleClockMs(topic, nowMs);
     }
 
     public static bool HasExactTimer(Station station)
@@ -114,7 +114,7 @@ internal struct WindowTimers()
 
         foreach (var window in (station.Device?.All ?? default).All)
         {
-            var source = station.Context.Progress.IsObserved(window.Topic) ? window.Topic : null;
+            var source = station.Context.IdleClocks.IsObserved(window.Topic) ? window.Topic : null;
             Schedule(station, window.Context.GroupClock, window.DueMs, source, isDevice: true, firedMs);
         }
     }

@@ -1,9 +1,9 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Fetching;
-using Analytics.Actors.Core.Fetching.Merging;
 using Analytics.Actors.Core.Nodes;
 using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Sources;
 

@@ -5,6 +5,7 @@ using Analytics.Actors.Core.Handlers;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
 using Analytics.Actors.Core.Positions;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Stations;
@@ -23,11 +24,12 @@ internal static class StationContexts
         var cursors = new PartitionCursors(settings, outputs, 0);
         var handlers = new BatchHandlers(settings, outputs, calls);
         var batches = new BatchRegister(
-            settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new ShardProgress(), cursors.IsAhead);
+            settings, outputs, handlers, new DedupOffsets(), new TopicPartition(settings.BatchTopic, 0), new StoredPositions(), cursors.IsAhead);
         var windowContexts = new WindowContexts(pipeline.TimeZone, long.MaxValue, topic => pipeline.Plans.Of(topic.Name), pipeline.Spans);
         var backlog = new ShardBacklog(settings, outputs, calls, handlers);
-        var progress = new SourceProgress(settings, outputs.Shard, outputs.Clocks, cursors, backlog, [], 0);
+        var progress = new ShardProgress(settings, outputs.Shard, outputs.Clocks, cursors, [], 0);
+        var idleClocks = new IdleClocks(settings, progress, outputs.Clocks, cursors, backlog, []);
         return new StationContext(
-            settings, outputs, new OutcomeRouter(settings, outputs, batches), calls, windowContexts, new GlobalWindows(windowContexts), progress);
+            settings, outputs, new OutcomeRouter(settings, outputs, batches), calls, windowContexts, new GlobalWindows(windowContexts), idleClocks);
     }
 }

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Shards.Intake;
@@ -9,7 +10,8 @@ namespace Analytics.Actors.Core.Fetching.Merging;
 /// The events that the devices of one shard have forwarded to this shard. While there are none, the sender's progress takes their place. The receiver
 /// asks for it only while it waits, so live traffic needs no further messages.
 /// </summary>
-internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel channel, ReaderRequests requests) : MergeInput(merge)
+internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel channel, ReaderRequests requests)
+    : MergeInput(merge, new InputProgress())
 {
     // The pause between requests grows while the responses stay the same. It is longer if only the clock waits.
     private const long PollMinMs = 20, PollWithoutRecordsMs = 250, PollMaxMs = 1_000;
@@ -33,7 +35,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
         if (isEarlierRelease == message.ReportsProgress)
         {
             isEarlierRelease = !isEarlierRelease;
-            CompleteMs = isEarlierRelease ? long.MaxValue : 0;
+            Progress.Reset(isEarlierRelease ? long.MaxValue : 0);
             report = new ProgressReport();
             Delivered();
             return true;
@@ -49,7 +51,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
     {
         if (entries.TryPeek(out var next))
         {
-            Reach(next.Entry.Sequence);
+            Progress.Reach(next.Entry.Sequence);
             envelope ??= WireMessages.Read(EventsEnvelope.Parser, next.Entry.Value.Span, out _);
             var record = envelope?.Records.FirstOrDefault();
             SetHead(record?.Order?.Key ?? default, record?.Topic ?? "", next.ReceivedMs);
@@ -57,7 +59,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
             return;
         }
 
-        Reach(channel.Next);
+        Progress.Reach(channel.Next);
         HasHead = false;
         // The position of a sender that has caught up would be wrong for a later import.
         if (report.Position is not { } position || (!report.HasBacklog && CompleteMs >= neededMs)) Bound = default;
@@ -97,7 +99,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
 
     public override void ClockSetBack(long nowMs)
     {
-        if (!isEarlierRelease) base.ClockSetBack(nowMs);
+        if (!isEarlierRelease) Progress.ClockSetBack(nowMs);
         report = new ProgressReport(report) { AskedMs = 0 };
         for (var count = entries.Count; count > 0; count--) entries.Enqueue((entries.Dequeue().Entry, nowMs));
         reportMs = nowMs;
@@ -118,7 +120,7 @@ internal sealed class ChannelInput(GroupMerge merge, Shard shard, InboundChannel
         if (hasMoved) reportMs = nowMs;
         if (hasMoved || !progress.IsBlocked) Delivered();
         // The sender has responded after the request, so this time is never too late.
-        if (progress.HasCompleteAgeMs) AddEnd(progress.Sequence + 1, progress.AskedMs - progress.CompleteAgeMs);
+        if (progress.HasCompleteAgeMs) Progress.Add(new InputEnd(progress.Sequence + 1, progress.AskedMs - progress.CompleteAgeMs));
         if (hasMoved || (progress is { HasBacklog: false, HasCompleteAgeMs: true } && progress.AskedMs - progress.CompleteAgeMs >= neededMs))
             pollMs = PollMinMs;
         report = progress;

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Stations;
@@ -24,9 +25,6 @@ internal sealed class GroupMerge
     // How often a waiting merge checks its time limits.
     private const long CheckMs = 250;
 
-    // After a long outage of the brokers, old records wait this long for the producers that reconnect later.
-    private const long GraceMs = 30_000;
-
     // How often a blocked merge looks for calls that wait for missing topics. It is their default delay.
     private const long IncompleteCallsMs = 2_000;
 
@@ -36,6 +34,7 @@ internal sealed class GroupMerge
     private readonly Shard shard;
     private readonly MergeInputs inputs;
     private readonly GroupClock clock;
+    private readonly BrokerContact brokers;
     private readonly TopicPartition? forwards;
 
     // The events that an earlier release or pipeline has left in other channels. New events of the same devices must not overtake them.
@@ -43,8 +42,8 @@ internal sealed class GroupMerge
     private readonly List<PartitionInput> unpaused = [];
     private readonly Dictionary<string, int> outOfOrder = new(StringComparer.Ordinal);
     private MergeInput? overdue;
-    private long checkedMs, progressMs, releasedMs, busySinceMs, newestMs, graceEndMs;
-    private bool isWarm, isAligning;
+    private long checkedMs, progressMs, releasedMs, busySinceMs, newestMs;
+    private bool isWarm;
     private OrderKey idlePosition;
     private (OrderKey Key, long LoggedMs) awaiting;
 
@@ -61,6 +60,7 @@ internal sealed class GroupMerge
         Intake = shard.Arrivals.IntakeOf(group);
         Load = load ?? Intake.Load;
         clock = Intake.Clock;
+        brokers = shard.Progress.Brokers;
         inputs = new MergeInputs(group is null ? 0 : nowMs - GroupClock.LiveMs);
         var groups = shard.Settings.Pipeline.Groups;
         if (group is null || groups.All.All(other => other.Devices?.Index != group.Index)) return;
@@ -86,12 +86,6 @@ internal sealed class GroupMerge
     /// <summary>When the merge must run again even if nothing changes, or null.</summary>
     public long? DueMs { get; private set; }
 
-    /// <summary>When the brokers were last known to respond.</summary>
-    public long ContactMs { get; private set; }
-
-    /// <summary>When an input last delivered an old record that had been produced only after the takeover.</summary>
-    public long ImportMs { get; set; }
-
     public bool HasRecords => inputs.HasRecords;
 
     public bool HasBacklog => inputs.Oldest?.HasBacklog == true;
@@ -110,8 +104,6 @@ internal sealed class GroupMerge
 
     private bool AwaitsReceivers => forwards is { } source
         && (earlier.Count > 0 || shard.Outputs.Outbox.PendingBytesOf(source) > shard.Settings.OutboxBytesMax / ForwardedShare);
-
-    public bool HasContact(long nowMs) => nowMs - ContactMs <= GroupClock.LeaseMs;
 
     /// <summary>True if the merge is working on records that are not live.</summary>
     public bool HasOldRecords(long nowMs) => Wait != WaitReason.None && (clock.IsLagging || nowMs - Position?.TimeMs > GroupClock.LiveMs);
@@ -136,22 +128,12 @@ internal sealed class GroupMerge
     /// <summary>Calls <see cref="PartitionInput.Pause"/> when the merge stops.</summary>
     public void PauseLater(PartitionInput input) => unpaused.Add(input);
 
-    /// <summary>Takes note of end offsets that the partitions have already received.</summary>
-    public void EndsSeen(LogEnds ends)
-    {
-        isAligning = ends.IsAligning;
-        if (!ends.HasResponse) return;
-        // No input can be blamed for an outage of all brokers, or for a time in which this process was frozen.
-        if (!HasContact(ends.AskedMs)) inputs.All.ForEach(static input => input.AwaitedSinceMs = null);
-        if (ContactMs > 0 && ends.AskedMs - ContactMs > GroupClock.DeliveryMaxMs) graceEndMs = ends.AskedMs + GraceMs;
-        ContactMs = ends.AskedMs;
-    }
+    /// <summary>Restarts the time after which an awaited input counts as stalled.</summary>
+    public void RestartWaits() => inputs.All.ForEach(static input => input.AwaitedSinceMs = null);
 
     public void ClockSetBack(long byMs, long nowMs)
     {
-        if (!IsOrdered) return;
-        ContactMs = Math.Max(0, ContactMs - byMs);
-        graceEndMs -= byMs;
+        RestartWaits();
         inputs.StartMs -= byMs;
         progressMs = releasedMs = busySinceMs = checkedMs = nowMs;
         newestMs = Math.Min(newestMs, nowMs);
@@ -204,10 +186,10 @@ internal sealed class GroupMerge
     private WaitReason? ApplyNext(double fullnessMax, long nowMs)
     {
         // Until the first end offsets arrive, the merge does not even know its partitions.
-        if (IsOrdered && ContactMs == 0) return WaitReason.Brokers;
+        if (IsOrdered && !brokers.HasResponded) return WaitReason.Brokers;
         if (inputs.Oldest is not { } input) return IsOrdered ? ReachEnd(nowMs) : WaitReason.None;
         if (overdue is not null && !(overdue.HasHead && nowMs - overdue.FetchedMs >= GroupClock.LiveMs && inputs.IsOverdue(overdue))) overdue = null;
-        if (IsInOutage(nowMs) && nowMs - input.Key.TimeMs > GroupClock.DeliveryMaxMs) return WaitReason.Brokers;
+        if (IsOrdered && brokers.IsInOutage(nowMs) && nowMs - input.Key.TimeMs > GroupClock.DeliveryMaxMs) return WaitReason.Brokers;
         if (overdue is not null) input = overdue;
         else if (Awaits(input.Key, inputs.NeededMs(input), nowMs)) return WaitReason.Input;
         if (!input.MayTake || AwaitsReceivers) return WaitReason.Receivers;
@@ -218,7 +200,7 @@ internal sealed class GroupMerge
         var overtakes = overdue is not null
             && (input != inputs.Oldest || (inputs.NeededMs(input) == inputs.StartMs && inputs.AnyHolds(key, inputs.StartMs)));
         if (input is PartitionInput) isWarm = input.IsHeadWarm;
-        if (!input.TryApplyHead(new MergeStep(key, !overtakes && IsComplete && !IsImporting(nowMs), overtakes), nowMs))
+        if (!input.TryApplyHead(new MergeStep(key, !overtakes && IsComplete && !shard.Progress.Imports.IsRunning(Group, nowMs), overtakes), nowMs))
             return WaitReason.Stations;
         if (IsOrdered && input.HeadTopic is { } topic)
         {
@@ -237,11 +219,11 @@ internal sealed class GroupMerge
     {
         if (Awaits(OrderKey.Last, inputs.StartMs, nowMs)) return WaitReason.Input;
         if (Intake.Buffered.Count > 0) return WaitReason.Stations;
-        if (!clock.IsLagging || isAligning) return WaitReason.None;
-        if (!HasContact(nowMs)) return WaitReason.Brokers;
+        if (!clock.IsLagging || shard.Progress.IsAligning) return WaitReason.None;
+        if (!brokers.IsRecent(nowMs)) return WaitReason.Brokers;
         if (Awaits(OrderKey.Last, endMs ??= nowMs - GroupClock.LiveMs, nowMs)) return WaitReason.Input;
         if (AwaitsReceivers) return WaitReason.Receivers;
-        if (!Intake.TryCatchUp(IsComplete && !IsImporting(nowMs), nowMs)) return WaitReason.Stations;
+        if (!Intake.TryCatchUp(IsComplete && !shard.Progress.Imports.IsRunning(Group, nowMs), nowMs)) return WaitReason.Stations;
         endMs = null;
         return WaitReason.None;
     }
@@ -265,7 +247,7 @@ internal sealed class GroupMerge
         checkedMs = nowMs;
         foreach (var input in inputs.All)
         {
-            if (Wait != WaitReason.Input || !HasContact(nowMs) || !MergeInputs.Holds(input, awaiting.Key, awaiting.LoggedMs)) input.AwaitedSinceMs = null;
+            if (Wait != WaitReason.Input || !brokers.IsRecent(nowMs) || !MergeInputs.Holds(input, awaiting.Key, awaiting.LoggedMs)) input.AwaitedSinceMs = null;
             if (!(nowMs - input.AwaitedSinceMs >= StalledAfterMs)) continue;
             input.IsStalled = true;
             inputs.Update(input, nowMs);
@@ -281,23 +263,19 @@ internal sealed class GroupMerge
     // Decides whether the clock runs until the next turn, and reports what has happened in this one.
     private void Stop(long nowMs)
     {
-        var isImport = Wait != WaitReason.None && (inputs.Oldest?.Key ?? Position) is { } key && Intake.IsImported(key, nowMs);
+        var isImport = Wait != WaitReason.None && (inputs.Oldest?.Key ?? Position) is { } key && ImportDetector.IsImported(clock, key.TimeMs, nowMs);
         if (isImport && Wait == WaitReason.Capacity) clock.BacklogMs = nowMs;
-        if (!clock.IsLagging && (Wait == WaitReason.None || isImport)) clock.RunUntil(ContactMs + GroupClock.LeaseMs);
+        if (!clock.IsLagging && (Wait == WaitReason.None || isImport)) clock.RunUntil(brokers.LastMs + GroupClock.LeaseMs);
         else clock.Stop(nowMs);
         Patience.Update(Wait == WaitReason.Input ? nowMs - progressMs : null, Position?.TimeMs, nowMs);
         // The next end offsets end a wait for the brokers.
         if (Wait is not (WaitReason.None or WaitReason.Brokers)) DueMs = DueTimes.Earlier(DueMs, checkedMs + CheckMs);
         if (forwards is not null && Intake.Buffered.Count == 0)
-            AppliedUntilMs = Math.Min(Math.Min(inputs.CompleteMs, ContactMs), clock.IsLagging && !isAligning ? clock.LimitMs : nowMs);
+            AppliedUntilMs = Math.Min(Math.Min(inputs.CompleteMs, brokers.LastMs), clock.IsLagging && !shard.Progress.IsAligning ? clock.LimitMs : nowMs);
 
         foreach (var (topic, count) in outOfOrder) shard.Outputs.Raise(new RecordsOutOfOrder(shard.Id, topic, count));
         outOfOrder.Clear();
         if (Intake.SkippedWaits > 0) shard.Outputs.Raise(new ResultsNotAwaited(shard.Id, Topics, Intake.SkippedWaits));
         Intake.SkippedWaits = 0;
     }
-
-    private bool IsImporting(long nowMs) => Math.Abs(nowMs - ImportMs) < GroupClock.ImportPauseMs || Devices?.IsImporting(nowMs) == true;
-
-    private bool IsInOutage(long nowMs) => IsOrdered && (nowMs < graceEndMs || nowMs - ContactMs > GroupClock.DeliveryMaxMs);
 }

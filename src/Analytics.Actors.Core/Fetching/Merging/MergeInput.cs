@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Times;
 
@@ -5,11 +6,8 @@ namespace Analytics.Actors.Core.Fetching.Merging;
 
 /// <summary>One ordered input of a <see cref="GroupMerge"/>: a source partition, or the channel from one shard.</summary>
 /// <remarks>All times are by this node's clock, apart from those in keys.</remarks>
-internal abstract class MergeInput(GroupMerge merge)
+internal abstract class MergeInput(GroupMerge merge, InputProgress progress)
 {
-    // An input with a steady lag never reaches its newest end, so the oldest end that it has not reached is kept too.
-    private (long End, long TimeMs)? oldest, newest;
-
     public GroupMerge Merge => merge;
 
     /// <summary>Names the input in diagnostics.</summary>
@@ -32,7 +30,7 @@ internal abstract class MergeInput(GroupMerge merge)
     public long LoggedMs { get; protected set; }
 
     /// <summary>The input has delivered everything that was in the log at this time.</summary>
-    public long CompleteMs { get; protected set; }
+    public long CompleteMs => progress.CompleteMs;
 
     /// <summary>While the input has no head, its next record does not precede this key.</summary>
     public OrderKey Bound { get; protected set; }
@@ -55,6 +53,8 @@ internal abstract class MergeInput(GroupMerge merge)
     /// <summary>True if much more follows the head.</summary>
     public abstract bool HasBacklog { get; }
 
+    protected InputProgress Progress => progress;
+
     /// <summary>Updates the head and <see cref="CompleteMs"/>. Only the merge calls this, because it sorts its inputs by their heads.</summary>
     public abstract void FindHead(long nowMs);
 
@@ -65,29 +65,7 @@ internal abstract class MergeInput(GroupMerge merge)
     public abstract long? Request(long completeMs, long nowMs);
 
     /// <summary>Forgets all times, after the node's clock was set back.</summary>
-    public virtual void ClockSetBack(long nowMs)
-    {
-        oldest = newest = null;
-        CompleteMs = Math.Min(CompleteMs, nowMs);
-        AwaitedSinceMs = null;
-    }
-
-    /// <summary>Notes that the input ended before this offset or sequence number at this time.</summary>
-    protected void AddEnd(long end, long timeMs)
-    {
-        oldest ??= newest;
-        if (end <= oldest?.End) oldest = null;
-        newest = (end, timeMs);
-    }
-
-    protected void Reach(long next)
-    {
-        var reached = next >= newest?.End ? newest : next >= oldest?.End ? oldest : null;
-        if (reached is not { } end) return;
-        CompleteMs = Math.Max(CompleteMs, end.TimeMs);
-        oldest = null;
-        if (reached == newest) newest = null;
-    }
+    public abstract void ClockSetBack(long nowMs);
 
     /// <summary>Ends the wait for the input.</summary>
     protected void Delivered()

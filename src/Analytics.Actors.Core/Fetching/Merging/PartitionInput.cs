@@ -15,14 +15,11 @@ namespace Analytics.Actors.Core.Fetching.Merging;
 /// <param name="changed">Is called when the readiness may have changed, with the weight of a run that the shard has completely taken.</param>
 internal sealed class PartitionInput(
     GroupMerge merge, Shard shard, TopicPartition partition, FetchLimits limits, ReaderRequests requests, Action<PartitionInput, long> changed)
-    : MergeInput(merge)
+    : MergeInput(merge, shard.Progress.Received(partition))
 {
     private readonly Queue<(RoutedRun Run, long FetchedMs, long LoggedMs)> runs = new();
     private readonly RunCursor cursor = shard.Arrivals.NewCursor(partition);
     private readonly int rank = shard.Outputs.Clocks.Groups?.RankOf(partition.Topic) ?? 0;
-
-    // The first and the latest known log end, with the times of their requests.
-    private (long End, long AskedMs)? firstEnd, lastEnd;
     private long fetchedUntil, previousMs, requestedMs;
     private int headIndex, nextIndex;
     private bool isBegun, isPausePending;
@@ -41,7 +38,7 @@ internal sealed class PartitionInput(
 
     public override string Name => partition.ToString();
 
-    public override bool HasMore => runs.Count > 0 || Position < lastEnd?.End;
+    public override bool HasMore => runs.Count > 0 || Progress.HasRecordsFrom(Position);
 
     public override bool IsStopped => Opening is { } opening && (Position < opening.First || Position >= opening.Barrier);
 
@@ -61,7 +58,7 @@ internal sealed class PartitionInput(
     /// True if the shard wants the next run. In a backlog, that run is fetched and split while the shard works on the current one, because the whole
     /// merge would wait for it.
     /// </summary>
-    public bool IsReady => runs.Count == 0 || (Merge.IsOrdered && fetchedUntil < lastEnd?.End && (!HasHead || runs.Count == 1));
+    public bool IsReady => runs.Count == 0 || (Merge.IsOrdered && Progress.HasRecordsFrom(fetchedUntil) && (!HasHead || runs.Count == 1));
 
     public (bool IsReady, bool CanWait) Readiness => (IsReady, IsReady && (HasHead || (HasMore && !IsStalled && Merge.Patience.CanWait)));
 
@@ -81,18 +78,15 @@ internal sealed class PartitionInput(
     public void Add(RoutedRun run, long nowMs)
     {
         run.Retain();
-        runs.Enqueue((run, nowMs, run.To <= lastEnd?.End ? lastEnd.Value.AskedMs : nowMs));
+        runs.Enqueue((run, nowMs, Progress.LoggedMs(run.To, nowMs)));
         fetchedUntil = run.To;
-        if (lastEnd is not null) Delivered();
+        if (Progress.Last is not null) Delivered();
     }
 
-    public void SetEnd(long end, long askedMs)
+    /// <summary>Ends the wait for the partition if its new end offset is the first one, or shows that nothing is missing.</summary>
+    public void EndSeen()
     {
-        if (end == LogEnds.Unknown) return;
-        if (lastEnd is null || Position >= end) Delivered();
-        lastEnd = (end, askedMs);
-        firstEnd ??= lastEnd;
-        AddEnd(end, askedMs);
+        if (Progress.IsNew || !Progress.HasRecordsFrom(Position)) Delivered();
     }
 
     public override void FindHead(long nowMs)
@@ -106,7 +100,7 @@ internal sealed class PartitionInput(
             else if (cursor.Index < 0) Finish(nowMs);
         }
 
-        Reach(Position);
+        Progress.Reach(Position);
         if (!isBegun) return;
         var (run, fetchedMs, loggedMs) = runs.Peek();
         headIndex = HeadIndex(run.Records, nowMs);
@@ -123,7 +117,7 @@ internal sealed class PartitionInput(
 
     public override bool TryApplyHead(in MergeStep step, long nowMs)
     {
-        if (Key.Offset >= firstEnd?.End && Key.TimeMs < firstEnd.Value.AskedMs - GroupClock.DeliveryMaxMs) Merge.ImportMs = nowMs;
+        shard.Progress.Imports.Observe(Merge.Intake.Clock, Progress, Key, nowMs);
         var isLast = headIndex == cursor.Run.Records.Length - 1;
         if (HeadTopic is not null) shard.Arrivals.OnRecord(cursor, Merge.Intake, step, nowMs);
         else if (!TryPass(step, nowMs)) return false;
@@ -151,7 +145,7 @@ internal sealed class PartitionInput(
 
     public override long? Request(long completeMs, long nowMs)
     {
-        if (lastEnd?.AskedMs >= completeMs || requestedMs >= completeMs) return null;
+        if (Progress.Last?.TimeMs >= completeMs || requestedMs >= completeMs) return null;
         requestedMs = nowMs;
         requests.NeedsEnds = true;
         return null;
@@ -159,9 +153,7 @@ internal sealed class PartitionInput(
 
     public override void ClockSetBack(long nowMs)
     {
-        base.ClockSetBack(nowMs);
         for (var count = runs.Count; count > 0; count--) runs.Enqueue((runs.Dequeue().Run, nowMs, nowMs));
-        if (lastEnd is { } last) lastEnd = (last.End, Math.Min(last.AskedMs, nowMs - 1));
         requestedMs = 0;
     }
 
@@ -177,7 +169,7 @@ internal sealed class PartitionInput(
     // Returns null if the time depends on records or on an end offset that the shard has yet to receive.
     private long? TimeOf(long timestamp)
     {
-        if (lastEnd is null && !IsStalled) return null;
+        if (Progress.Last is null && !IsStalled) return null;
         var timeMs = RecordTimestamp.Read(timestamp);
         // Records from before the clock are late, so they prove nothing about this record.
         if (Merge.Intake.Clock is { IsLagging: true } clock) previousMs = Math.Max(previousMs, clock.StoredMs);
@@ -200,7 +192,7 @@ internal sealed class PartitionInput(
             from = run.To;
         }
 
-        if (count == following.Length || !(fetchedUntil < lastEnd?.End) || fetchedUntil >= Opening!.Barrier || IsStalled)
+        if (count == following.Length || !Progress.HasRecordsFrom(fetchedUntil) || fetchedUntil >= Opening!.Barrier || IsStalled)
             return ArrivalEstimate.Of(timeMs, previousMs, following[..count]) ?? long.MaxValue;
         changed(this, 0);
         return null;

@@ -1,5 +1,6 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Pipeline;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Shards;
 using Analytics.Actors.Core.Times;
@@ -13,10 +14,11 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
     private const long AnnounceEveryMs = 2_000;
 
     private readonly string channel = MessageChannel.Of(devices);
+    private readonly BrokerContact brokers = shard.Progress.Brokers;
 
     // The progress before the next checkpoint, in the checkpoint that is being committed, and in the store.
-    private (long Checkpoint, Progress Progress) current, taken;
-    private Progress committed;
+    private (long Checkpoint, Snapshot Snapshot) current, taken;
+    private Snapshot committed;
     private long announcedMs;
 
     /// <summary>Follows the shard's checkpoints. Call it after the merge has run, and before each checkpoint.</summary>
@@ -25,12 +27,12 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
         if (current.Checkpoint <= shard.CheckpointNumber) taken = current;
         if (taken.Checkpoint > 0 && taken.Checkpoint <= shard.CommittedNumber)
         {
-            committed = taken.Progress;
+            committed = taken.Snapshot;
             taken = default;
         }
 
-        current = (shard.CheckpointNumber + 1, new Progress(merge.Position, merge.AppliedUntilMs, merge.HasOldRecords(nowMs)));
-        if (!shard.IsCommitting && !shard.Outputs.IsWaiting) committed = current.Progress;
+        current = (shard.CheckpointNumber + 1, new Snapshot(merge.Position, merge.AppliedUntilMs, merge.HasOldRecords(nowMs)));
+        if (!shard.IsCommitting && !shard.Outputs.IsWaiting) committed = current.Snapshot;
         if (!merge.IsBehind(nowMs) || Math.Abs(nowMs - announcedMs) < AnnounceEveryMs) return;
         announcedMs = nowMs;
         for (var to = 0; to < shard.Settings.ShardCount; to++) Send(to, new ProgressReport { Channel = channel, HasBacklog = true });
@@ -39,15 +41,15 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
     public void Respond(int to, ProgressRequest request, long nowMs)
     {
         if (request.Channel != channel) return;
-        requests.NeedsEnds |= merge.ContactMs < nowMs - request.AgeMs && merge.HasContact(nowMs);
+        requests.NeedsEnds |= brokers.LastMs < nowMs - request.AgeMs && brokers.IsRecent(nowMs);
         var report = new ProgressReport
         {
             Channel = channel,
             AskedMs = request.AskedMs,
             Sequence = shard.Messages.LastSequenceFor(to, channel),
             Position = PositionToReport() is { } position ? EventOrder.Of(position with { Index = int.MaxValue }) : null,
-            HasBacklog = committed.HasBacklog || current.Progress.HasBacklog,
-            IsBlocked = !merge.HasContact(nowMs) || (merge.Wait == WaitReason.Capacity && !shard.IsCommitting),
+            HasBacklog = committed.HasBacklog || current.Snapshot.HasBacklog,
+            IsBlocked = !brokers.IsRecent(nowMs) || (merge.Wait == WaitReason.Capacity && !shard.IsCommitting),
         };
         if (committed.CompleteMs > 0) report.CompleteAgeMs = Math.Max(0, nowMs - committed.CompleteMs);
         Send(to, report);
@@ -75,5 +77,5 @@ internal sealed class ProgressReporter(Shard shard, TopicGroup devices, GroupMer
         requests.Messages.Add(message);
     }
 
-    private readonly record struct Progress(OrderKey? Position, long CompleteMs, bool HasBacklog);
+    private readonly record struct Snapshot(OrderKey? Position, long CompleteMs, bool HasBacklog);
 }

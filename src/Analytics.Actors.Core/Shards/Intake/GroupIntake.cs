@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Stations;
 using Analytics.Actors.Core.Times;
 
@@ -42,10 +43,6 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     /// <summary>The number of records and timers that did not wait for the results of earlier calls. The merge reports and resets it.</summary>
     public int SkippedWaits { get; set; }
 
-    /// <summary>True if a record is so much older than the clock that its timestamp cannot be the time of its arrival.</summary>
-    public bool IsImported(in OrderKey key, long nowMs) =>
-        nowMs - clock.LimitMs < GroupClock.DeliveryMaxMs && clock.At(nowMs) - key.TimeMs > GroupClock.DeliveryMaxMs;
-
     /// <summary>False if the oldest buffered record has waited for a call that has not returned. The merge retries only a held record.</summary>
     public bool MayRetry(long nowMs) =>
         !IsHeld || busy is null || !clock.IsLagging || !AwaitsResults(busy) || !patience.MayWait(clock.LimitMs, nowMs);
@@ -56,7 +53,7 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     public bool TryEnter(in MergeStep step, ReadOnlySpan<Station?> affected, bool isGlobal, long nowMs)
     {
         if (clock.Index == 0) return true;
-        var isLive = nowMs - step.Key.TimeMs <= GroupClock.LiveMs || IsImported(step.Key, nowMs);
+        var isLive = nowMs - step.Key.TimeMs <= GroupClock.LiveMs || ImportDetector.IsImported(clock, step.Key.TimeMs, nowMs);
         if (clock.IsLagging)
         {
             if (!TryReach(isLive ? Math.Clamp(step.Key.TimeMs, nowMs - GroupClock.LiveMs, nowMs) : step.Key.TimeMs, step, nowMs)) return false;

@@ -1,3 +1,4 @@
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Sources;
 
@@ -15,6 +16,9 @@ internal sealed class RunCursor(ShardId shard, PartitionCursor partition)
 
     public RoutedRun Run { get; private set; } = null!;
 
+    /// <summary>The fast-path state for plain records of the run's incarnation, or null before the first such record.</summary>
+    public PlainSource? Plain { get; set; }
+
     /// <summary>The offset of the shard's next record.</summary>
     public long Offset { get; private set; }
 
@@ -31,6 +35,7 @@ internal sealed class RunCursor(ShardId shard, PartitionCursor partition)
 
     public void Begin(RoutedRun run)
     {
+        if (Plain?.Source.Incarnation != run.Opening.Incarnation) Plain = null;
         Run = run;
         nextRow = nextManifest = nextOutput = Index = 0;
         Seek();

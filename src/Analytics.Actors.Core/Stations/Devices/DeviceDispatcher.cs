@@ -110,9 +110,9 @@ internal sealed class DeviceDispatcher(ShardSettings settings, ShardOutputs outp
 
     void IDeviceOutput.Raise(ShardEvent raised) => outputs.Raise(raised);
 
-    ISourceObserver IDeviceOutput.ObserverOf(TopicConfiguration protocol) => Actor.Context.Progress.ObserverOf(protocol);
+    ISourceObserver IDeviceOutput.ObserverOf(TopicConfiguration protocol) => Actor.Context.IdleClocks.ObserverOf(protocol);
 
-    long IDeviceOutput.SourceClockMs(TopicConfiguration protocol) => Actor.Context.Progress.SourceClockMs(protocol, delivery.NowMs);
+    long IDeviceOutput.SourceClockMs(TopicConfiguration protocol) => Actor.Context.IdleClocks.SourceClockMs(protocol, delivery.NowMs);
 
     TopicConfiguration? IDeviceOutput.FindTopic(string name) => settings.Pipeline.Topics.GetValueOrDefault(name);
 

@@ -110,7 +110,7 @@ public class FormatTests
                 Entities = [new EntityState(EntityKind.Batch, Text("batch-key"), Bytes("batch-state"))],
                 Positions = [], DedupOffsets = [], Outbox = [],
             },
-            new ShardProgress(), new TurnBudget(null, 1), NowMs);
+            new StoredPositions(), new TurnBudget(null, 1), NowMs);
         var station1 = new EntityState(EntityKind.Station, "S1", Bytes("station-state"));
         var window1 = new EntityState(EntityKind.Window, Text("window-key"), Bytes("window-entries"));
         var page = Load<LoadPage>(shard);

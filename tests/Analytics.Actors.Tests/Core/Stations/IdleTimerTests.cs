@@ -1,6 +1,6 @@
 using Analytics.Actors.Core;
 using Analytics.Actors.Core.Nodes;
-using Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Progress;
 using static Analytics.Actors.Tests.Core.CoreNode;
 using static Analytics.Actors.Tests.Core.SmallPipelines;
 
@@ -202,7 +202,7 @@ public sealed class IdleTimerTests
         while (node.NowMs < untilMs)
         {
             node.Advance(PollMs);
-            var ends = SourceProgress.WatchedTopics(node.Settings.Pipeline)
+            var ends = ShardProgress.WatchedTopics(node.Settings.Pipeline)
                 .ToDictionary(topic => new TopicPartition(topic, 0), topic => (long)node.Log(topic).Count + unread);
             node.Send(new LogEndsSeen(new(ends, node.NowMs)));
         }

@@ -6,7 +6,7 @@ namespace Analytics.Actors.Core.Stations;
 /// How far a shard has read its sources. A station checks this before it closes a window or a period for inactivity, because consumer lag
 /// and broker outages look like inactivity.
 /// </summary>
-internal interface ISourceProgress
+internal interface IIdleClocks
 {
     /// <summary>
     /// Returns the time up to which the idle timers of a topic may fire, in ms. It is <paramref name="nowMs"/> if the shard is up to date,

@@ -1,6 +1,9 @@
-namespace Analytics.Actors.Core.Shards;
+using Analytics.Actors.Core.Progress;
 
-/// <summary>Tracks the end offsets that the brokers report for one topic, and the outages between their responses.</summary>
+namespace Analytics.Actors.Core.Progress;
+
+/// <summary>Compares the end offsets of one topic with the positions that a shard has applied, and tracks the outages of the topic.</summary>
+/// <remarks>Invariant: an outage or a takeover postpones an idle timer only to the end of its grace time. It never restarts the timer.</remarks>
 /// <param name="takenOverMs">The time of the shard's takeover.</param>
 internal sealed class TopicProgress(long takenOverMs)
 {
@@ -13,8 +16,7 @@ internal sealed class TopicProgress(long takenOverMs)
     // The grace time is as long as the outage, within these bounds.
     private const long GraceMinMs = 5_000, GraceMaxMs = 30_000;
 
-    // A shard with a steady lag never reaches the newest end offsets, so the oldest ones that it has not reached are kept too.
-    private EndOffsets? oldest, newest;
+    private PendingEnds<EndOffsets> pending;
     private EndOffsets? reached;
     private long lastResponseMs = takenOverMs;
 
@@ -33,8 +35,7 @@ internal sealed class TopicProgress(long takenOverMs)
         lastResponseMs = Math.Min(nowMs, requestedMs + ResponseMaxMs);
 
         DropReached();
-        oldest ??= newest;
-        newest = new EndOffsets(requestedMs, recordMs, new(ends));
+        pending.Add(new EndOffsets(requestedMs, recordMs, new(ends)));
     }
 
     /// <summary>Returns the time of the latest end offsets that the shard has reached, or null if there are none.</summary>
@@ -49,8 +50,8 @@ internal sealed class TopicProgress(long takenOverMs)
     public long RecordClockMs(Func<PartitionCursor, long> appliedUntilMs)
     {
         DropReached();
-        var clockMs = reached?.RequestedMs >= GraceEndMs ? reached.RecordMs : long.MinValue;
-        if (newest is null || newest.RequestedMs < GraceEndMs) return clockMs;
+        var clockMs = reached?.RequestedMs >= GraceEndMs ? reached.Value.RecordMs : long.MinValue;
+        if (pending.Newest is not { } newest || newest.RequestedMs < GraceEndMs) return clockMs;
         var unread = newest.Unread.Where(end => !(end.Cursor.Next >= end.End));
         return Math.Max(clockMs, Math.Min(newest.RecordMs, unread.Min(end => appliedUntilMs(end.Cursor))));
     }
@@ -59,25 +60,13 @@ internal sealed class TopicProgress(long takenOverMs)
     {
         lastResponseMs -= byMs;
         GraceEndMs -= byMs;
-        oldest = newest = reached = null;
+        pending = default;
+        reached = null;
     }
 
-    private void DropReached()
-    {
-        if (oldest?.AreReached() == true)
-        {
-            reached = oldest;
-            oldest = null;
-        }
+    private void DropReached() => reached = pending.TakeReached(this, static (ends, _) => ends.AreReached()) ?? reached;
 
-        if (newest?.AreReached() == true)
-        {
-            reached = newest;
-            oldest = newest = null;
-        }
-    }
-
-    private sealed record EndOffsets(long RequestedMs, long RecordMs, Stack<(PartitionCursor Cursor, long End)> Unread)
+    private readonly record struct EndOffsets(long RequestedMs, long RecordMs, Stack<(PartitionCursor Cursor, long End)> Unread)
     {
         public bool AreReached()
         {

@@ -1,4 +1,6 @@
-namespace Analytics.Actors.Core.Fetching.Merging;
+using Analytics.Actors.Core.Progress;
+
+namespace Analytics.Actors.Core.Progress;
 
 /// <summary>The log end offsets of the source partitions at one time.</summary>
 /// <param name="Offsets">The last stable offset of each partition, or <see cref="Unknown"/> if its broker did not report one.</param>

@@ -3,7 +3,7 @@ using Analytics.Actors.Core.Checkpoints;
 namespace Analytics.Actors.Core.Positions;
 
 /// <summary>Tracks the checkpointed position of every shard in each source partition, and whether the position is advancing.</summary>
-internal sealed class ShardProgress
+internal sealed class StoredPositions
 {
     // A lagging shard that only skips other shards' records stores its position every 5 s, and a shard that has just started has not advanced yet.
     private const long StalledAfterMs = 10_000;

@@ -1,10 +1,11 @@
 using Analytics.Actors.Core.Checkpoints;
 using Analytics.Actors.Core.Outputs;
+using Analytics.Actors.Core.Progress;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Routing;
 using Analytics.Actors.Core.Sources;
 
-namespace Analytics.Actors.Core.Shards;
+namespace Analytics.Actors.Core.Progress;
 
 /// <summary>
 /// Tracks a shard's positions in its source partitions and decides whether the shard may read on. A position at the end of a run includes the

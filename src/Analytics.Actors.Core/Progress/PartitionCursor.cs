@@ -1,6 +1,7 @@
 using Analytics.Actors.Core.Checkpoints;
+using Analytics.Actors.Core.Progress;
 
-namespace Analytics.Actors.Core.Shards;
+namespace Analytics.Actors.Core.Progress;
 
 /// <summary>A shard's read progress in one source partition.</summary>
 internal sealed class PartitionCursor(TopicPartition partition)
@@ -27,9 +28,6 @@ internal sealed class PartitionCursor(TopicPartition partition)
     /// <summary>True if the last fetch left records unread.</summary>
     public bool HasBacklog { get; set; }
 
-    /// <summary>The fast-path state for plain records of this incarnation, or null before the first such record.</summary>
-    public PlainSource? Plain { get; set; }
-
     public PartitionPosition Position => new(partition, Next!.Value, last?.TimestampMs ?? -1, last?.Checksum ?? 0, Incarnation);
 
     public void Restore(PartitionPosition position)
@@ -37,7 +35,6 @@ internal sealed class PartitionCursor(TopicPartition partition)
         Received = Counted = position.Next;
         Next = position.Next;
         Incarnation = position.Incarnation;
-        Plain = null;
         last = position.Digest;
         pendingSkip = (-1, -1, null);
     }
