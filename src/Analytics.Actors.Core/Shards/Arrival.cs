@@ -2,9 +2,9 @@ using System.Text;
 using Analytics.Actors.Core.Protocol;
 using Analytics.Actors.Core.Records;
 using Analytics.Actors.Core.Routing;
-using Analytics.Actors.Core.Shards.Intake;
 using Analytics.Actors.Core.Sources;
 using Analytics.Actors.Core.Stations;
+using Analytics.Actors.Core.Times;
 
 namespace Analytics.Actors.Core.Shards;
 

@@ -100,11 +100,7 @@ internal sealed class ShardRecovery(
         {
             // If a new pipeline has united several groups, one of them may have a backlog.
             var parts = state.GroupClocks.Where(saved => group.Continues(saved.Group)).ToList();
-            if (parts.Count == 0) continue;
-            var clock = outputs.Clocks.Of(group);
-            clock.Restore(parts.Min(saved => saved.TimeMs), nowMs);
-            clock.BacklogFromMs = BacklogFromMsOf(parts);
-            if (clock.BacklogFromMs > 0) clock.BacklogMs = nowMs;
+            if (parts.Count > 0) outputs.Clocks.Of(group).Restore(parts.Min(saved => saved.TimeMs), BacklogFromMsOf(parts), nowMs);
         }
     }
 

@@ -124,11 +124,8 @@ internal static class Inputs
         for (var index = 0; index < input.Topics.Length; index++)
         {
             if (input.Topics[index].Topic != module.OutputTopic) continue;
-            var clock = station.Context.ClockOf(module);
-            var outerMs = clock.PinnedMs;
-            if (clock.IsLagging) clock.PinnedMs = trigger.BacklogTimeMs;
+            using var pinned = station.Context.ClockOf(module).PinToCall(trigger.BacklogTimeMs);
             var latest = Capture(module.OutputTopic, WindowOf(station, module.OutputTopic), nowMs);
-            clock.PinnedMs = outerMs;
             if (latest == input.Topics[index]) continue;
             input = input with { Topics = [.. input.Topics] };
             input.Topics[index] = latest;

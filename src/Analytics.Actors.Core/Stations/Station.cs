@@ -202,12 +202,10 @@ internal sealed class Station(string id, StationContext context) : ICallOwner
     /// <summary>Handles the end of a call. In a backlog, a call takes no time: its result and its dependent calls get the time of its start.</summary>
     public void CallReturned(Trigger trigger, CallOutcome outcome, bool releases, long nowMs)
     {
-        var clock = context.ClockOf(context.Modules[trigger.Module]);
-        if (clock.IsLagging) clock.PinnedMs = trigger.BacklogTimeMs;
+        using var pinned = context.ClockOf(context.Modules[trigger.Module]).PinToCall(trigger.BacklogTimeMs);
         Calls.Returned(this, trigger, outcome, releases, nowMs);
         States?.ReviewRetention(this, nowMs);
         AdvanceCalls(nowMs);
-        clock.PinnedMs = null;
     }
 
     public void CallReleased(string module, long nowMs)

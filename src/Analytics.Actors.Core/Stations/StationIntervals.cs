@@ -59,7 +59,7 @@ internal struct StationIntervals
             if (due > nowMs || !context.Modules.TryGetValue(module, out var configuration) || configuration.IntervalMs is not { } length) continue;
             // Right after a takeover, the clock still has the time of the last record, which can be days ago.
             var clock = context.ClockOf(configuration);
-            if (clock is { IsStarting: true, IsLagging: true })
+            if (clock.State == ClockPhase.Starting)
             {
                 postponedUntilMs = nowMs + WindowTimers.RecheckMs;
                 continue;

@@ -264,7 +264,7 @@ internal sealed class GroupMerge
     private void Stop(long nowMs)
     {
         var isImport = Wait != WaitReason.None && (inputs.Oldest?.Key ?? Position) is { } key && ImportDetector.IsImported(clock, key.TimeMs, nowMs);
-        if (isImport && Wait == WaitReason.Capacity) clock.BacklogMs = nowMs;
+        if (isImport && Wait == WaitReason.Capacity) clock.NoteBacklogWork(nowMs);
         if (!clock.IsLagging && (Wait == WaitReason.None || isImport)) clock.RunUntil(brokers.LastMs + GroupClock.LeaseMs);
         else clock.Stop(nowMs);
         Patience.Update(Wait == WaitReason.Input ? nowMs - progressMs : null, Position?.TimeMs, nowMs);

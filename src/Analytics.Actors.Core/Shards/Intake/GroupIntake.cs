@@ -54,18 +54,10 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     {
         if (clock.Index == 0) return true;
         var isLive = nowMs - step.Key.TimeMs <= GroupClock.LiveMs || ImportDetector.IsImported(clock, step.Key.TimeMs, nowMs);
-        if (clock.IsLagging)
-        {
-            if (!TryReach(isLive ? Math.Clamp(step.Key.TimeMs, nowMs - GroupClock.LiveMs, nowMs) : step.Key.TimeMs, step, nowMs)) return false;
-            if (MustWait(affected, isGlobal || isLive, nowMs)) return false;
-            if (!isLive) clock.BacklogMs = nowMs;
-        }
-
-        MoveTo(isLive ? nowMs + GroupClock.LeaseMs : step.Key.TimeMs, nowMs);
-        if (!isLive) clock.Stop(nowMs);
-        clock.StoredMs = clock.At(nowMs);
-        if (clock is { IsLagging: true, BacklogFromMs: 0 }) clock.BacklogFromMs = clock.StoredMs;
-        if (!step.Overtakes) clock.Step(step.Key, nowMs);
+        var untilMs = isLive ? Math.Clamp(step.Key.TimeMs, nowMs - GroupClock.LiveMs, nowMs) : step.Key.TimeMs;
+        if (clock.IsLagging && (!TryReach(untilMs, step, nowMs) || MustWait(affected, isGlobal || isLive, nowMs))) return false;
+        EndStep();
+        clock.MoveToRecord(step, isLive, nowMs);
         return true;
     }
 
@@ -74,8 +66,8 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     public bool TryCatchUp(bool isComplete, long nowMs)
     {
         if (!TryReach(nowMs, new MergeStep(new OrderKey(nowMs), isComplete), nowMs) || MustWait([], true, nowMs)) return false;
-        if (clock.BacklogFromMs > 0) clock.StoredMs = nowMs;
-        MoveTo(nowMs, nowMs);
+        EndStep();
+        clock.CatchUp(nowMs);
         return true;
     }
 
@@ -106,13 +98,6 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
         overdue.Clear();
     }
 
-    private void MoveTo(long limitMs, long nowMs)
-    {
-        EndStep();
-        clock.RunUntil(limitMs);
-        clock.Observe(nowMs);
-    }
-
     private void EndStep()
     {
         Unpin();
@@ -136,15 +121,13 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
     {
         // Only the scan finds the timers of stored stations. A short failover does not wait for it, because it reads every station's row.
         if (!stations.IsScanned && nowMs - untilMs > GroupClock.DeliveryMaxMs) return false;
-        clock.IsComplete = step.IsComplete && step.Key.TimeMs >= clock.LimitMs - GroupClock.LiveMs;
+        clock.Approach(step);
         if (clock.IsComplete) stations.ReleaseWaitingTimers(nowMs);
         while (!turn.IsSpent && timers.FirstDue(untilMs) is { DueMs: { } dueMs } timer)
         {
             if (!backlog.HasCapacityForTimers(Load) || Find(timer.Station) is not { } station || MustWait([station], false, nowMs)) return false;
             timers.TakeDue(untilMs);
-            clock.RunUntil(dueMs);
-            clock.StoredMs = Math.Max(clock.StoredMs, dueMs);
-            if (!step.Overtakes && clock.Position.TimeMs < dueMs && dueMs <= step.Key.TimeMs) clock.Step(new OrderKey(dueMs), nowMs);
+            clock.MoveToTimer(dueMs, step, nowMs);
             // A result can set a timer that the clock has already passed, and a late record can set one that was due before the record.
             Fire(station, Math.Clamp(station.Windows.LastRecordMs(clock), dueMs, clock.LimitMs), nowMs);
         }
@@ -154,12 +137,7 @@ internal sealed class GroupIntake(GroupClock clock, ShardStations stations, Stat
 
     private void Fire(Station station, long clockMs, long nowMs)
     {
-        if (clock.IsLagging) clock.BacklogMs = nowMs;
-        clock.PinnedMs = clockMs;
-        clock.IsFiring = true;
-        stations.Wake(station, nowMs);
-        clock.IsFiring = false;
-        clock.PinnedMs = null;
+        using (clock.PinToTimer(clockMs, nowMs)) stations.Wake(station, nowMs);
         if (station.Timers.IsOverdue) overdue.Add(station.Id);
         turn.Step();
     }

@@ -1,6 +1,4 @@
-using Analytics.Actors.Core.Times;
-
-namespace Analytics.Actors.Core.Shards.Intake;
+namespace Analytics.Actors.Core.Times;
 
 /// <summary>What the merge knows about the record that it passes to its shard.</summary>
 /// <param name="IsComplete">True if no older record of the group is missing, so idle timers may fire up to the record's time.</param>
